@@ -27,6 +27,7 @@ import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from 
 import { addOverrideOption } from "./freeze.ts";
 import { printRequestPreview } from "./preview/preview_request.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
+import { keyOf, type KubeClient, type ObjectKey } from "../../shared/kube/client/mod.ts";
 
 interface SyncOptions extends ChangeOptions, SelectOptions, StepOptions {
   output: string;
@@ -82,23 +83,20 @@ export function addSync(program: Command, io: CommandIo): void {
       if (options.confirmPrune && options.selector !== undefined) {
         throw new UsageError("Cannot use --confirm-prune with --selector: it deletes data, so name each Release");
       }
-      const { revision } = options;
-      if (revision !== undefined && (revision === "" || options.confirmPrune)) {
+      if (options.revision !== undefined && (options.revision === "" || options.confirmPrune)) {
         throw new UsageError("Invalid --revision: it must not be empty, and cannot be used with --confirm-prune");
       }
       const sources = new Map<string, Sources | undefined>();
-      const fetchesNewest = options.fetch && revision === undefined && !options.confirmPrune;
+      const revisions = new Map<string, string | undefined>();
+      const fetchesNewest = options.fetch && options.revision === undefined && !options.confirmPrune;
       await withConnection(options, io.clock, (api) => {
         const members = new MemberFetcher(api.client);
         return runTargetAction<Release>(api, selection, {
           format,
           io,
           async request(target) {
-            if (revision !== undefined && isMovingName(revision, await api.client.get<Release>(RELEASES, target))) {
-              throw new UsageError(
-                `Invalid --revision "${revision}": use the name of a Render, a commit or digest of at least 7 digits, or a version`,
-              );
-            }
+            const revision = await selectRevision(api.client, target, options);
+            revisions.set(keyOf({ metadata: target }), revision);
             const body = options.confirmPrune
               ? buildPruneConfirmation(await api.client.get<Release>(RELEASES, target))
               : { revision };
@@ -142,7 +140,7 @@ export function addSync(program: Command, io: CommandIo): void {
             };
             return await waitForRollout(api.client, await members.wait(requested, polling), {
               ...polling,
-              revision,
+              revision: revisions.get(keyOf(requested)),
               isSynced: true,
               newest: options.fetch,
               allowScaledDown: true,
@@ -171,6 +169,30 @@ function rejectReleaseFlags(kind: string, options: SyncOptions): void {
   if (options.step !== undefined && !options.wait) {
     throw new UsageError("Cannot use --step without --wait: a sync applies to all steps");
   }
+}
+
+/** Returns the only revision or Render that the sync may deploy past a manual sync policy or a freeze, if there is one. */
+async function selectRevision(
+  client: KubeClient,
+  target: ObjectKey,
+  options: SyncOptions,
+): Promise<string | undefined> {
+  const { revision, fetch, confirmPrune } = options;
+  if (revision === undefined && (fetch || confirmPrune)) return undefined;
+  const release = await client.get<Release>(RELEASES, target);
+  if (revision !== undefined && isMovingName(revision, release)) {
+    throw new UsageError(
+      `Invalid --revision "${revision}": use the name of a Render, a commit or digest of at least 7 digits, or a version`,
+    );
+  }
+  const { spec, status } = release;
+  if (revision !== undefined || spec.observeOnly || spec.pin) return revision;
+  if (spec.syncPolicy !== "Manual" && !status?.freeze) return undefined;
+  const active = activeRender(status);
+  if (active && !status?.observedSince) return active.renderRef;
+  throw new Error(
+    `Cannot reapply Release "${target.name}": it has deployed nothing. Omit --no-fetch, or name the pending Render with --revision`,
+  );
 }
 
 /** Confirms the deletions of the current Render only. */

@@ -9,8 +9,8 @@ import type { ReferenceOwners } from "./render/reference_owners.ts";
 import type { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
 import type { StatusWriter } from "./common/status_writer.ts";
 import type { ReleaseContext, ReleaseDeps, RenderContext } from "../../shared/release/context.ts";
-import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
-import { SetRevisions } from "./render/set_revisions.ts";
+import type { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
+import type { SetRevisions } from "./render/set_revisions.ts";
 
 /** Clients and informers that all reconciles share. */
 export interface ReconcilerDeps extends ReleaseDeps {
@@ -30,11 +30,6 @@ export interface ReconcilerDeps extends ReleaseDeps {
 
 export interface ReconcileContext extends ReleaseContext, ReconcilerDeps, ReleaseCaches {
   statusWriter: StatusWriter;
-  /**
-   * The value of the sync-requested-at annotation. While a new request waits for its source to be fetched or for a
-   * freeze to end, this is still the last request that was handled.
-   */
-  syncRequest: string | undefined;
   /** Start of the reconcile in ms, for timeouts and retries. It does not jump when the wall clock does. */
   now: number;
   /** Start of the reconcile by the monotonic clock. */

@@ -1,6 +1,15 @@
 /** The first step of a reconcile: gathers the Release, its inventory and its pending requests. @module */
-import { awaitsFetch, FINALIZER, type Release, RELEASES, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
-import { getPinnedImage, listInputs, selectMode } from "../../shared/api/state/mod.ts";
+import {
+  awaitsFetch,
+  clusterKey,
+  FINALIZER,
+  getClusterAccess,
+  isHubOnly,
+  type Release,
+  RELEASES,
+  SYNC_REQUESTED_AT,
+} from "../../shared/api/mod.ts";
+import { getPinnedImage, listInputs, readFreeze, type Revisions, selectMode } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { membershipWriter } from "../../shared/status/inventory/mod.ts";
@@ -9,17 +18,17 @@ import { Blocked } from "../../shared/release/common/blocked.ts";
 import { isFrozen, isUnchecked } from "../../shared/release/common/queries.ts";
 import { getSourceObject } from "../../shared/hub/source_use/mod.ts";
 import type { ReconcileContext, ReconcilerDeps } from "./context.ts";
-import { currentArtifact } from "../../shared/release/render/source.ts";
-import { awaitsInformers } from "./gates/restore.ts";
+import { currentArtifact, getRevisions } from "../../shared/release/render/source.ts";
+import { awaitsInformers } from "./restore/restore.ts";
 import { withoutStaleDrift } from "./stale_results.ts";
-import { bindApproval } from "./status/approval.ts";
+import { bindApproval } from "../../shared/release/gates/manual_sync.ts";
 import { recordEarlyCrash } from "./status/early_crash.ts";
-import { computeFreeze } from "./status/freeze.ts";
 import { addRelatedRequests } from "./status/related_requests.ts";
 import { checkGrants } from "../../shared/release/common/access.ts";
 import { recordRequests } from "./status/requests.ts";
 import { addMissingVersions } from "./status/versions.ts";
 import { StatusWriter } from "./common/status_writer.ts";
+import { bindFreeze } from "../../shared/release/gates/freeze.ts";
 
 /** Returns the context of the other steps, or undefined while an informer that they need is not up to date. */
 export async function load(
@@ -52,8 +61,14 @@ export async function load(
     healthRecoveredAt: recoveredAt ? Math.min(recoveredAt, wallTime) + now - wallTime : 0,
     inventory: () => withoutStaleDrift(deps, release, readInventory()),
   };
-  const findSource = () => currentArtifact(inputs);
-  const freeze = computeFreeze(inputs, findSource);
+  const findSource = (): Revisions | Blocked => {
+    const found = currentArtifact(inputs);
+    return found instanceof Blocked ? found : getRevisions(found);
+  };
+  const cluster = isHubOnly(release) ? undefined : deps.clusters.get(clusterKey(release));
+  // The status must not disclose the freeze of a Cluster that the Release may not use.
+  const isGranted = !getClusterAccess(deps.listGrants, release, cluster).denied;
+  const freeze = isGranted ? bindFreeze(inputs, readFreeze(cluster, wallTime), findSource) : undefined;
   // During a freeze, a sync request stays pending. Mode Observe applies nothing, so it still handles the request.
   const isHeld = isFrozen({ freeze }) && selectMode(release) !== "Observe";
   const current = {
@@ -73,10 +88,7 @@ export async function load(
   ctx.status = await addMissingVersions(ctx, ctx.status);
   ctx.status = addRelatedRequests(ctx);
   if (deps.shard) await membershipWriter.recordCluster({ writer, release, inventory: readInventory() });
-  const approved = bindApproval({ ...ctx, syncRequest: inputs.syncRequest }, () => {
-    const found = findSource();
-    return found instanceof Blocked ? undefined : found;
-  });
+  const approved = bindApproval({ ...ctx, syncRequest: inputs.syncRequest }, findSource);
   const isOverrideNew = freeze?.override && !equalJson(freeze.override, release.status?.freeze?.override);
   const { expired } = ctx.status;
   const isExpiryNew = expired?.some((time) => !release.status?.expired?.includes(time));

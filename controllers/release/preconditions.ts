@@ -10,6 +10,7 @@ import {
   getTarget,
   type TargetDeps,
 } from "../../shared/release/common/access.ts";
+import { checkClusterPause, checkPause } from "../../shared/release/gates/pause.ts";
 
 /**
  * Returns the target, or `Blocked` with Suspended, NotGranted, ClusterNotFound or ClusterUnreachable.
@@ -19,12 +20,8 @@ export async function checkPreconditions(
   ctx: TargetDeps & SourceDeps & Uses<"release" | "status" | "lostClusters" | "applyCache" | "signal">,
 ): Promise<ConnectedCluster | Blocked> {
   const { release, status, lostClusters, signal } = ctx;
-  if (release.spec.suspend) {
-    const last = status.source ? `; last applied revision: ${status.source.revision}` : "";
-    return new Blocked("Suspended", `spec.suspend is true${last}`);
-  }
-  const denied = checkGrants(ctx, release);
-  if (denied) return denied;
+  const blocked = checkPause(ctx) ?? checkGrants(ctx, release) ?? checkClusterPause(ctx);
+  if (blocked) return blocked;
   const key = clusterKey(release);
   const { name } = release.spec.cluster;
   const cluster = isHubOnly(release) ? undefined : ctx.clusters.get(key);
@@ -34,7 +31,6 @@ export async function checkPreconditions(
       `Cluster ${key} not found: create it, or recreate the Release with the correct spec.cluster.name`,
     );
   }
-  if (cluster?.spec.suspend) return new Blocked("Suspended", `Cluster ${name} is suspended (spec.suspend)`);
   const outage = findOutage(cluster);
   if (outage) return new Blocked("ClusterUnreachable", `Cluster ${name}: ${outage.reason}: ${outage.message}`);
   const target = await getTarget(ctx);

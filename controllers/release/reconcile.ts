@@ -8,12 +8,11 @@ import { CacheStore } from "./caches/cache_store.ts";
 import { Blocked, catchTargetErrors } from "../../shared/release/common/blocked.ts";
 import { earliestRequeue } from "../../shared/release/common/requeue.ts";
 import type { ReconcileContext, ReconcilerDeps } from "./context.ts";
-import { checkGates, type Decision } from "./gates/gate.ts";
-import { finishCatchUp } from "./gates/restore.ts";
+import { checkGates, type Decision, type Mode } from "./modes/mode.ts";
+import { finishCatchUp } from "./restore/restore.ts";
 import { load } from "./load.ts";
 import { deleteMode } from "./modes/delete.ts";
 import { manageMode } from "./modes/manage.ts";
-import type { Mode } from "./modes/mode.ts";
 import { observeMode } from "./modes/observe.ts";
 import { retireMode } from "./modes/retire.ts";
 import { renderForApproval } from "./next_render.ts";
@@ -86,7 +85,7 @@ async function decide<T>(ctx: ReconcileContext, mode: Mode<T>, trace?: Reconcile
   const decision = await catchTargetErrors(ctx.release, async () => {
     const selection = await mode.select(ctx);
     trace?.recordRender(selection);
-    return await checkGates(ctx, mode.gates, selection);
+    return await checkGates(ctx, mode, selection);
   });
   return decision instanceof Blocked ? { blocked: decision } : decision;
 }

@@ -3,12 +3,12 @@ import type { Target } from "../cluster/target/mod.ts";
 import type { KubeClient, Unstructured } from "../kube/client/mod.ts";
 import type { ArtifactStore } from "../render/artifact/mod.ts";
 import type { Clock } from "../base/runtime/mod.ts";
-import { HeartbeatMonitor } from "../status/heartbeat/mod.ts";
+import type { HeartbeatMonitor } from "../status/heartbeat/mod.ts";
 import type { Shard } from "../role/mod.ts";
-import { ForeignReleases } from "./peers/foreign_releases.ts";
-import { PeerReleases } from "./peers/peers.ts";
-import { type Rendered, Renderer } from "./render/renderer.ts";
-import { MissingDependencyCache } from "../render/pipeline/mod.ts";
+import type { ForeignReleases } from "./peers/foreign_releases.ts";
+import type { PeerReleases } from "./peers/peers.ts";
+import type { Rendered, Renderer } from "./render/renderer.ts";
+import type { MissingDependencyCache } from "../render/pipeline/mod.ts";
 import type { Release, ReleaseInventory, ReleaseStatus } from "../api/mod.ts";
 import type { TargetDeps } from "./common/access.ts";
 import type { ReleaseInformers } from "./common/informers.ts";
@@ -37,6 +37,11 @@ export interface ReleaseContext extends ReleaseDeps {
   status: Readonly<ReleaseStatus>;
   /** Start of the reconcile by the wall clock, for the expiry of pins and mutations and for timestamps of other systems. */
   wallTime: number;
+  /**
+   * The value of the sync-requested-at annotation. While a new request waits for its source to be fetched or for a
+   * freeze to end, this is still the last request that was handled.
+   */
+  syncRequest: string | undefined;
   signal: AbortSignal;
   /** Returns the cached inventory, or the last written one if that is newer. */
   inventory(): ReleaseInventory | undefined;
@@ -52,3 +57,20 @@ export interface RenderContext extends ReleaseContext {
 
 /** The part of the context that a step reads. */
 export type Uses<K extends keyof RenderContext> = Pick<RenderContext, K>;
+
+/** A gate only reads, and only from the hub. */
+export type GateContext = Uses<
+  | "release"
+  | "status"
+  | "wallTime"
+  | "inventory"
+  | "releases"
+  | "inventories"
+  | "clusters"
+  | "peers"
+  | "foreign"
+  | "shard"
+  | "heartbeats"
+  | "client"
+  | "signal"
+>;

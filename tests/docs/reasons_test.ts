@@ -11,6 +11,8 @@ const SOURCE = findFiles(/\.ts$/)
     /^(controllers|observer|shared\/(cluster\/target|hub|release|releaseset))\//.test(file) &&
     !file.endsWith("_test.ts")
   )
+  // The reasons of a change set never appear in a status.
+  .filter((file) => !/^shared\/release\/(changes|preview)\//.test(file))
   .map(readPage).join("\n");
 
 /** Each pattern matches code whose capitalized string literals are reasons. The example proves that it still matches. */

@@ -6,6 +6,8 @@ import {
   CONFIG_MAPS,
   type ConfigMap,
   GIT_REPOSITORIES,
+  type Plan,
+  PLANS,
   type Release,
   RELEASE_SETS,
   RELEASES,
@@ -18,6 +20,8 @@ import { NamespaceLimits } from "../../shared/role/mod.ts";
 import { FullInstallation, PROCESSES } from "./full_installation.ts";
 import type { Platform } from "./platform/platform.ts";
 import { startSimulatedPlatform } from "./platform/simulated.ts";
+import { createPlan, untilPlanned } from "./fixtures/plans.ts";
+import type { PlanReport } from "../../shared/api/plan/mod.ts";
 
 const namespace = "default";
 const TIMEOUT_SECONDS = 120;
@@ -69,8 +73,7 @@ export class SimulatedFleet {
 
   /** Changes files, or deletes those without a text. Returns the commit. */
   commit(changes: Record<string, string | undefined>): Promise<string> {
-    const entries = Object.entries({ ...this.#files, ...changes }).filter(([, text]) => text !== undefined);
-    return this.platform.sources.commit(this.#files = Object.fromEntries(entries) as Record<string, string>);
+    return this.platform.sources.commit(this.#files = this.#change(changes));
   }
 
   async apply(resource: Resource, name: string, body: object): Promise<void> {
@@ -103,6 +106,29 @@ export class SimulatedFleet {
   async cli(...args: string[]): Promise<void> {
     const { code, err } = await this.runCommand(args);
     assert.equal(code, 0, err);
+  }
+
+  /** Returns what a command prints, whatever its exit code. Time passes while it runs. */
+  async output(line: string): Promise<string> {
+    let text: string | undefined;
+    const running = this.runCommand(line.split(" ")).then(({ out, err }) => text = `${out}\n${err}`);
+    await this.platform.settle();
+    while (text === undefined) await this.run(1);
+    return await running;
+  }
+
+  /** Plans the changes that {@link commit} would make. */
+  async plan(changes: Record<string, string | undefined>): Promise<PlanReport> {
+    const { client } = this.convoy;
+    await this.platform.sources.commitToBranch("change", this.#change(changes));
+    const { metadata } = await createPlan(client, {}, namespace);
+    await this.until(async () => (await client.get<Plan>(PLANS, metadata)).status?.result ?? "", /./);
+    return await untilPlanned(client, { metadata } as Plan);
+  }
+
+  #change(changes: Record<string, string | undefined>): Record<string, string> {
+    const entries = Object.entries({ ...this.#files, ...changes }).filter(([, text]) => text !== undefined);
+    return Object.fromEntries(entries) as Record<string, string>;
   }
 
   /** Returns the versions of a ConfigMap on c1 and c2, such as "2 -". */

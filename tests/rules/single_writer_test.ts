@@ -4,7 +4,7 @@ import { buildReleaseContent } from "../../shared/api/releaseset/mod.ts";
 import { walkSource } from "./source_files.ts";
 import { sendOwned, writeHealth, writeInSync, writeReleaseStatus } from "../../shared/status/release/mod.ts";
 
-const PREVIEW = "shared/release/render/preview_update.ts";
+const PREVIEW = "shared/release/render/preview_renderer.ts";
 
 /** Maps each field manager to the only files that may contain its name. */
 const OWNERS: Record<string, readonly string[]> = {
@@ -28,7 +28,7 @@ const WRITERS: Record<string, readonly string[]> = {
     "controllers/release/load.ts",
     "controllers/release/modes/delete.ts",
     // The annotations of a restore are updated and removed with a merge patch.
-    "controllers/release/gates/restore.ts",
+    "controllers/release/restore/restore.ts",
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",
     "controllers/releaseset/writes.ts",

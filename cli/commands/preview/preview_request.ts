@@ -1,14 +1,7 @@
 /** Previews a request that changes a Release, such as a rollback or a mutation. @module */
 import { isRestartable } from "../../../shared/release/common/queries.ts";
-import {
-  activeRender,
-  findNewApproval,
-  matchesRevision,
-  PRUNE_CONFIRMED,
-  type Release,
-  RELEASES,
-} from "../../../shared/api/mod.ts";
-import { activePin, readReleaseState, reasonHas } from "../../../shared/api/state/mod.ts";
+import { activeRender, PRUNE_CONFIRMED, type Release, RELEASES, type RenderRow } from "../../../shared/api/mod.ts";
+import { activePin, pickRevisions, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { TargetError } from "../../../shared/cluster/target/mod.ts";
@@ -17,8 +10,20 @@ import { type CommandIo, releasePath } from "../shared.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { connectToLiveCluster, type LiveCluster } from "../../target/live_cluster.ts";
 import { addHubError, ClusterAccessError } from "../../target/connection.ts";
-import { compareWithCluster, type DiffResult, readInventory, readStoredSide, type Side } from "./compare.ts";
+import {
+  compareWithCluster,
+  type DiffResult,
+  readInventory,
+  readRender,
+  readStoredSide,
+  type Side,
+} from "./compare.ts";
 import { compareThroughHub } from "./hub_diff.ts";
+import { findPinnedRender } from "../../../shared/release/desired/desired_state.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { unlessForbidden } from "../../../shared/cluster/deletion/mod.ts";
+import { type HoldContext, listRolloutHolds } from "../../../shared/release/preview/preview_holds.ts";
+import { readSurroundings } from "../../../shared/release/peers/stored_peers.ts";
 
 /**
  * Returns what the Release's rollout of this side would change on the cluster, or the reason why the cluster cannot be read.
@@ -71,7 +76,7 @@ export async function tryOnCluster<T extends object | undefined>(
 export async function printRequestPreview(api: ApiConnection, release: Release, io: CommandIo): Promise<void> {
   const { namespace = "", name } = release.metadata;
   const warn = (text: string): void => io.printError(`warning: release "${name}": ${text}`);
-  const to = selectPlannedRender(release, warn, api.clock.now());
+  const to = await selectPlannedRender(api, release, warn);
   if (to === undefined) return warn("nothing has been rendered yet, so there is no preview");
   const side = await readStoredSide(api.client, release, to).catch((error) => {
     if (error instanceof StatusError && error.code === 403) return error.message;
@@ -109,30 +114,61 @@ async function canHubPreview({ client, clock }: ApiConnection, planned: Release,
     stored.metadata.annotations?.[PRUNE_CONFIRMED] === annotations?.[PRUNE_CONFIRMED];
 }
 
-/** Returns the Render that the Release would deploy, and warns about a newer one that would keep waiting. */
-function selectPlannedRender(release: Release, warn: (text: string) => void, now: number): string | undefined {
-  const { spec, status } = release;
-  const pin = activePin(release, now);
-  if (pin) return pin.renderRef ?? status?.renders?.findLast(({ revision }) => revision === pin.revision)?.renderRef;
-  const active = activeRender(status)?.renderRef;
+/** Returns the Render that the Release would deploy, and warns about everything that would hold it or a newer one. */
+async function selectPlannedRender(
+  api: ApiConnection,
+  release: Release,
+  warn: (text: string) => void,
+): Promise<string | undefined> {
+  const { status = {} } = release;
+  const { next, attemptedValuesRevision } = status;
   const applied = readReleaseState(release).conditions.Applied.stored;
-  const next = status?.next;
-  if (["SourceFailed", "RenderFailed", "EmptyRender"].includes(applied?.reason ?? "")) {
+  const pin = activePin(release, api.clock.now());
+  if (!pin && ["SourceFailed", "RenderFailed", "EmptyRender"].includes(applied?.reason ?? "")) {
     warn(`the newest revision cannot be deployed: ${applied!.reason}: ${applied!.message}`);
   }
-  if (!next) return active;
-  const isMeant = (target: string | undefined): boolean =>
-    target === undefined || target === next.renderRef || matchesRevision(next.revision, target);
-  const approval = findNewApproval(release);
-  const override = spec.freezeOverride?.generation === release.metadata.generation ? spec.freezeOverride : undefined;
-  const isApproved = (approval && isMeant(approval.target)) || status.approval?.renderRef === next.renderRef;
-  const cause = spec.syncPolicy === "Manual" && !isApproved
-    ? "a sync"
-    : status.freeze && !(override && isMeant(override.revision))
-    ? "the end of the freeze"
-    : reasonHas(applied?.reason, "waitsForReleases") && `other Releases: ${applied!.message}`;
-  if (cause) warn(`revision ${next.revision} would keep waiting for ${cause}`);
-  return cause ? active : next.renderRef;
+  const active = activeRender(status);
+  const pinned = pin && findPinnedRender(pin, status);
+  if (pinned instanceof Blocked) return pin!.renderRef;
+  const row = pinned ?? next ?? active;
+  if (!row) return undefined;
+  const listHolds = async (row: RenderRow, isFromSource: boolean): Promise<string[]> => {
+    const revisions = pickRevisions({ valuesRevision: attemptedValuesRevision, ...row });
+    const rendered = { ...revisions, renderRef: row.renderRef, ...isFromSource && { digest: "" } };
+    const { objects = [] } = await unlessForbidden(readRender(api.client, release, row.renderRef)) ?? {};
+    return await readHolds(api, release, (hub) => listRolloutHolds(hub, { rendered, objects }, revisions), warn);
+  };
+  if (pinned && next && next.renderRef !== pinned.renderRef) {
+    for (const hold of await listHolds(next, true)) warn(`revision ${next.revision} would keep waiting: ${hold}`);
+  }
+  const holds = await listHolds(row, !pinned);
+  for (const hold of holds) warn(`revision ${row.revision} would keep waiting: ${hold}`);
+  return (holds.length > 0 && !pinned ? active ?? row : row).renderRef;
+}
+
+/** Returns the messages of the holds. If the user may not read what a gate needs, it warns and returns none. */
+export async function readHolds(
+  { client, clock }: ApiConnection,
+  release: Release,
+  list: (ctx: HoldContext) => Promise<Blocked[]>,
+  warn: (text: string) => void = () => {},
+): Promise<string[]> {
+  const ctx = {
+    client,
+    release,
+    wallTime: clock.now(),
+    inventory: () => undefined,
+    signal: new AbortController().signal,
+  };
+  const isInstalled = release.status?.renderRef !== undefined;
+  try {
+    const holds = await list({ ...ctx, ...await readSurroundings(client, release, !isInstalled) });
+    return holds.map(({ message }) => message);
+  } catch (error) {
+    if (!hasReason(error, "Forbidden")) throw error;
+    warn(`cannot check what the rollout would wait for: ${(error as Error).message}`);
+    return [];
+  }
 }
 
 /** Lists the workloads that a restart covers. @throws Error if there are none, because the restart would fail */

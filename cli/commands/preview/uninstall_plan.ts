@@ -1,17 +1,21 @@
 /** Describes what deleting or retiring a Release does to its objects. @module */
 import { isOrphaned } from "../../../shared/release/common/queries.ts";
-import { listRemaining, previewUninstall } from "../../../shared/release/preview/preview_uninstall.ts";
-import { previewNamespaceRemoval } from "../../../shared/release/changes/namespace.ts";
-import { readPeers } from "../../../shared/release/peers/read_peers.ts";
-import { activeRender, goesToHub, type Release } from "../../../shared/api/mod.ts";
+import { activeRender, type Release } from "../../../shared/api/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
-import { getDisposableNamespace } from "../../../shared/cluster/apply/mod.ts";
-import { hookPhases } from "../../../shared/render/pipeline/mod.ts";
-import { areHooksDisabled } from "../../../shared/release/diff/mod.ts";
+import { getDisposableNamespace, getLive } from "../../../shared/cluster/apply/mod.ts";
 import { formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { readInventory, readRender } from "./compare.ts";
-import { tryOnCluster } from "./preview_request.ts";
+import { readHolds, tryOnCluster } from "./preview_request.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { locateEntry } from "../../../shared/release/changes/live.ts";
+import { previewUninstall, type UninstallPreview } from "../../../shared/release/preview/preview_removal.ts";
+import { decideUninstall, explainKept, selectEntries } from "../../../shared/release/changes/change_set.ts";
+import { findDeleteHookRender, selectDeleteHooks } from "../../../shared/release/changes/delete_hooks.ts";
+import { readSurroundings } from "../../../shared/release/peers/stored_peers.ts";
+import { listUninstallHolds } from "../../../shared/release/preview/preview_holds.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 
 const MAX_LISTED = 50;
 /** An unreachable cluster must not delay the plan for long. */
@@ -23,78 +27,72 @@ export interface UninstallPlan {
   /** The objects that stay, with the reason. */
   kept: Map<ManagedEntry, string>;
   /** Unset if the Render cannot be read. */
-  hooks: string[] | undefined;
+  hooks: UninstallPreview["hooks"] | undefined;
+  holds: string[];
   /** Why the protections of the objects in `deleted` were not checked. */
-  unchecked?: string | undefined;
-  /** What `createNamespace.deletionPolicy: Delete` does. */
-  namespace?: { name: string; isDeleted: boolean; text: string } | undefined;
+  unchecked: string | undefined;
+  namespace: UninstallPreview["namespace"];
 }
 
 /** @param isDeletion whether the Release is deleted, so that `spec.deletionPolicy` applies */
 export async function planUninstall(api: ApiConnection, release: Release, isDeletion = false): Promise<UninstallPlan> {
-  const inventory = await readInventory(api.client, release);
-  const entries = managedEntries(inventory);
+  const { client } = api;
+  const inventory = await readInventory(client, release);
   const isOrphaning = isDeletion && isOrphaned(release);
-  const orphanCause = release.spec.observeOnly ? "the Release only observes it" : "the deletion policy is Orphan";
-  const kept = new Map<ManagedEntry, string>();
-  for (const entry of entries) {
-    if (isOrphaning) kept.set(entry, orphanCause);
-    else if (goesToHub(release, entry.group)) kept.set(entry, "objects in the hub are deleted only by pruning");
-  }
-  const candidates = entries.filter((entry) => !kept.has(entry));
-  const checked = candidates.length === 0 ? new Map() : await tryOnCluster(
-    api,
-    release,
-    (target, signal) => previewUninstall({ release, client: api.client, target, signal }, candidates),
-    CHECK_LIMIT_MS,
-  );
-  for (const [entry, reason] of typeof checked === "string" ? [] : checked) kept.set(entry, reason);
-  const namespace = isDeletion && !isOrphaning ? await planNamespace(api, release) : undefined;
-  for (const entry of namespace?.isDeleted ? candidates : []) {
-    if ((entry.kind === "Namespace" ? entry.name : entry.namespace) === namespace!.name) kept.delete(entry);
-  }
   const isLost = !inventory && !isOrphaning && activeRender(release.status) !== undefined;
+  const changes = decideUninstall(release, managedEntries(inventory), isDeletion);
+  const deletesObjects = isLost || selectEntries(changes, "Delete").length > 0;
+  const renderRef = deletesObjects && findDeleteHookRender(release);
+  const render = renderRef ? await readRender(client, release, renderRef).catch(() => undefined) : { objects: [] };
+  const name = isDeletion && !isOrphaning ? getDisposableNamespace(release) : undefined;
+  const ctx = {
+    release,
+    client,
+    wallTime: api.clock.now(),
+    inventory: () => inventory,
+    objects: render?.objects ?? [],
+  };
+  const estimate: UninstallPreview = {
+    changes,
+    hooks: selectDeleteHooks(ctx.objects, release, ctx.wallTime),
+    namespace: name ? { name, denial: undefined } : undefined,
+  };
+  const check = async (target: Target, signal: AbortSignal): Promise<UninstallPreview> =>
+    await previewUninstall({ ...ctx, ...await readSurroundings(client, release), target, signal }, isDeletion);
+  const checked = deletesObjects || name ? await tryOnCluster(api, release, check, CHECK_LIMIT_MS) : estimate;
+  const [preview, failure] = typeof checked === "string" ? [estimate, checked] : [checked, undefined];
+  const reasons = [...preview.changes].map(([entry, change]) => [entry, explainKept(change) ?? ""] as const);
+  const mode = isDeletion ? "Delete" : "Retire";
   return {
     release,
-    deleted: candidates.filter((entry) => !kept.has(entry)),
-    kept,
-    namespace,
-    hooks: candidates.length === 0 && !isLost ? [] : await listDeleteHooks(api, release).catch(() => undefined),
+    deleted: reasons.flatMap(([entry, reason]) => reason ? [] : [entry]),
+    kept: new Map(reasons.filter(([, reason]) => reason)),
+    namespace: preview.namespace,
+    hooks: render && preview.hooks,
+    holds: await readHolds(api, release, (hub) => listUninstallHolds({ ...hub, ...ctx }, mode)),
     unchecked: isLost
       ? "The inventory is missing, so all objects with the Release's owner label are uninstalled"
-      : typeof checked === "string"
-      ? checked
-      : undefined,
+      : failure,
   };
 }
 
-async function planNamespace(api: ApiConnection, release: Release): Promise<UninstallPlan["namespace"]> {
-  const { client } = api;
-  const name = getDisposableNamespace(release);
-  const result = name && await tryOnCluster(
-    api,
-    release,
-    async (target, signal) =>
-      await previewNamespaceRemoval({ release, client, target, signal, peers: await readPeers(client, release) }),
-    CHECK_LIMIT_MS,
-  );
-  if (!name || !result) return undefined;
+function formatNamespace({ namespace, unchecked }: UninstallPlan): string[] {
+  if (!namespace) return [];
+  const { name, denial } = namespace;
+  if (denial?.kind === "keep") return [`Keeps Namespace ${name}: ${denial.reason}`];
   const deletes = `Deletes Namespace ${name} with everything in it, including volume claims`;
-  if (typeof result === "string") {
-    const text = `${deletes}, if it was created with deletionPolicy: Delete and is neither used nor protected.`;
-    return { name, isDeleted: true, text };
+  if (unchecked) {
+    return [`${deletes}, if it was created with deletionPolicy: Delete and is neither used nor protected.`];
   }
-  const { kind, reason } = result.denial ?? {};
-  if (kind === "keep") return { name, isDeleted: false, text: `Keeps Namespace ${name}: ${reason}` };
-  return { name, isDeleted: true, text: reason ? `${deletes}, but not yet: ${reason}` : `${deletes}.` };
+  return [denial ? `${deletes}, but not yet: ${denial.reason}` : `${deletes}.`];
 }
 
-async function listDeleteHooks({ client }: ApiConnection, release: Release): Promise<string[]> {
-  const renderRef = release.status?.renderRef ?? activeRender(release.status)?.renderRef;
-  if (!renderRef || areHooksDisabled(release)) return [];
-  const { objects } = await readRender(client, release, renderRef);
-  return objects.filter((object) => hookPhases(object, "Upgrade").some((phase) => phase.endsWith("Delete")))
-    .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+function formatHooks(hooks: UninstallPlan["hooks"]): string[] {
+  if (hooks === undefined) return ["Runs its delete hooks, if it has any."];
+  if (hooks instanceof Blocked) return [`Cannot run its delete hooks: ${hooks.message}`];
+  if (typeof hooks === "string") return [`Delete hooks do not run: ${hooks}`];
+  const names = new Set(hooks.map(({ object }) => `${object.kind} ${object.metadata.name}`));
+  return formatSection("Runs the delete hooks:", [...names]);
 }
 
 export function formatUninstallPlan(plan: UninstallPlan): string {
@@ -105,9 +103,10 @@ export function formatUninstallPlan(plan: UninstallPlan): string {
   const lines = [
     ...formatSection(`Deletes ${formatCount(deleted.length, "object")}${unless}:`, deleted.map(formatObjectRef)),
     ...formatKept(`Keeps ${formatCount(kept.size, "object")}:`, kept),
-    ...hooks ? formatSection("Runs the delete hooks:", hooks) : ["Runs its delete hooks, if it has any."],
+    ...formatHooks(hooks),
     ...unchecked ? [`${unchecked}. Protected objects, such as bound volume claims, are kept${until}.`] : [],
-    ...plan.namespace ? [plan.namespace.text] : [],
+    ...formatNamespace(plan),
+    ...formatSection("Is held:", plan.holds),
   ];
   const body = lines.length > 0 ? lines : ["It has no objects on the cluster."];
   return [`Release ${namespace}/${name} on Cluster ${spec.cluster.name}:`, ...body.map((line) => `  ${line}`)].join(
@@ -146,4 +145,18 @@ function formatSection(title: string, items: readonly string[]): string[] {
   const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more`] : [];
   const lines = [...items.toSorted().slice(0, MAX_LISTED), ...more];
   return items.length > 0 ? [title, ...lines.map((line) => `  ${line}`)] : [];
+}
+
+/** Returns the entries whose objects exist. */
+async function listRemaining(
+  target: Target,
+  entries: readonly ManagedEntry[],
+  signal: AbortSignal,
+): Promise<ManagedEntry[]> {
+  const remaining: ManagedEntry[] = [];
+  await forEachLimit(entries, async (entry) => {
+    const location = await locateEntry(entry, target);
+    if (location && await getLive(target, location.resource, location.key, signal)) remaining.push(entry);
+  });
+  return remaining;
 }

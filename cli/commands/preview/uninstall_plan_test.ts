@@ -11,6 +11,8 @@ Deno.test("an uninstall claims nothing about objects that the user cannot read",
     deleted: [{ group: "", kind: "ConfigMap", namespace: "shop", name: "a" }],
     kept: new Map(),
     hooks: [],
+    holds: [],
+    namespace: undefined,
     unchecked: "Cluster prod cannot be read from here",
   } as unknown as UninstallPlan;
   assert.match(formatUninstallPlan(plan), /Deletes 1 object, unless they are protected or belong to another Release:/);

@@ -1,12 +1,15 @@
 /** Fetches the files of a Release on both sides of the change, and decides whether it has to be rendered. @module */
-import { parseCommit, type Release } from "../../../shared/api/mod.ts";
-import { readFreeze } from "../../../shared/api/state/mod.ts";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { parseCommit, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { followsSource, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
+import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { PlanSide } from "../../common/mod.ts";
-import type { ReleaseChange, ReleaseSide } from "../predict/types.ts";
+import type { PlannedFleet, ReleaseChange, ReleaseSide } from "../predict/types.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { readsChangedRepository } from "./inputs.ts";
 import { getRelease, type PlanContext, type Subject } from "./types.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { toSnapshot } from "../../../shared/release/peers/stored_peers.ts";
+import { addIndexes } from "../../../shared/release/common/indexes.ts";
 
 export interface Candidate {
   subject: Subject;
@@ -71,4 +74,20 @@ function collectObjects({ edits }: Subject, side: PlanSide, location: string): M
     if (object !== undefined && ["ConfigMap", "Secret"].includes(kind)) objects.set(`${kind}/${key}`, object);
   }
   return objects;
+}
+
+/** Lays the affected Releases over the live ones. Each keeps its generation, so that its status still counts. */
+export function planFleet({ clock }: PlanContext, view: PlanSides, affected: readonly Candidate[]): PlannedFleet {
+  const live = view.objects<Release>("live", "Release");
+  const planned = affected.map(({ subject }): Release => {
+    const release = getRelease(subject);
+    const { metadata } = live.get(subject.key) ?? release;
+    return { ...release, metadata: { ...metadata, ...!subject.merged && { deletionTimestamp: rfc3339(clock.now()) } } };
+  });
+  const releases = toSnapshot(RELEASES, [...live.values(), ...planned]);
+  addIndexes(releases);
+  const held = planned.filter((release, i) =>
+    affected[i]!.holds.length > 0 || release.status?.freeze || !followsSource(readReleaseState(release))
+  );
+  return { releases, held: new Set(held.map(keyOf)) };
 }

@@ -7,9 +7,9 @@ import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../..
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
-import type { ChangedRead, ClusterEdits, PlannedPeer, RenderedChange } from "../predict/types.ts";
+import type { ChangedRead, ClusterEdits, PlannedFleet, PlannedPeer, RenderedChange } from "../predict/types.ts";
 import type { MayDiff } from "./access.ts";
-import { type Candidate, loadCandidate } from "./candidates.ts";
+import { type Candidate, loadCandidate, planFleet } from "./candidates.ts";
 import { EditFinder, type FoundEdits } from "./edits.ts";
 import { reportFailure } from "./failures.ts";
 import { editId, type PlanSides } from "./plan_sides.ts";
@@ -47,6 +47,7 @@ export class Planner {
   /** The number of rendered objects in memory, by Release. */
   readonly #loaded = new Map<string, number>();
   /** The Releases that may read what the last round edits on their clusters. */
+  #fleet: PlannedFleet | undefined;
   #readers: Reader[] = [];
   /** Whether each rendered Release reads its cluster. */
   readonly #readsCluster = new Map<string, boolean>();
@@ -129,6 +130,7 @@ export class Planner {
     this.#reportMissingChildren(affected);
     const referenced = listReferenced(view, subjects);
     const renderable = affected.filter(({ change }) => change);
+    this.#fleet = planFleet(this.ctx, view, renderable);
     const clusters = [...Map.groupBy(renderable, ({ subject }) => view.locate(getRelease(subject))).values()];
     const limit = Math.min(MAX_PER_CLUSTER, Math.ceil(CONCURRENCY / clusters.length));
     const edits: Edit[] = [];
@@ -223,7 +225,7 @@ export class Planner {
     const release = getRelease(subject);
     const peers = clusterPeers.filter((peer) => peer.release !== release);
     if (isParent(subject)) peers.push(...this.#listHubPeers(release));
-    const prediction = await rendered.predict(peers, this.ctx.signal);
+    const prediction = await rendered.predict(peers, this.ctx.signal, this.#fleet);
     const source = { release, rendered, prediction, inheritedHolds: holds, isBehind };
     const { edits, notChecked } = await this.#finder.findOnCluster(source, referenced);
     // A rejection already explains why a child has no effect.

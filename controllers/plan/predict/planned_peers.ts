@@ -1,6 +1,5 @@
 /** The other Releases on a cluster, as a change leaves them. @module */
 import { type Release, tenantKey } from "../../../shared/api/mod.ts";
-import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -9,13 +8,14 @@ import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import type { PlannedPeer } from "./types.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { releasesOfTenant } from "../../../shared/release/common/indexes.ts";
 import { isDeletedOrRetired, isOrphaned, isPassive } from "../../../shared/release/common/queries.ts";
 import { resolveItems } from "../../../shared/release/desired/items.ts";
-import { type Peer, PeerReleases } from "../../../shared/release/peers/peers.ts";
+import type { Peer } from "../../../shared/release/peers/peers.ts";
 import type { PlanContext } from "./context.ts";
 import { type Edit, listEdits } from "./diff.ts";
 import type { BaseRender } from "./render_change.ts";
+import { StoredPeers } from "../../../shared/release/peers/stored_peers.ts";
+import { activePin } from "../../../shared/api/state/mod.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -100,29 +100,30 @@ export class PlannedPeers {
     return peer?.objects && this.#isTenant(peer) && !renders(peer, object) ? peer.release : undefined;
   }
 
-  /** Returns the peers in the form that pruning reads. */
-  async read(target: Target): Promise<PeerReleases> {
-    const { ctx, release: own } = this;
-    const releases = new Map(releasesOfTenant(ctx.releases, own).map((release) => [keyOf(release), release]));
+  /** Returns the peers in the form that gates and pruning read. Their objects after the merge need the `target`. */
+  async read(target?: Target): Promise<StoredPeers> {
+    const { ctx } = this;
     const planned = new Map<string, ManagedEntry[]>();
-    for (const { release, objects, isUninstalled } of this.#others.filter((peer) => this.#isTenant(peer))) {
-      if (!objects) continue;
-      const metadata = { ...release.metadata, ...isUninstalled && { deletionTimestamp: rfc3339(ctx.clock.now()) } };
-      releases.set(keyOf(release), { ...release, metadata, status: { ...release.status, next: undefined } });
-      planned.set(keyOf(release), await listEntries(objects, release, target));
+    for (const { release, objects } of this.#others.filter((peer) => this.#isTenant(peer))) {
+      if (objects && target) planned.set(keyOf(release), await listEntries(objects, release, target));
     }
-    const all = [...releases.values()];
-    return new class extends PeerReleases {
+    return new class extends StoredPeers {
       override list(release: Release, includeUninstalling?: boolean): Peer[] {
-        return super.list(release, includeUninstalling)
-          .map((peer) => ({ ...peer, entries: () => planned.get(keyOf(peer.release)) ?? peer.entries() }));
+        const lastRendered = { ...this.findArtifact(release), renderRef: "" };
+        return super.list(release, includeUninstalling).map((peer) => {
+          const entries = planned.get(keyOf(peer.release));
+          if (!entries) return peer;
+          const status = { ...peer.release.status, next: undefined };
+          const merged = { ...peer, release: { ...peer.release, status }, lastRendered };
+          if (!ctx.fleet?.held.has(keyOf(peer.release))) return { ...merged, entries: () => entries };
+          return { ...merged, plannedEntries: entries };
+        });
       }
-    }({
-      releases: { byIndex: () => all, get: (...args) => ctx.releases.get(...args) },
-      inventories: ctx.inventories,
-      writeCache: new WriteThroughCache(),
-      sources: ctx,
-    });
+
+      override isBehind(other: Release): boolean {
+        return !activePin(other, ctx.clock.now()) && ctx.fleet?.held.has(keyOf(other)) === true;
+      }
+    }({ ...ctx, ...ctx.fleet, writeCache: new WriteThroughCache(), sources: ctx, sets: ctx.setOrder });
   }
 
   #find(key: string): PlannedPeer | undefined {

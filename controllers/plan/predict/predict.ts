@@ -3,8 +3,8 @@
  * the cluster and the merge, so they include what the Release has not deployed yet.
  * @module
  */
-import { activeRender, getRestoreState } from "../../../shared/api/mod.ts";
-import { type Mode, selectMode } from "../../../shared/api/state/mod.ts";
+import { activeRender, getRestoreState, SET_ROLLOUT } from "../../../shared/api/mod.ts";
+import { selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
@@ -23,20 +23,19 @@ import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import type { PlanContext } from "./context.ts";
 import { addImageChanges, hideStoredTexts, listChangedSettings, listChanges, toDiff } from "./diff.ts";
 import { Findings } from "./findings.ts";
-import { listHolds } from "./holds.ts";
 import { PlannedPeers } from "./planned_peers.ts";
-import { predictRollout } from "./predict_rollout.ts";
+import { NEW_RENDER, predictRollout } from "./predict_rollout.ts";
 import { predictUninstall } from "./predict_uninstall.ts";
 import { type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
 import { catchFailures, RenderFailure } from "./side_renderer.ts";
+import { decideUninstall, explainKept } from "../../../shared/release/changes/change_set.ts";
+import {
+  type HoldContext,
+  listRolloutHolds,
+  listUninstallHolds,
+} from "../../../shared/release/preview/preview_holds.ts";
 
 type PredictContext = Omit<ClusterContext, "target"> & { deployed: StoredRender | undefined };
-
-const PASSIVE_HOLDS: Readonly<Record<Exclude<Mode, "Manage">, string>> = {
-  Observe: "the Release only observes (spec.observeOnly)",
-  Retire: "the Release is retired",
-  Delete: "the Release is being deleted",
-};
 
 export async function predict(
   base: PlanContext,
@@ -90,15 +89,15 @@ function addFailure(findings: Findings, { kind, message }: RenderFailure, base: 
   } else findings.add("Reject", undefined, message);
 }
 
-async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: Mode): Promise<void> {
+async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: "Retire" | "Delete"): Promise<void> {
   const { release, findings } = ctx;
   if (mode === "Delete" && isOrphaned(release)) {
-    const reason = release.spec.observeOnly ? "the Release only observes it" : "the deletion policy is Orphan";
-    for (const entry of managedEntries(ctx.inventory())) findings.add("Keep", entryKey(entry), reason);
+    const changes = decideUninstall(release, managedEntries(ctx.inventory()), true);
+    for (const [entry, change] of changes) findings.add("Keep", entryKey(entry), explainKept(change));
     return;
   }
   if (base && !(base instanceof RenderFailure)) findings.prediction.diff = toDiff(listChanges(base.shown, []));
-  findings.prediction.holds.push(...listHolds(ctx, release, mode, false));
+  for (const { message } of await listUninstallHolds(await toHoldContext(ctx), mode)) findings.addHold(message);
   await useCluster(ctx, (cluster) => predictUninstall(cluster, ctx.deployed, mode === "Delete"));
 }
 
@@ -125,11 +124,12 @@ async function predictUpdate(
     prediction.renderRef = computeRenderRef({ namespace, name }, merged.applied);
   }
 
-  const mode = selectMode(release);
-  if (mode !== "Manage") return findings.addHold(PASSIVE_HOLDS[mode]);
   const isDeployed = (objects: readonly Unstructured[]) => equalJson(objects, deployed?.objects);
   const isNew = merged.isExact || !merged.isChanged ? !isDeployed(merged.applied) : true;
-  prediction.holds.push(...listHolds(ctx, release, mode, isNew || release.status?.observedSince !== undefined));
+  const renderRef = isNew ? NEW_RENDER : activeRender(release.status)!.renderRef;
+  const rollout = { rendered: { renderRef, revision: "this change", digest: "" }, objects: merged.shown };
+  for (const { message } of await listRolloutHolds(await toHoldContext(ctx), rollout)) findings.addHold(message);
+  if (selectMode(release) !== "Manage") return;
   addImageChanges(findings, changes);
   if (base && deployed && !isDeployed(base.real)) {
     findings.add(
@@ -148,6 +148,13 @@ async function predictUpdate(
     ctx,
     (cluster) => predictRollout(cluster, { before: change.before?.release, base, merged, deployed, probe }),
   );
+}
+
+/** A set gives the Release a new revision after the merge, so what holds or forces its current one does not count. */
+async function toHoldContext(ctx: PredictContext): Promise<HoldContext> {
+  const { [SET_ROLLOUT]: _update, ...annotations } = ctx.release.metadata.annotations ?? {};
+  const release = { ...ctx.release, metadata: { ...ctx.release.metadata, annotations } };
+  return { ...ctx, ...ctx.fleet, release, peers: await ctx.peers.read(), wallTime: ctx.clock.now() };
 }
 
 /** Returns the old side of the diff if there is no Render of the base, as when the change fixes a render error. */

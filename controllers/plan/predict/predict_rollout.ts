@@ -16,9 +16,14 @@ import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts"
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import type { ApplyItem } from "../../../shared/release/desired/items.ts";
-import { applyOverrides, settingsDigest } from "../../../shared/release/desired/desired_state.ts";
-import { mapLimit, type ObjectPreview, type ObjectsInput } from "../../../shared/release/preview/object_preview.ts";
-import { BlockedRolloutError, previewObjects } from "../../../shared/release/preview/preview_rollout.ts";
+import { applyOverrides } from "../../../shared/release/desired/desired_state.ts";
+import { settingsDigest } from "../../../shared/release/desired/plan_apply.ts";
+import {
+  BlockedRolloutError,
+  type ObjectPreview,
+  type ObjectsInput,
+} from "../../../shared/release/preview/object_preview.ts";
+import { previewObjects } from "../../../shared/release/preview/preview_rollout.ts";
 import { checkEdits } from "../../../shared/release/changes/fleet_limit.ts";
 import type { ClusterContext, Rollout } from "./cluster_context.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
@@ -29,11 +34,12 @@ import type { MergedRender } from "./render_change.ts";
 import { type ReportContext, reportPreviews } from "./report_previews.ts";
 import { addRestart } from "./restarts.ts";
 import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 
 type Objects = readonly Unstructured[];
 
 /** The name of a Render that is not stored. */
-const NEW_RENDER = "planned";
+export const NEW_RENDER = "planned";
 
 export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Promise<void> {
   const { release, target, findings, peers } = ctx;
@@ -44,14 +50,14 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
       "a plan does not apply new mutations or ignore rules to objects with Secret data or generated values",
     );
   }
-  const input = createInput(ctx, rollout);
+  const input = await createInput(ctx, rollout);
   const preview = await previewObjects(input).catch((error) => {
     if (!(error instanceof BlockedRolloutError)) throw error;
     findings.add("Reject", undefined, error.message);
   });
   if (!preview) return;
   if (preview.warning) findings.addNotChecked(undefined, preview.warning);
-  findings.addHold(preview.pruneHold);
+  for (const hold of preview.holds) findings.addHold(hold);
   findings.addHold(await findFleetHold(ctx, input, preview.items));
 
   const hooks = listHooks(ctx, input, merged);
@@ -92,7 +98,7 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   for (const note of notes) findings.add("Note", note, note.message);
 }
 
-function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInput> {
+async function createInput(ctx: ClusterContext, rollout: Rollout): Promise<Required<ObjectsInput>> {
   const { release, client, target, signal, peers } = ctx;
   const { before, base, merged: { applied, revision, isExact }, deployed } = rollout;
   const { status = {}, metadata: { namespace = "", name } } = release;
@@ -131,11 +137,10 @@ function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInp
       mask,
     },
     deployed: deployed?.objects ?? [],
-    isDrift: false,
-    isInventoryOnly: false,
     plan: {
       isChanged: (object) => findHidden(object) !== undefined || !equalJson(findCurrent(object), object),
-      readPeers: () => peers.read(target),
+      peers: await peers.read(target),
+      artifacts: ctx.artifacts,
       findGiver: (owner, object) => peers.findGiver(owner, object),
     },
   };

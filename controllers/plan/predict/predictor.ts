@@ -1,4 +1,5 @@
 /** Predicts changes for the plan role, with the code of the Release controller but without its workers and engines. @module */
+import { RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { createBackgroundTargets, createTargets } from "../../../shared/cluster/target/mod.ts";
 import { createEngines, MissingDependencyCache, RenderGate } from "../../../shared/render/pipeline/mod.ts";
@@ -17,6 +18,7 @@ import { predict } from "./predict.ts";
 import { renderChange } from "./render_change.ts";
 import { findSideSource, RenderFailure } from "./side_renderer.ts";
 import { getReleaseInformers, listInformers } from "../../../shared/release/common/informers.ts";
+import { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 
 /** The owner label of a dry run needs a UID, also for a Release that does not exist yet. */
 const PLANNED_UID = "00000000-0000-0000-0000-000000000000";
@@ -41,7 +43,7 @@ export function createPredictor(role: RoleContext): Predictor {
         before: from,
         after: to,
         readsCluster: sides.lookups.length > 0 || sides.readsCapabilities,
-        predict: (peers, signal) => predict({ ...ctx, signal }, change, sides, peers),
+        predict: (peers, signal, fleet) => predict({ ...ctx, fleet, signal }, change, sides, peers),
         async checkReads(edits, signal) {
           const message = await explainChangedRead({ ...ctx, signal }, change, sides, () => edits);
           return message ? { message } : undefined;
@@ -65,6 +67,8 @@ async function createContext(role: RoleContext, cleanup: DisposableStack): Promi
   const targets = options.sharded
     ? own(createTargets({ client, clock, logger, informers, signal, allowExecPlugins, credentialPlugins }))
     : role.targets;
+  const sets = informers.for<ReleaseSet>(RELEASE_SETS);
+  await sets.whenSynced(signal);
   return {
     ...caches,
     client,
@@ -72,6 +76,7 @@ async function createContext(role: RoleContext, cleanup: DisposableStack): Promi
     artifacts,
     signal,
     targets: createBackgroundTargets(targets, { clusters: caches.clusters, clock }),
+    setOrder: new SetOrder({ ...role, ...caches, sets }),
     missingDependencies: new MissingDependencyCache(artifacts),
     engines: own(createEngines({ workers: 1 })),
     pacer: own(new Pacer({ ...caches, clock })),

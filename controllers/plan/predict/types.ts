@@ -1,7 +1,7 @@
-/** How the plan role uses the Release controller's renderer and checks, without importing that role. @module */
+/** The input and the result of the prediction for one Release. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import type { Consequence, NotChecked, PlanDiff, PlanObject } from "../../../shared/api/plan/mod.ts";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { Informer, Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
 import type { NotFetched } from "../../common/mod.ts";
 
@@ -34,7 +34,7 @@ export interface RenderedChange {
   /** Whether the merged side has called `lookup` or may use `.Capabilities`. */
   readsCluster: boolean;
   /** Reads the cluster and sends dry runs. It also reports why a side could not be rendered. */
-  predict(peers: readonly PlannedPeer[], signal: AbortSignal): Promise<Prediction>;
+  predict(peers: readonly PlannedPeer[], signal: AbortSignal, fleet?: PlannedFleet): Promise<Prediction>;
   /** Explains how the merged side reads the edits of Releases that were not among its peers, if it does. */
   checkReads(edits: ClusterEdits, signal: AbortSignal): Promise<ChangedRead | undefined>;
 }
@@ -62,6 +62,13 @@ export interface PlannedPeer {
   /** The `before` of its {@link RenderedChange}. */
   before?: readonly Unstructured[] | undefined;
   isUninstalled?: boolean;
+}
+
+/** The Releases on all clusters, as the change leaves them. */
+export interface PlannedFleet {
+  releases: Informer<Release>;
+  /** The keys of those that the change affects, and that are not going to deploy it by themselves. */
+  held: ReadonlySet<string>;
 }
 
 export interface Prediction {

@@ -7,9 +7,10 @@ import { hasSecretInputs, isPrerequisite, tryGetRender } from "../../../shared/r
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findLive } from "../../../shared/release/changes/live.ts";
-import { mapLimit, type ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
+import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import { listGuesses, SUBSTITUTE } from "./guesses.ts";
 import type { ClusterContext, Rollout } from "./cluster_context.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 
 type Objects = readonly Unstructured[];
 

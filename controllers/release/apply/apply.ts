@@ -2,7 +2,7 @@
 import { applyRank } from "../../../shared/render/pipeline/mod.ts";
 import { type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
-import { groupByRank } from "../common/group_by_rank.ts";
+import { groupByRank } from "../../../shared/release/common/group_by_rank.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import type { AppliedReason } from "../../../shared/api/state/mod.ts";

@@ -6,7 +6,8 @@ import { formatList } from "../../../shared/base/format/mod.ts";
 import { hasSucceeded } from "../../../shared/release/common/queries.ts";
 import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { RolloutContext } from "../context.ts";
-import { decideHandovers, describeWaits } from "../../../shared/release/changes/handover.ts";
+import { decideHandovers } from "../../../shared/release/changes/handover.ts";
+import { describeWaits } from "../../../shared/release/changes/change_set.ts";
 
 /**
  * Records whether another Release may take over an autoscaler that was removed from the Render. If so, the workload
@@ -17,13 +18,13 @@ export async function checkMovingAutoscalers(
   ctx: RolloutContext,
   stale: readonly ManagedEntry[],
 ): Promise<Blocked | undefined> {
-  const { release, status, rendered, applyCache } = ctx;
+  const { release, status, applyCache } = ctx;
   const removed = stale.filter(isAutoscaler);
   applyCache.hasMovingAutoscaler = false;
   if (removed.length === 0 || !release.spec.prune) return undefined;
-  const decisions = await decideHandovers(ctx, removed, rendered);
+  const decisions = await decideHandovers(ctx, removed);
   applyCache.hasMovingAutoscaler = decisions.size > 0;
-  const { pending } = describeWaits(removed, decisions, rendered.revision);
+  const { pending } = describeWaits(decisions);
   const waits = pending.length > 0 && applyCache.results.size === 0 && !hasSucceeded(status);
   return waits ? new Blocked("Progressing", formatList(pending), POLL_MS) : undefined;
 }

@@ -1,6 +1,6 @@
 /** Cached progress of pruning and deletion. @module */
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import type { PruneResult } from "../../../shared/release/changes/prune.ts";
+import type { Blocked } from "../../../shared/release/common/blocked.ts";
 
 /** The cached prune state of one Release. Losing it repeats requests and events, but changes no decision. */
 export class PruneCache {
@@ -18,4 +18,17 @@ export class PruneCache {
   recovered: ManagedEntry[] | undefined;
   /** Whether the deletion is complete except for removing the finalizer. */
   isUninstalled = false;
+}
+
+export interface PruneResult {
+  /** IDs of the entries that leave the inventory: deleted, orphaned or handed over. */
+  removed: Set<string>;
+  /** Objects that are being deleted, with the reason for the delay. The rollout waits for them. */
+  pending: string[];
+  /** Objects that a guard is holding, with the reason. The rollout succeeds without their deletion. */
+  held: string[];
+  /** Set if nothing can be deleted until a user confirms the prune or changes the source. */
+  blocked?: Blocked | undefined;
+  /** Requeue delay in ms. */
+  requeueAfter?: number | undefined;
 }

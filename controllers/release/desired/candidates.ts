@@ -10,8 +10,7 @@ import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
 import { renderInputs } from "../../../shared/release/render/renderer.ts";
 import { currentArtifact, type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
 import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
-import { findPinnedRender } from "./pin.ts";
-import type { Candidate } from "../../../shared/release/desired/desired_state.ts";
+import { type Candidate, findPinnedRender } from "../../../shared/release/desired/desired_state.ts";
 import { loadSource, type SourceContext } from "../../../shared/release/render/render_release.ts";
 
 export type CandidateContext =

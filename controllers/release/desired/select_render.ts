@@ -7,7 +7,12 @@ import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pip
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { getGeneratorRevisions } from "../../../shared/hub/parent/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { conditionStatus, isSyncRequested } from "../../../shared/release/common/queries.ts";
+import {
+  conditionStatus,
+  hasSucceeded,
+  isActionRunning,
+  isSyncRequested,
+} from "../../../shared/release/common/queries.ts";
 import type { ConnectedCluster } from "../../../shared/release/common/access.ts";
 import { rolloutAction } from "./action.ts";
 import { appliedCandidate, type CandidateContext, fallbackCandidate, preferredCandidate } from "./candidates.ts";
@@ -22,9 +27,10 @@ import { currentArtifact, getRevisions } from "../../../shared/release/render/so
 import { type ApplyItem, resolveItems } from "../../../shared/release/desired/items.ts";
 import { findLegacySyncHooks } from "../../../shared/release/desired/legacy_hooks.ts";
 import { ParentPending } from "./parent.ts";
-import { findSettledRender, planApply, type SettledContext } from "./plan_apply.ts";
+import { planApply } from "../../../shared/release/desired/plan_apply.ts";
 import { checkRolledBack, withoutMovedObjects } from "./rollback.ts";
 import type { Selection } from "./selection.ts";
+import type { Uses } from "../context.ts";
 
 type SelectContext = CandidateContext & SettledContext;
 
@@ -137,4 +143,27 @@ async function prepare(
 function withoutHandedOver(items: ApplyItem[], inventory: ReleaseInventory | undefined): ApplyItem[] {
   const listed = new Set(managedEntries(inventory).map(entryId));
   return inventory ? items.filter((item) => listed.has(item.id)) : items;
+}
+
+export type SettledContext = Uses<
+  "release" | "status" | "now" | "wallTime" | "syncRequest" | "inventory" | "applyCache" | "driftCache"
+>;
+
+/**
+ * Returns the name of the Render for these inputs if it is settled: fully applied, with no pruning, hooks or drift
+ * correction pending. A settled Render does not have to be loaded.
+ */
+export function findSettledRender(ctx: SettledContext, inputs: string, cluster: ConnectedCluster): string | undefined {
+  const { release, status, applyCache: { settled, results }, driftCache } = ctx;
+  if (settled?.inputs !== inputs || isActionRunning(status)) return undefined;
+  if (cluster.identity && cluster.identity !== status.clusterIdentity) return undefined;
+  const { renderRef } = settled;
+  const entries = managedEntries(ctx.inventory());
+  const isSettled = planApply(ctx, renderRef, cluster.change).scope === "Drifted" &&
+    ctx.applyCache.findUnproven(entries).size === 0 &&
+    entries.length === results.size && entries.every((entry) => entry.renderRef === renderRef) &&
+    (hasSucceeded(status) || entries.every((entry) => entry.state !== "Missing")) &&
+    status.appliedGeneration === release.metadata.generation &&
+    driftCache.due(ctx, entries).length === 0 && !driftCache.arePrerequisitesDue(ctx);
+  return isSettled ? renderRef : undefined;
 }

@@ -25,10 +25,8 @@ import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../../shared/release/
 import { toObjectKey } from "../../../shared/release/common/object_key.ts";
 import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { checkDependents, checkHigherWaves } from "../../../shared/release/gates/deletion_order.ts";
-import { checkFrozenUninstall } from "../../../shared/release/gates/freeze.ts";
-import type { Gate } from "../gates/gate.ts";
-import { checkDeletion } from "../gates/restore.ts";
+import type { Mode } from "./mode.ts";
+import { checkDeletion } from "../restore/restore.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
 import { removeNamespace, uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
@@ -37,7 +35,8 @@ import { describeRecovery } from "../prune/remove_all.ts";
 import { findByOwnerLabel } from "../../../shared/release/changes/untracked.ts";
 import { orphanEntries } from "../prune/remove.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
-import type { Mode } from "./mode.ts";
+import { DELETION_GATES, findFirstHold } from "../../../shared/release/gates/gates.ts";
+import { isRetired } from "../../../shared/release/changes/delete_hooks.ts";
 
 type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries" | "status">;
 
@@ -47,12 +46,10 @@ export const deleteMode: Mode<Release> = {
     return Promise.resolve({ subject: ctx.release });
   },
 
-  gates: [
-    checkDeletion,
-    whileUninstalling(checkFrozenUninstall),
-    whileUninstalling(checkHigherWaves),
-    whileUninstalling(checkDependents),
-  ],
+  findHold(ctx, release) {
+    const deletesObjects = !isOrphaned(release) && !ctx.pruneCache.isUninstalled;
+    return findFirstHold(ctx, { Restore: checkDeletion, ...deletesObjects && DELETION_GATES }, release);
+  },
 
   async act(ctx, decision) {
     if (decision.blocked?.reason === "RestoreBlocked") return { blocked: decision.blocked };
@@ -61,14 +58,6 @@ export const deleteMode: Mode<Release> = {
     return blocked && { blocked: describeDelay(ctx, blocked) };
   },
 };
-
-/**
- * Skips the gate if the Release orphans its objects or has already removed them. A freeze and the deletion order matter
- * only while objects have to be deleted.
- */
-function whileUninstalling(gate: Gate<Release>): Gate<Release> {
-  return (ctx, release) => isOrphaned(release) || ctx.pruneCache.isUninstalled ? undefined : gate(ctx, release);
-}
 
 /**
  * Returns what to report for an unfinished deletion, with a hint on how to orphan the objects if it seems stuck. After
@@ -151,9 +140,7 @@ async function removeObjects(
   if (entries instanceof Blocked) return entries;
   // An earlier process finished everything except removing the finalizer.
   if (!inventory && entries.length === 0) return undefined;
-  const isRetired = entries.length === 0 &&
-    (release.spec.desiredState === "Retired" || release.status?.interruptedBy === "Retirement");
-  let hooks = isRetired ? undefined : await loadDeleteHooks(ctx);
+  let hooks = isRetired(release, entries.length) ? undefined : await loadDeleteHooks(ctx);
   if (hooks instanceof Blocked) return hooks;
   const work = await omitTerminatingNamespace(ctx, { entries, hooks });
   hooks = work.hooks;

@@ -6,19 +6,13 @@ import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import { type DesiredState, isSettled, type SettledState } from "../../../shared/release/desired/desired_state.ts";
 import { selectRender } from "../desired/select_render.ts";
-import { checkFreeze } from "../../../shared/release/gates/freeze.ts";
-import type { Gate } from "../gates/gate.ts";
-import { checkGrantedObjects } from "../../../shared/release/gates/granted_objects.ts";
-import { checkHubObjects } from "../../../shared/release/gates/hub_objects.ts";
-import { checkApproval } from "../../../shared/release/gates/manual_sync.ts";
-import { checkOrderIsPossible, checkPredecessors } from "../../../shared/release/gates/predecessors.ts";
-import { checkPromotion } from "../../../shared/release/gates/promotion.ts";
-import { awaitSource, checkRollout, needsFullApply } from "../gates/restore.ts";
+import type { Mode } from "./mode.ts";
+import { checkOrderIsPossible } from "../../../shared/release/gates/predecessors.ts";
+import { awaitSource, checkRollout, needsFullApply } from "../restore/restore.ts";
 import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
 import { storeReviewedRender } from "../next_render.ts";
 import { checkPreconditions } from "../preconditions.ts";
 import { checkUninstallingEdits } from "../prune/prune.ts";
-import { checkLeavingOwners } from "../../../shared/release/gates/leaving_owner.ts";
 import { reconcileRollout } from "../rollout/rollout.ts";
 import { evaluateSettled } from "../rollout/settled.ts";
 import { computeStatus } from "../status/compute.ts";
@@ -26,19 +20,11 @@ import type { Outcome } from "../status/outcome.ts";
 import { recordStart } from "../status/start.ts";
 import { withRenderReports } from "../status/waiting.ts";
 import { confirmTimeout } from "./confirm_timeout.ts";
-import type { Mode } from "./mode.ts";
 import { continueObservation } from "./observe.ts";
 import { storeRender } from "../retention.ts";
+import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/release/gates/gates.ts";
 
 type Subject = DesiredState | SettledState;
-
-/**
- * Skips the gate for a settled Render, which is one that is fully applied and needs no work. It passed the gate when it
- * was applied, and this reconcile sends none of its objects.
- */
-function unlessSettled(gate: Gate<DesiredState>): Gate<Subject> {
-  return (ctx, subject) => isSettled(subject) ? undefined : gate(ctx, subject);
-}
 
 export const manageMode: Mode<Subject> = {
   async select(ctx) {
@@ -49,17 +35,15 @@ export const manageMode: Mode<Subject> = {
     return await withRenderReports(ctx, () => selectRender(ctx, cluster));
   },
 
-  gates: [
-    checkOrderIsPossible,
-    unlessSettled(({ release }, { objects, cluster }) => checkHubObjects(objects, release, !!cluster.target.grant)),
-    unlessSettled(({ release }, { objects, cluster }) => checkGrantedObjects(objects, release, cluster.target)),
-    unlessSettled((ctx, { rendered }) => checkApproval(ctx, rendered)),
-    unlessSettled(checkFreeze),
-    unlessSettled(checkPromotion),
-    unlessSettled(checkPredecessors),
-    unlessSettled(checkLeavingOwners),
-    unlessSettled(checkRollout),
-  ],
+  async findHold(ctx, subject) {
+    // A settled Render passed the gates when it was applied, and this reconcile sends none of its objects.
+    if (isSettled(subject)) return checkOrderIsPossible(ctx, subject);
+    const invalid = await findFirstHold(ctx, RENDER_GATES, {
+      objects: subject.objects,
+      target: subject.cluster.target,
+    });
+    return invalid ?? await findFirstHold(ctx, ROLLOUT_GATES, subject) ?? await checkRollout(ctx, subject);
+  },
 
   async act(ctx, { subject, blocked }) {
     // `spec.observeOnly` was removed, but the first rollout is blocked. The Release keeps observing until it can start.

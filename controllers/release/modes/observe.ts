@@ -23,15 +23,14 @@ import { preferredCandidate } from "../desired/candidates.ts";
 import { resolveItems } from "../../../shared/release/desired/items.ts";
 import { applyOverrides } from "../../../shared/release/desired/desired_state.ts";
 import { awaitArtifact } from "../desired/select_render.ts";
-import { type Gate, passGates } from "../gates/gate.ts";
-import { checkGrantedObjects } from "../../../shared/release/gates/granted_objects.ts";
+import type { Mode } from "./mode.ts";
 import { replaceNext } from "../next_render.ts";
 import { checkPreconditions } from "../preconditions.ts";
 import { getTarget } from "../../../shared/release/common/access.ts";
 import { loadOrRecoverEntries } from "../prune/remove_all.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import type { Outcome } from "../status/outcome.ts";
-import type { Mode } from "./mode.ts";
+import { RENDER_GATES } from "../../../shared/release/gates/gates.ts";
 
 interface Observed {
   target: Target;
@@ -40,17 +39,13 @@ interface Observed {
   objects: readonly Unstructured[];
 }
 
-const GATES: readonly Gate<Observed>[] = [
-  ({ release }, { objects, target }) => checkGrantedObjects(objects, release, target),
-];
-
 export const observeMode: Mode<Observed> = {
   async select(ctx) {
     const cluster = await checkPreconditions(ctx);
     return { subject: cluster instanceof Blocked ? cluster : await selectObserved(ctx) };
   },
 
-  gates: GATES,
+  findHold: RENDER_GATES.Grant,
 
   async act(ctx, { subject, blocked }) {
     if (subject) return await observe(ctx, subject);
@@ -66,7 +61,10 @@ export const observeMode: Mode<Observed> = {
  */
 export async function continueObservation(ctx: ReconcileContext, blocked: Blocked): Promise<Outcome> {
   if (reasonHas(blocked.reason, "targetUnavailable")) return { blocked };
-  const subject = await catchTargetErrors(ctx.release, async () => passGates(ctx, GATES, await selectObserved(ctx)));
+  const subject = await catchTargetErrors(ctx.release, async () => {
+    const selected = await selectObserved(ctx);
+    return selected instanceof Blocked ? selected : await observeMode.findHold(ctx, selected) ?? selected;
+  });
   const outcome = subject instanceof Blocked ? { blocked: subject } : await observe(ctx, subject);
   // Tell the other Releases on the cluster that this one has rendered the revision. One of them may wait for that
   // before it prunes, while this Release's takeover waits for it.

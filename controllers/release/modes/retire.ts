@@ -8,8 +8,7 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
 import type { Uses } from "../context.ts";
-import { checkFrozenUninstall } from "../../../shared/release/gates/freeze.ts";
-import { checkRetirement } from "../gates/restore.ts";
+import { checkRetirement } from "../restore/restore.ts";
 import { writeRecords } from "../hooks/context.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import type { ActionProgress } from "../lifecycle/progress.ts";
@@ -17,10 +16,11 @@ import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
 import { checkPreconditions } from "../preconditions.ts";
 import type { ConnectedCluster } from "../../../shared/release/common/access.ts";
 import type { Mode } from "./mode.ts";
+import { findFirstHold, RETIREMENT_GATES } from "../../../shared/release/gates/gates.ts";
 
 export const retireMode: Mode<ConnectedCluster> = {
   select: async (ctx) => ({ subject: await checkPreconditions(ctx) }),
-  gates: [checkRetirement, checkFrozenUninstall],
+  findHold: (ctx, cluster) => findFirstHold(ctx, { Restore: checkRetirement, ...RETIREMENT_GATES }, cluster),
   async act(ctx, { subject, blocked }) {
     if (!subject) return { blocked };
     const outcome = await catchTargetErrors(ctx.release, () => retire({ ...ctx, target: subject.target }));

@@ -7,13 +7,7 @@
  * @module
  */
 import { formatOwner, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
-import {
-  DiscoveryError,
-  keyOf,
-  type KubeClient,
-  StatusError,
-  type Unstructured,
-} from "../../../shared/kube/client/mod.ts";
+import { DiscoveryError, keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { loadRedactor } from "../../../shared/render/pipeline/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import {
@@ -34,13 +28,7 @@ import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../../shared/hub/source_use/mod.ts";
 import { getTarget, type TargetDeps } from "../../../shared/release/common/access.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
-import {
-  findInRender,
-  listEntryIds,
-  type PeerClaims,
-  planHandover,
-  type Revision,
-} from "../../../shared/release/changes/handover.ts";
+import { findClaims, type Revision } from "../../../shared/release/changes/handover.ts";
 import { locateEntry } from "../../../shared/release/changes/live.ts";
 
 export type HandoverContext = Uses<"release" | "client" | "peers" | "target" | "events" | "signal">;
@@ -56,29 +44,23 @@ interface HandoverResult {
  * Hands over the objects that are in a peer's active Render. This must not wait for the Release's own apply, or two Releases
  * that exchange objects would deadlock.
  *
- * @param renderClient if set, objects in a peer's `status.next` are handed over too, because an uninstall cannot wait
+ * @param includesNext whether objects in a peer's `status.next` are handed over too, because an uninstall cannot wait
  * @throws TargetError, TransportError when the target cannot be reached
  */
 export async function handOver(
   ctx: HandoverContext,
   stale: readonly ManagedEntry[],
-  renderClient?: KubeClient,
+  includesNext = false,
 ): Promise<HandoverResult> {
   const result: HandoverResult = { ids: new Set(), handoverErrors: new Map() };
   if (stale.length === 0) return result;
   const { release, peers, target, events, signal } = ctx;
-  const others = peers.list(release);
-  const listed: PeerClaims[] = others.map((peer) => ({ name: keyOf(peer.release), ids: listEntryIds(peer) }));
-  for (const { release: other } of renderClient ? others : []) {
-    const renderRef = other.status?.next?.renderRef;
-    if (renderRef) listed.push({ name: keyOf(other), ids: await findInRender(other, renderRef, stale, renderClient!) });
-  }
-  const decisions = planHandover(new Set(stale.map(entryId)), listed, false);
-  const names = new Map(others.map((peer) => [keyOf(peer.release), peer.release]));
+  const names = new Map(peers.list(release).map((peer) => [keyOf(peer.release), peer.release]));
+  const claims = await findClaims(ctx, stale, includesNext);
   const handedOver = new Map<string, string[]>();
-  await forEachLimit(stale.filter((entry) => decisions.has(entryId(entry))), async (entry) => {
+  await forEachLimit(stale.filter((entry) => claims.has(entryId(entry))), async (entry) => {
     const id = entryId(entry);
-    const name = (decisions.get(id) as { to: string }).to;
+    const name = claims.get(id)!;
     try {
       const location = await locateEntry(entry, target);
       const options = { ...impersonation(release), signal, to: names.get(name)! };

@@ -1,22 +1,27 @@
 /** Prunes the objects that were removed from the Render. @module */
 import { durationMs, pruneToken, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import { isSyncHook, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { canCheckPeers, checkPruneLimit, type PruneResult } from "../../../shared/release/changes/prune.ts";
+import {
+  checkAllowEmpty,
+  checkPruneLimit,
+  decidePrune,
+  findPruneObstacle,
+} from "../../../shared/release/changes/prune.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { objectCounter } from "../common/metrics.ts";
 import { deletionPollDelay, earliestRequeue, POLL_MS, requeueDelay } from "../../../shared/release/common/requeue.ts";
 import type { RolloutContext, Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/items.ts";
-import { isPruneFrozen } from "../../../shared/release/common/queries.ts";
 import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { checkEdits } from "../../../shared/release/changes/fleet_limit.ts";
-import { decideHandovers, describeWaits } from "../../../shared/release/changes/handover.ts";
 import { handOver } from "./handover.ts";
 import { findContent, type RemoveContext, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
 import { orphanEntries, removeEntries } from "./remove.ts";
 import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
+import type { PruneResult } from "../caches/prune_cache.ts";
+import { describeWaits, selectEntries } from "../../../shared/release/changes/change_set.ts";
 
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {
@@ -43,42 +48,30 @@ export async function prune(
   stale: readonly ManagedEntry[],
   handoverErrors: ReadonlyMap<string, string>,
 ): Promise<PruneResult> {
-  const { release, rendered } = ctx;
   ctx.pruneCache.blockerPolls = 0;
-  if (items.length === 0 && !release.spec.allowEmpty && !ctx.objects.some(isSyncHook)) {
-    const message =
-      `${rendered.revision} has no objects; nothing is deleted (${formatCount(stale.length, "object")} would be). ` +
-      "Fix the source, or set spec.allowEmpty: true to delete them and any data in them";
-    return { removed: new Set(), pending: [], held: [], blocked: { reason: "EmptyRender", message } };
-  }
-  if (isPruneFrozen(ctx.status) || !canCheckPeers(rendered)) {
-    const when = isPruneFrozen(ctx.status) ? "the freeze has ended" : "a commit can be rolled out again";
-    const text = `${formatList(stale.map(formatObjectRef))}, once ${when}`;
-    return { removed: new Set(), pending: [], held: [text] };
-  }
-  const entries = stale.filter((entry) => !handoverErrors.has(entryId(entry)));
-  if (!release.spec.prune) {
-    await orphanEntries(entries, ctx);
-    return { removed: new Set(entries.map(entryId)), pending: [...handoverErrors.values()], held: [] };
-  }
-  const decisions = await decideHandovers(ctx, entries, rendered);
+  const blocked = checkAllowEmpty(ctx, items, stale);
+  if (blocked) return { removed: new Set(), pending: [], held: [], blocked };
+  const changes = await decidePrune(ctx, stale.filter((entry) => !handoverErrors.has(entryId(entry))));
+  const kept = selectEntries(changes, "Keep");
+  await orphanEntries(kept, ctx);
   // A peer may have claimed objects since this reconcile started.
-  const handover = await handOver(ctx, entries.filter((entry) => "to" in (decisions.get(entryId(entry)) ?? {})));
-  const waiting = entries.filter((entry) => decisions.has(entryId(entry)) && !handover.ids.has(entryId(entry)));
-  const unclaimed = entries.filter((entry) => !decisions.has(entryId(entry)) && !findContent(entry, waiting));
-  const waits = describeWaits(waiting, decisions, rendered.revision);
-  const result = await pruneWithBackoff(ctx, items, unclaimed);
-  // No event reports that the parent has created a child or dropped it, and the parent may be in another shard.
-  const awaitsChild = decisions.values().some((decision) =>
-    "reason" in decision && decision.reason === "ChildNotCreated"
+  const handover = await handOver(ctx, selectEntries(changes, "HandOver"));
+  const stuck = selectEntries(changes, "HandOver").filter((entry) => !handover.ids.has(entryId(entry)));
+  const result = await pruneWithBackoff(
+    ctx,
+    items,
+    selectEntries(changes, "Delete").filter((entry) => !findContent(entry, stuck)),
   );
-  const reportMs = reportWaits(ctx, [...waits.pending, ...waits.held]);
+  const waits = describeWaits(changes);
+  // No event reports that a parent has created or dropped a child, or that a set has stored a preview.
+  const isUnsure = changes.values().some((change) => change.action === "Wait" && change.reason === "MayBeClaimed");
+  const reportMs = reportWaits(ctx, findPruneObstacle(ctx) ? [] : [...waits.pending, ...waits.held]);
   return {
     ...result,
-    removed: result.removed.union(handover.ids),
+    removed: new Set([...result.removed, ...handover.ids, ...kept.map(entryId)]),
     pending: [...result.pending, ...handoverErrors.values(), ...handover.handoverErrors.values(), ...waits.pending],
     held: [...result.held, ...waits.held],
-    requeueAfter: earliestRequeue(result.requeueAfter, reportMs, awaitsChild ? POLL_MS : undefined),
+    requeueAfter: earliestRequeue(result.requeueAfter, reportMs, isUnsure ? POLL_MS : undefined),
   };
 }
 
@@ -128,8 +121,8 @@ async function pruneEntries(
     manifests: await loadLastManifests(entries, release, client),
     desired: items,
   };
-  const blocked = await checkPruneLimit(ctx, entries, options);
-  if (blocked) return blocked;
+  const limit = await checkPruneLimit(ctx, entries, options);
+  if (limit) return { removed: new Set(), ...describeWaits(limit.changes), blocked: limit.blocked };
   const { done, orphaned, pending, held, failed } = await removeEntries(ctx, entries, options);
   const deleted = done.filter((entry) => !orphaned.has(entry)).map(formatObjectRef);
   objectCounter(metrics).inc({ result: "pruned" }, deleted.length);

@@ -1,5 +1,4 @@
 /** Removes all objects of a Release that is deleted or retired. @module */
-import { goesToHub } from "../../../shared/api/mod.ts";
 import { entryId, formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { deletionPollDelay, requeueDelay } from "../../../shared/release/common/requeue.ts";
@@ -10,6 +9,7 @@ import type { RemoveContext } from "../../../shared/release/changes/removal.ts";
 import { removeEntries } from "./remove.ts";
 import { findPendingPeers } from "./successor.ts";
 import { findByOwnerLabel, type Recovery } from "../../../shared/release/changes/untracked.ts";
+import { decideUninstall, explainKept, selectEntries } from "../../../shared/release/changes/change_set.ts";
 
 export type RemoveAllContext = RemoveContext & Uses<"now" | "wallTime" | "events" | "pruneCache">;
 
@@ -41,21 +41,22 @@ export async function removeAll(
   const { ids } = pruneCache.removed;
   const remaining = () => all.filter((entry) => !ids.has(entryId(entry)));
   // Objects in the hub stay, with their owner labels, so that recreating or resuming the Release adopts them again.
-  const inHub = remaining().filter((entry) => goesToHub(release, entry.group));
-  for (const entry of inHub) ids.add(entryId(entry));
-  if (inHub.length > 0) {
-    const names = formatList(inHub.map(formatObjectRef));
+  const changes = decideUninstall(release, remaining(), false);
+  for (
+    const [reason, kept] of Map.groupBy(selectEntries(changes, "Keep"), (entry) => explainKept(changes.get(entry)!))
+  ) {
+    for (const entry of kept) ids.add(entryId(entry));
     events.event(
       release,
       "Normal",
       "KeptOnDeletion",
-      `Did not delete ${names}: objects in the hub are deleted only by pruning`,
+      `Did not delete ${formatList(kept.map(formatObjectRef))}: ${reason}`,
     );
   }
   // Look for pending peers before the handover. A peer that renders between the two steps is then either still awaited
   // or receives its objects. In the opposite order, both steps could miss it.
   const awaited = findPendingPeers(ctx);
-  const handover = await handOver(ctx, remaining(), client);
+  const handover = await handOver(ctx, remaining(), true);
   for (const id of handover.ids) ids.add(id);
   if (awaited.length > 0 && ids.size < all.length) {
     return {

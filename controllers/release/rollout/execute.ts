@@ -5,7 +5,6 @@ import { PROGRESS_DELAY_MS } from "../../../shared/status/release/mod.ts";
 import { isRejected } from "../apply/apply.ts";
 import { recheckHealth } from "../apply/recheck_health.ts";
 import { type SendContext, sendObjects } from "../apply/send.ts";
-import type { PruneResult } from "../../../shared/release/changes/prune.ts";
 import { hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
 import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
 import type { RolloutContext, Uses } from "../context.ts";
@@ -19,6 +18,7 @@ import { awaitPendingHandovers, dropEntries } from "../prune/handover.ts";
 import { prune, type StaleObjects } from "../prune/prune.ts";
 import { nextStep, type ObjectState, type RolloutState, type Step } from "./plan.ts";
 import { findUnusableHealth } from "./usable_health.ts";
+import type { PruneResult } from "../caches/prune_cache.ts";
 
 /** A rollout yields after this many objects or this time, so that it reports progress and a newer commit can supersede it. */
 const MAX_OBJECTS_PER_RECONCILE = 250;

@@ -6,7 +6,7 @@ import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod
 import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
-import { isConfirmed } from "../../../shared/release/changes/limit.ts";
+import { isConfirmed } from "../../../shared/release/changes/fleet_limit.ts";
 import {
   addHealthStates,
   computeWaves,
@@ -19,6 +19,7 @@ import {
   type Wave,
 } from "./evaluate.ts";
 import { findUnusableHealth } from "./usable_health.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 
 export interface RolloutResult {
   applied: { reason: AppliedReason; message: string };
@@ -29,6 +30,8 @@ export interface RolloutResult {
   completed: { renderRef: string; source: ReleaseStatus["source"] } | undefined;
   /** The new `status.corrections`, or undefined to keep them. */
   corrections?: ReleaseStatus["corrections"];
+  /** The new `status.unpruned`. */
+  unpruned?: string | undefined;
   requeueAfter: number | undefined;
   /** Whether OnFailure hooks are still running, which a retry or a rollback must not cut short. */
   awaitsFailureHooks?: boolean;
@@ -102,5 +105,6 @@ export function toRolloutResult(
   const isDeleting = pruning?.pending.length && hasSucceeded(status) && isConfirmed(ctx.release, status);
   if (isDeleting && applied.reason === "Applied") result.applied = { reason: "Progressing", message: applied.message };
   const requeueAfter = earliestRequeue(result.requeueAfter, verdict.requeueAfter);
-  return { ...result, waves, verdict, requeueAfter, healthOutage: ctx.healthOutage };
+  const unpruned = pruning?.held.length ? formatList(pruning.held) : undefined;
+  return { ...result, unpruned, waves, verdict, requeueAfter, healthOutage: ctx.healthOutage };
 }

@@ -9,7 +9,6 @@ import { selectObjects } from "../apply/select.ts";
 import { selectUnchanged } from "../apply/unchanged.ts";
 import { awaitsDependency } from "../caches/apply_cache.ts";
 import { correctsDrift } from "../caches/drift_cache.ts";
-import type { PruneResult } from "../../../shared/release/changes/prune.ts";
 import type { Blocked } from "../../../shared/release/common/blocked.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { earliestRequeue, POLL_MS, requeueDelay } from "../../../shared/release/common/requeue.ts";
@@ -23,6 +22,7 @@ import { executePlan, type Execution, startHooksInNamespaces } from "./execute.t
 import { writeInventory } from "./inventory.ts";
 import type { Step } from "./plan.ts";
 import { rolloutEntries, type RolloutResult, toRolloutResult } from "./result.ts";
+import type { PruneResult } from "../caches/prune_cache.ts";
 
 /** Server errors fail the rollout after this many attempts in a row, which takes about a minute. */
 const MAX_TRANSIENT_ATTEMPTS = 4;

@@ -3,7 +3,7 @@ import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { entryId, entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { summarizeApply } from "../apply/apply.ts";
 import type { Uses } from "../context.ts";
-import type { SettledContext } from "../desired/plan_apply.ts";
+import type { SettledContext } from "../desired/select_render.ts";
 import type { SettledState } from "../../../shared/release/desired/desired_state.ts";
 import { rolloutEntries, type RolloutResult, toRolloutResult } from "./result.ts";
 

@@ -129,6 +129,7 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   const { status, release } = builder;
   const { waves, verdict, entries, completed, corrections } = rollout;
   status.waves = waves;
+  status.unpruned = rollout.unpruned;
   if (corrections && !equalJson(corrections, status.corrections)) {
     status.corrections = corrections;
     status.history = appendOperations(status.history, [{ trigger: "DriftCorrection" }], builder.now);

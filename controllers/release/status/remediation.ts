@@ -24,7 +24,7 @@ import {
 } from "../../../shared/release/common/queries.ts";
 import { activePin, isRollbackReason, reasonHas } from "../../../shared/api/state/mod.ts";
 import { POLL_MS } from "../../../shared/release/common/requeue.ts";
-import { overridesDigest } from "../../../shared/release/desired/desired_state.ts";
+import { overridesDigest } from "../../../shared/release/desired/plan_apply.ts";
 import { inputsDigest, rolloutSettingsDigest } from "../desired/rollback.ts";
 import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";

@@ -126,6 +126,7 @@ export const releaseStatus = z.object({
   interruptedBy: z.enum(["Suspend", "Retirement", "Remediation"]).optional().describe(
     "Why the rollout has to start again when the Release continues.",
   ),
+  unpruned: z.string().optional().describe("The objects whose deletion is held, and what each waits for."),
   degradedBeforeRollout: atomicList(z.string()).optional().describe(
     "Objects that were already degraded and that this rollout has not changed. They fail it only at its timeout.",
   ),

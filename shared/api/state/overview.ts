@@ -196,6 +196,8 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
       return { hold, message: describeFreeze(state.release.spec.cluster.name, status.freeze!) };
     case "Observed":
       return explainObservation(state);
+    case "Unpruned":
+      return { hold, message: `Removed from the source, but not deleted: ${status.unpruned}` };
     case "Behind":
       return explainPendingRevision(state);
   }

@@ -35,7 +35,17 @@ export interface ConditionState {
 export type StoredCondition = NonNullable<NonNullable<Release["status"]>["conditions"]>[number];
 
 /** What keeps a Release from running the newest revision of its source as it was rendered. */
-export const HOLDS = ["Paused", "Stopped", "Retired", "Observed", "Pinned", "Mutated", "Frozen", "Behind"] as const;
+export const HOLDS = [
+  "Paused",
+  "Stopped",
+  "Retired",
+  "Observed",
+  "Pinned",
+  "Mutated",
+  "Frozen",
+  "Behind",
+  "Unpruned",
+] as const;
 export type Hold = typeof HOLDS[number];
 
 export interface ReleaseState {
@@ -86,6 +96,7 @@ export function readReleaseState(release: Release, staleness: Staleness = {}): R
     Mutated: status?.mutations?.length,
     Frozen: status?.freeze,
     Behind: mode === "Manage" && findPendingRevision(release) !== undefined,
+    Unpruned: mode === "Manage" && status?.unpruned,
   };
   return {
     release,

@@ -33,3 +33,12 @@ export async function forEachLimit<T>(
 export function inParallel<T>(items: readonly T[], task: (item: T) => Promise<void>, limit = 16): Promise<void> {
   return forEachLimit(items, task, { limit, isolatesErrors: true });
 }
+
+/** Like {@link forEachLimit}, and returns the results in order. */
+export async function mapLimit<T, R>(values: readonly T[], convert: (value: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  await forEachLimit([...values.entries()], async ([index, value]) => {
+    results[index] = await convert(value);
+  });
+  return results;
+}

@@ -3,7 +3,7 @@ export * from "./clock.ts";
 export * from "./logger.ts";
 export * from "./metrics.ts";
 export { Backoff, backoffDelay, type BackoffOptions } from "./backoff.ts";
-export { forEachLimit, inParallel } from "./concurrency.ts";
+export { forEachLimit, inParallel, mapLimit } from "./concurrency.ts";
 export { escapeControls } from "../format/mod.ts";
 export { PausableTimer, pauseTimers } from "./pausable_timer.ts";
 export { redactText } from "./redact.ts";

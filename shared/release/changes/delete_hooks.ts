@@ -100,3 +100,8 @@ export function selectDeleteHooks(
     ? overridden
     : selectHooks(overridden.objects, ["PreDelete", "PostDelete"], "Upgrade");
 }
+
+/** Whether a retirement has already removed the objects, and run the delete hooks. */
+export function isRetired({ spec, status }: Release, objectCount: number): boolean {
+  return objectCount === 0 && (spec.desiredState === "Retired" || status?.interruptedBy === "Retirement");
+}

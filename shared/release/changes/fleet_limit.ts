@@ -1,5 +1,5 @@
 /** Implements `spec.hub.maxDelete`, which keeps one commit from uninstalling the Releases that a Release manages. @module */
-import { goesToHub, GROUP, type Release } from "../../api/mod.ts";
+import { goesToHub, GROUP, PRUNE_CONFIRMED, pruneToken, type Release, type ReleaseStatus } from "../../api/mod.ts";
 import type { KubeObject } from "../../kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
@@ -8,7 +8,6 @@ import { POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { findUninstalls, type UninstallContext } from "./fleet_limit/find_uninstalls.ts";
-import { isConfirmed, isOverLimit } from "./limit.ts";
 
 const FLEET_KINDS: ReadonlySet<string> = new Set([
   ...["Release", "ReleaseSet", "Cluster"].map((kind) => `${GROUP}/${kind}`),
@@ -69,4 +68,24 @@ export async function checkEdits(
   const pruned = `. It also prunes ${formatCount(stale.length, "object")}: ${formatList(stale.map(formatObjectRef))}`;
   // The result depends on other objects, whose changes do not enqueue this Release.
   return new Blocked(blocked.reason, blocked.message + (stale.length > 0 ? pruned : ""), POLL_MS);
+}
+
+/**
+ * Whether a prune exceeds the limit.
+ *
+ * @param count objects that would be deleted
+ * @param before objects that the Release had before, the base of a percentage
+ */
+export function isOverLimit(count: number, before: number, max: Release["spec"]["maxPrune"]): boolean {
+  if (max === undefined || count === 0) return false;
+  return typeof max === "number" ? count > max : count * 100 > Number(max.replace("%", "")) * before;
+}
+
+/**
+ * Whether a user has confirmed the prune of the current rollout. The confirmation is an annotation that identifies one
+ * rollout, so it survives a restart and does not carry over to a later rollout.
+ */
+export function isConfirmed({ metadata }: Pick<Release, "metadata">, status: ReleaseStatus): boolean {
+  const token = pruneToken(status);
+  return token !== undefined && metadata.annotations?.[PRUNE_CONFIRMED] === token;
 }

@@ -1,18 +1,22 @@
 /** Decides which stale objects are handed over to other Releases, and which must wait for them. @module */
 import type { Peer, PeerDelayReason } from "../peers/peers.ts";
 import type { Release, ReleaseSet } from "../../api/mod.ts";
-import { activePin, isCurrent } from "../../api/state/mod.ts";
-import { keyOf, type KubeClient } from "../../kube/client/mod.ts";
+import { activePin, isCurrent, listSteps } from "../../api/state/mod.ts";
+import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { entryId, type EntryKey, entryKey, formatObjectRef, type ManagedEntry } from "../../status/inventory/mod.ts";
-import { formatList } from "../../base/format/mod.ts";
+import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import { isSameRevision } from "../../hub/source_use/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { listFutureSiblings } from "./future_siblings.ts";
 import { mightRender, readSourceText } from "./might_render.ts";
+import type { ArtifactStore } from "../../render/artifact/mod.ts";
+import type { ChangeSet, ObjectChange } from "./change_set.ts";
+import { readAwaitedRevision } from "../../api/preview/mod.ts";
+import { RenderStoreError, type StoredRender } from "../../render/pipeline/mod.ts";
+import { getInstallPreviews, getInstallRender } from "../diff/mod.ts";
 
 /** The objects that another Release on the same cluster claims. */
 export interface PeerClaims {
@@ -22,7 +26,7 @@ export interface PeerClaims {
   /** Whether the peer is about to read the revision that removed the objects. */
   behind?: boolean;
   /** The entry IDs that the peer may claim with a Render that it cannot roll out yet, and the reason for the delay. */
-  next?: { ids: ReadonlySet<string>; reason: PeerDelayReason } | undefined;
+  next?: { ids: ReadonlySet<string>; reason: PeerDelayReason; isCertain?: boolean } | undefined;
 }
 
 export type HandoverDecision =
@@ -63,94 +67,143 @@ export function planHandover(
 
 export type Revision = Pick<Rendered, "digest" | "revision">;
 
-export function* listEntryIds({ entries }: Peer): Generator<string> {
+function* listEntryIds({ entries }: Peer): Generator<string> {
   for (const entry of entries()) yield entryId(entry);
 }
 
+export type HandoverInputs = Uses<"release" | "peers" | "client" | "rendered"> & {
+  artifacts: Pick<ArtifactStore, "files">;
+};
+
 /**
- * Finds the removed objects that peers claim or may still claim, and registers the wait for those peers.
- *
- * @param rendered a pinned Render has no digest and waits for no peer
+ * Finds the removed objects that peers claim or may still claim, and registers the wait for those peers. A pinned Render
+ * has no digest and waits for no peer.
  */
-export async function decideHandovers(
-  { release, peers, client, artifacts }: Uses<"release" | "peers" | "client" | "artifacts">,
-  stale: readonly ManagedEntry[],
-  rendered: Revision,
-): Promise<Map<string, HandoverDecision>> {
-  const { digest, revision } = rendered;
-  const waits = release.spec.pruneHandover === "Wait" && digest !== undefined;
-  const artifact = { digest: digest ?? "", revision, lastUpdateTime: "" };
-  const isPartial = peers.isPartial(release);
-  const awaited: Peer[] = [];
-  const others: PeerClaims[] = [];
+export async function decideHandovers(ctx: HandoverInputs, stale: readonly ManagedEntry[]): Promise<ChangeSet> {
+  const { release, peers, rendered } = ctx;
+  const waits = release.spec.pruneHandover === "Wait" && rendered.digest !== undefined && stale.length > 0;
+  const existing: PeerClaims[] = [];
   for (const peer of peers.list(release)) {
-    const { release: other, lastRendered } = peer;
-    const overlap = waits ? peers.sourceOverlap(release, other) : undefined;
-    const isRead = isSameRevision(lastRendered, rendered) ||
-      (overlap !== undefined && overlap !== "object" && await peers.hasCaughtUp(peer, release));
-    // A peer that is about to read the revision delays the pruning of all stale objects, because the wait is short. A
-    // peer that may take longer delays only the objects that it might render.
-    const awaitsParent = (overlap === "object" || overlap === "ref") && !isRead && mayAwaitParent(other);
-    const behind = overlap === "object" && !isRead && !isStuck(other) && !awaitsParent;
-    let next: PeerClaims["next"];
-    // The peer waits for its parent to update its spec, so it may claim any object. The objects are held, but this
-    // rollout does not wait for them, because that parent may be waiting for this rollout.
-    if (awaitsParent) next = { ids: new Set(stale.map(entryId)), reason: "WaitingForDependency" };
-    else if (overlap && isRead && lastRendered?.next) {
-      const ids = await findInRender(other, lastRendered.next.renderRef, stale, client);
-      if (ids.size > 0) next = { ids, reason: lastRendered.next.reason };
-    } else if (overlap && !isRead && !behind) {
-      const source = isPartial ? undefined : await readSourceText(other, artifact, artifacts);
-      // A working peer that follows another ref may never reach this revision, and must not hold every object indefinitely.
-      const followsOtherRef = overlap === "remote" && peers.isUpToDate(peer);
-      const ids = new Set(
-        stale.filter((entry) => mightRender(other, entryKey(entry), source, followsOtherRef)).map(entryId),
-      );
-      const reason = overlap === "object" || isStuck(other) ? getDelayReason(other) : "OtherRevision";
-      if (ids.size > 0) next = { ids, reason };
-    }
-    if (behind || next) awaited.push(peer);
-    others.push({ name: keyOf(other), ids: listEntryIds(peer), behind, next });
+    existing.push({
+      name: keyOf(peer.release),
+      ids: listEntryIds(peer),
+      ...waits && await findPendingClaims(ctx, peer, stale),
+    });
   }
+  const others = [...existing, ...waits ? await listFutureClaims(ctx, stale) : []];
+  const decisions = planHandover(new Set(stale.map(entryId)), others, waits);
+  const isBehind = existing.some(({ behind }) => behind);
+  const awaited = existing.filter(({ behind, next }) => isBehind ? behind : next?.ids.size);
+  peers.wait(keyOf(release), decisions.size > 0 ? awaited.map(({ name }) => name) : [], !isBehind);
+  const changes: ChangeSet = new Map();
+  for (const entry of stale) {
+    const decision = decisions.get(entryId(entry));
+    const isClaimed = others.some(({ next }) => next?.isCertain && next.ids.has(entryId(entry)));
+    if (decision) changes.set(entry, toChange(decision, isClaimed, rendered.revision));
+  }
+  return changes;
+}
+
+/** Determines what an existing peer claims with a revision that it has not rolled out. */
+async function findPendingClaims(
+  ctx: HandoverInputs,
+  peer: Peer,
+  stale: readonly ManagedEntry[],
+): Promise<Pick<PeerClaims, "behind" | "next">> {
+  const { release, peers, client, rendered } = ctx;
+  const { release: other, lastRendered, plannedEntries } = peer;
+  const overlap = peers.sourceOverlap(release, other);
+  if (!overlap) return {};
+  if (plannedEntries) return { next: { ids: new Set(plannedEntries.map(entryId)), reason: "Held", isCertain: true } };
+  if (isSameRevision(lastRendered, rendered) || (overlap !== "object" && await peers.hasCaughtUp(peer, release))) {
+    const { next } = lastRendered!;
+    const objects = next && await loadStoredObjects(next.renderRef, other, client);
+    return { next: objects && claimObjects(other, objects, stale, next.reason) };
+  }
+  // The peer waits for its parent to update its spec, so it may claim any object. The objects are held, but this
+  // rollout does not wait for them, because that parent may be waiting for this rollout.
+  if (overlap !== "remote" && mayAwaitParent(other)) {
+    return { next: { ids: new Set(stale.map(entryId)), reason: "WaitingForDependency" } };
+  }
+  // A peer that is about to read the revision delays the pruning of all stale objects, because the wait is short. A
+  // peer that may take longer delays only the objects that it might render.
+  if (overlap === "object" && !isStuck(other)) return { behind: true };
+  const reason = isStuck(other) ? getDelayReason(other) : "OtherRevision";
+  const { revision, preview } = readAwaitedRevision(other) ?? {};
+  const set = peers.sets?.findSet(other, release);
+  if (overlap === "ref" && set && preview?.renderRef && peers.sets!.isNewest(set, revision!, release)) {
+    const objects = await loadStoredObjects(preview.renderRef, other, client);
+    if (objects) return { next: claimObjects(other, objects, stale, reason) };
+  }
+  // A working peer that follows another ref may never reach this revision, and must not hold every object indefinitely.
+  const followsOtherRef = overlap === "remote" && peers.isUpToDate(peer);
+  return { next: { ids: await estimateClaims(ctx, other, stale, followsOtherRef), reason } };
+}
+
+/** Determines the claims of the Releases that a set or the parent has yet to create. */
+async function listFutureClaims(ctx: HandoverInputs, stale: readonly ManagedEntry[]): Promise<PeerClaims[]> {
+  const { release, peers, peers: { sets }, client } = ctx;
   const existing = peers.listAll(release);
-  const isRelevant = (set: ReleaseSet) => waits && peers.sets!.sharesSource(set, release);
-  for (const { set, spec } of await peers.sets?.listFutureReleases(release, existing, isRelevant) ?? []) {
+  const claims: PeerClaims[] = [];
+  const isRelevant = (set: ReleaseSet): boolean => sets!.sharesSource(set, release);
+  for (const { set, name, spec } of await sets?.listFutureReleases(release, existing, isRelevant) ?? []) {
     if (spec?.source.chart) continue;
-    const future = { spec } as Release;
-    const source = spec && !isPartial ? await readSourceText(future, artifact, artifacts) : undefined;
-    const ids = new Set(stale.filter((entry) => !source || mightRender(future, entryKey(entry), source)).map(entryId));
-    others.push({ name: keyOf(set), ids: [], next: { ids, reason: "NotCreated" } });
+    const preview = await loadInstallPreview(ctx, set, name);
+    const next: PeerClaims["next"] = preview
+      ? claimObjects(preview.release, preview.render.objects, stale, "NotCreated")
+      : { ids: await estimateClaims(ctx, spec && { spec } as Release, stale), reason: "NotCreated" };
+    claims.push({ name: keyOf(set), ids: [], next });
   }
-  const siblings = waits && stale.length > 0
-    ? await listFutureSiblings(client, release, peers.sets?.findSet(release), existing)
-    : [];
-  for (const { parent, future } of siblings) {
+  for (const { parent, future } of await listFutureSiblings(client, release, sets?.findSet(release), existing)) {
     // Expressions in a set's template can select any source and folder.
     const isKnown = !JSON.stringify(future.spec.source).includes("${{");
     if (future.spec.source.chart || (isKnown && !peers.sourceOverlap(release, future))) continue;
-    const source = isKnown && !isPartial ? await readSourceText(future, artifact, artifacts) : undefined;
-    const ids = new Set(stale.filter((entry) => mightRender(future, entryKey(entry), source)).map(entryId));
-    others.push({ name: parent, ids: [], next: { ids, reason: "ChildNotCreated" } });
+    const ids = await estimateClaims(ctx, isKnown ? future : undefined, stale);
+    claims.push({ name: parent, ids: [], next: { ids, reason: "ChildNotCreated" } });
   }
-  const key = keyOf(release);
-  const result = planHandover(new Set(stale.map(entryId)), others, waits);
-  const isBehind = others.some((claims) => claims.behind);
-  const keys = awaited.map((peer) => keyOf(peer.release)).filter((k) =>
-    !isBehind || others.some((claims) => claims.name === k && claims.behind)
-  );
-  peers.wait(key, result.size > 0 ? keys : [], !isBehind);
-  return result;
+  return claims;
 }
 
-/** Returns the IDs of the stale entries that a peer's stored Render contains. */
-export async function findInRender(
+/** Returns what a waiting set has rendered for a Release that it has yet to create, if that is from its newest inputs. */
+async function loadInstallPreview(
+  { release, peers, client }: HandoverInputs,
+  set: ReleaseSet,
+  name: string | undefined,
+): Promise<{ release: Release; render: StoredRender } | undefined> {
+  try {
+    for (const { pending } of listSteps(set)) {
+      if (!pending?.previewRef || !peers.sets!.isNewest(set, pending.revision, release)) continue;
+      const preview = (await getInstallPreviews(client, set, pending.previewRef)).find((other) => other.name === name);
+      if (preview?.renderRef) return await getInstallRender(client, set, preview.renderRef);
+    }
+  } catch (error) {
+    if (!(error instanceof RenderStoreError)) throw error;
+  }
+}
+
+function claimObjects(
   other: Release,
-  renderRef: string,
+  objects: readonly Unstructured[],
   stale: readonly ManagedEntry[],
-  client: KubeClient,
+  reason: PeerDelayReason,
+): PeerClaims["next"] {
+  return {
+    ids: new Set(stale.map(entryKey).filter(createManifestFinder(objects, other)).map(entryId)),
+    reason,
+    isCertain: true,
+  };
+}
+
+/** @param other undefined if its spec is unknown */
+async function estimateClaims(
+  { release, peers, artifacts, rendered: { digest = "", revision } }: HandoverInputs,
+  other: Release | undefined,
+  stale: readonly ManagedEntry[],
+  literalOnly = false,
 ): Promise<Set<string>> {
-  const find = createManifestFinder(await loadStoredObjects(renderRef, other, client) ?? [], other);
-  return new Set(stale.filter((entry) => find(entryKey(entry))).map(entryId));
+  if (!other || peers.isPartial(release)) return new Set(stale.map(entryId));
+  const source = await readSourceText(other, { digest, revision, lastUpdateTime: "" }, artifacts);
+  return new Set(stale.filter((entry) => mightRender(other, entryKey(entry), source, literalOnly)).map(entryId));
 }
 
 function mayAwaitParent(release: Release): boolean {
@@ -182,32 +235,19 @@ const DELAY_MESSAGES: Partial<Record<PeerDelayReason, string>> = {
   NotCreated: "it may still create a Release on this cluster",
   ChildNotCreated: "it has yet to create a Release or ReleaseSet that may deploy to this cluster",
   Pinned: "it is pinned",
+  Held: "it has a hold",
 };
 
-/** Describes the objects that wait for peers. They are `pending` if the peer is about to read the revision, and else `held`. */
-export function describeWaits(
-  entries: readonly ManagedEntry[],
-  decisions: ReadonlyMap<string, HandoverDecision>,
-  revision: string,
-): { pending: string[]; held: string[] } {
-  const pending: string[] = [];
-  const held: string[] = [];
-  const byDecision = Map.groupBy(entries, (entry) => JSON.stringify(decisions.get(entryId(entry))));
-  for (const group of byDecision.values()) {
-    const decision = decisions.get(entryId(group[0]!));
-    const names = formatList(group.map(formatObjectRef));
-    if (!decision || "to" in decision) continue;
-    const { waitsFor, reason } = decision;
-    const cause = DELAY_MESSAGES[reason] ?? `it reports ${reason}`;
-    const kind = reason === "NotCreated" ? "ReleaseSet" : "Release";
-    const text =
-      `${names} waits for ${kind} ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
-    const fix =
-      `if that ${kind} is stuck, fix or resume it, or set spec.pruneHandover: None to delete the object and any data in it`;
-    if (reason === "NotReadYet") pending.push(text);
-    else held.push(`${text}: ${fix}`);
-  }
-  return { pending, held };
+function toChange(decision: HandoverDecision, isClaimed: boolean, revision: string): ObjectChange {
+  if ("to" in decision) return { action: "HandOver", ...decision };
+  const { waitsFor, reason } = decision;
+  const cause = DELAY_MESSAGES[reason] ?? `it reports ${reason}`;
+  const kind = reason === "NotCreated" ? "ReleaseSet" : "Release";
+  const message = `waits for ${kind} ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
+  if (reason === "NotReadYet") return { action: "Wait", reason, message };
+  const fix =
+    `if that ${kind} is stuck, fix or resume it, or set spec.pruneHandover: None to delete the object and any data in it`;
+  return { action: "Wait", reason: isClaimed ? "Claimed" : "MayBeClaimed", message: `${message}: ${fix}` };
 }
 
 /** Whether the two Releases explicitly name the same Helm release. */
@@ -217,17 +257,24 @@ export function isSameHelmRelease(a: Release, b: Release): boolean {
   return [a, b].some(({ spec }) => spec.render.helm?.releaseName || spec.source.chart) && identity(a) === identity(b);
 }
 
-/** Returns the key of the Release that has each object in its current or next Render, by entry ID. */
+/** Returns the key of the Release that has each object in its active Render, or else in its next one, by entry ID. */
 export async function findClaims(
   { release, peers, client }: Uses<"release" | "peers" | "client">,
   objects: readonly EntryKey[],
+  includesNext = true,
 ): Promise<Map<string, string>> {
-  const claims = new Map<string, string>();
-  const ids = new Set(objects.map(entryId));
-  for (const { release: other, entries } of peers.list(release)) {
+  const others = peers.list(release);
+  const claims: PeerClaims[] = others.map((peer) => ({ name: keyOf(peer.release), ids: listEntryIds(peer) }));
+  for (const { release: other, plannedEntries } of includesNext ? others : []) {
+    if (plannedEntries) claims.push({ name: keyOf(other), ids: plannedEntries.map(entryId) });
     const next = other.status?.next && await loadStoredObjects(other.status.next.renderRef, other, client);
-    const claimed = [...entries(), ...(next ? objects.filter(createManifestFinder(next, other)) : [])];
-    for (const id of claimed.map(entryId)) if (ids.has(id)) claims.set(id, keyOf(other));
+    if (next) {
+      claims.push({
+        name: keyOf(other),
+        ids: objects.map(entryKey).filter(createManifestFinder(next, other)).map(entryId),
+      });
+    }
   }
-  return claims;
+  const decisions = planHandover(new Set(objects.map(entryId)), claims, false);
+  return new Map([...decisions].flatMap(([id, decision]) => "to" in decision ? [[id, decision.to]] : []));
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Release, ReleaseStatus } from "../../api/mod.ts";
-import { isConfirmed, isOverLimit } from "./limit.ts";
+import { isConfirmed, isOverLimit } from "./fleet_limit.ts";
 
 Deno.test("isOverLimit() accepts a count or a percentage of the Release's previous objects", () => {
   const table: [number, number, number | string | undefined, boolean][] = [

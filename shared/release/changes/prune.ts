@@ -2,56 +2,81 @@
 import { formatObjectRef, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
-import { checkFleetLimit, isFleetObject } from "./fleet_limit.ts";
-import { isConfirmed, isOverLimit } from "./limit.ts";
-import { previewRemoval, type RemoveContext, type RemoveOptions } from "./removal.ts";
-import type { Rendered } from "../render/renderer.ts";
+import { checkFleetLimit, isConfirmed, isFleetObject, isOverLimit } from "./fleet_limit.ts";
+import { findContent, previewRemoval, type RemoveContext, type RemoveOptions } from "./removal.ts";
+import type { ApplyItem } from "../desired/items.ts";
+import { Blocked } from "../common/blocked.ts";
+import { isSyncHook } from "../../render/pipeline/mod.ts";
+import { type ChangeSet, type ObjectChange, selectEntries } from "./change_set.ts";
+import { isPruneFrozen } from "../common/queries.ts";
+import { decideHandovers, type HandoverInputs } from "./handover.ts";
 
-export interface PruneResult {
-  /** IDs of the entries that leave the inventory: deleted, orphaned or handed over. */
-  removed: Set<string>;
-  /** Objects that are being deleted, with the reason for the delay. The rollout waits for them. */
-  pending: string[];
-  /** Objects that a guard is holding, with the reason. The rollout succeeds without their deletion. */
-  held: string[];
-  /** Set if nothing can be deleted until a user confirms the prune or changes the source. */
-  blocked?: { reason: "PruneBlocked" | "EmptyRender"; message: string };
-  /** Requeue delay in ms. */
-  requeueAfter?: number | undefined;
+/** Keeps a source that renders nothing by mistake from deleting the application. */
+export function checkAllowEmpty(
+  { release, rendered, objects }: Uses<"release" | "rendered" | "objects">,
+  items: readonly ApplyItem[],
+  stale: readonly ManagedEntry[],
+): Blocked | undefined {
+  if (items.length > 0 || release.spec.allowEmpty || objects.some(isSyncHook)) return undefined;
+  return new Blocked(
+    "EmptyRender",
+    `${rendered.revision} has no objects; nothing is deleted (${formatCount(stale.length, "object")} would be). ` +
+      "Fix the source, or set spec.allowEmpty: true to delete them and any data in them",
+  );
 }
 
-/**
- * Whether the controller can check which stale objects other Releases claim. It cannot for a fallback Render without an
- * artifact digest. That Render's revision may have moved objects to other Releases, so nothing is pruned.
- */
-export function canCheckPeers({ digest, isFallback }: Rendered): boolean {
-  return digest !== undefined || !isFallback;
+/** Returns what happens to every stale object, if the Release cannot prune at all. */
+export function findPruneObstacle(
+  { release, status, rendered }: Uses<"release" | "status" | "rendered">,
+): ObjectChange | undefined {
+  if (isPruneFrozen(status)) return { action: "Wait", reason: "Frozen", message: "waits until the freeze has ended" };
+  // Without its artifact digest, nothing shows whether the revision has moved objects to other Releases.
+  if (rendered.isFallback && rendered.digest === undefined) {
+    return { action: "Wait", reason: "Fallback", message: "waits until a commit can be rolled out again" };
+  }
+  return release.spec.prune ? undefined : { action: "Keep", reason: "PruneDisabled", message: "spec.prune is false" };
 }
 
-/** Returns a blocked result if deleting the entries exceeds `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed. */
+/** Decides from the hub alone. {@link checkPruneLimit} and the deletion guard can still stop a deletion. */
+export async function decidePrune(
+  ctx: HandoverInputs & Uses<"status">,
+  stale: readonly ManagedEntry[],
+): Promise<ChangeSet> {
+  const obstacle = findPruneObstacle(ctx);
+  if (obstacle) return new Map(stale.map((entry) => [entry, obstacle]));
+  const handovers = await decideHandovers(ctx, stale);
+  const waiting = selectEntries(handovers, "Wait");
+  // A Namespace or a CRD waits with its contents.
+  const decide = (entry: ManagedEntry): ObjectChange | undefined =>
+    handovers.get(entry) ?? handovers.get(findContent(entry, waiting)!);
+  return new Map(stale.map((entry) => [entry, decide(entry) ?? { action: "Delete" }]));
+}
+
+/** Returns the hold if deleting the entries exceeds `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed. */
 export async function checkPruneLimit(
   ctx: RemoveContext & Uses<"status" | "rendered" | "inventory">,
   entries: readonly ManagedEntry[],
   options: RemoveOptions,
-): Promise<PruneResult | undefined> {
+): Promise<{ blocked: Blocked; changes: ChangeSet } | undefined> {
   const { release, status, rendered } = ctx;
   const { maxPrune } = release.spec;
   const before = Math.max(options.manifests.count, entries.length);
-  const isFleet = (entry: ManagedEntry) => isFleetObject(release, entry);
+  const isFleet = (entry: ManagedEntry): boolean => isFleetObject(release, entry);
   const mayExceed = entries.some(isFleet) || isOverLimit(entries.length, before, maxPrune);
   if (!mayExceed || isConfirmed(release, status)) return undefined;
   const outcomes = await previewRemoval(ctx, entries, options);
   const deleted = entries.filter((e) => ["deletable", "wait", "failed"].includes(outcomes.get(e)!.kind));
-  const names = deleted.map(formatObjectRef);
+  const wait = 'exceeds the deletion limit, and waits for "convoy sync --confirm-prune"';
+  const changes: ChangeSet = new Map(
+    deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
+  );
   const fleet = checkFleetLimit(ctx, "delete", deleted.filter(isFleet), managedEntries(ctx.inventory()));
-  if (fleet) {
-    const held = names.map((name) => `${name} (spec.hub.maxDelete)`);
-    return { removed: new Set(), pending: [], held, blocked: { reason: "PruneBlocked", message: fleet.message } };
-  }
-  if (!isOverLimit(names.length, before, maxPrune)) return undefined;
-  const message = `${rendered.revision} would delete ${names.length} of ${formatCount(before, "object")}, ` +
-    `more than spec.maxPrune: ${maxPrune} allows: ${formatList(names)}. Restore them in the source, ` +
+  if (fleet) return { blocked: fleet, changes };
+  if (!isOverLimit(deleted.length, before, maxPrune)) return undefined;
+  const message = `${rendered.revision} would delete ${deleted.length} of ${formatCount(before, "object")}, ` +
+    `more than spec.maxPrune: ${maxPrune} allows: ${
+      formatList(deleted.map(formatObjectRef))
+    }. Restore them in the source, ` +
     `or run "convoy sync ${release.metadata.name} --confirm-prune" to delete them and any data in them`;
-  const held = names.map((name) => `${name} (spec.maxPrune)`);
-  return { removed: new Set(), pending: [], held, blocked: { reason: "PruneBlocked", message } };
+  return { blocked: new Blocked("PruneBlocked", message), changes };
 }

@@ -8,7 +8,7 @@ import {
   unlessForbidden,
 } from "../../cluster/deletion/mod.ts";
 import { DiscoveryError, isKubeMessage, type ObjectKey, type Resource, StatusError } from "../../kube/client/mod.ts";
-import { loadRedactor } from "../../render/pipeline/mod.ts";
+import { applyRank, loadRedactor } from "../../render/pipeline/mod.ts";
 import { entryId, type EntryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
@@ -17,6 +17,8 @@ import type { ReleaseStatus } from "../../api/mod.ts";
 import { checkGeneratedUse } from "./generated_use.ts";
 import { deletionScope } from "./scope.ts";
 import { locateEntry } from "./live.ts";
+import { groupByRank } from "../common/group_by_rank.ts";
+import { formatObjectRef } from "../../base/format/mod.ts";
 
 export type RemoveContext = Uses<"release" | "target" | "signal" | "peers" | "client">;
 
@@ -26,23 +28,64 @@ export interface RemoveOptions {
   /** The objects of the current Render. */
   desired?: readonly EntryKey[];
   findUpdate?: DeletionScope["findUpdate"];
+  /** Deletes an object if the guard allows it. Only the controller passes this. */
+  remove?: typeof removeObject | undefined;
+  /** The number of objects after which to stop. */
+  limit?: number;
 }
 
 export type Outcome = Exclude<RemoveOutcome, { kind: "forbidden" }> | { kind: "failed"; reason: string };
 
-/** Returns what {@link removeEntries} would do with each entry. Changes nothing. */
-export async function previewRemoval(
+/**
+ * Yields the outcomes of one group of objects at a time, in reverse apply order. An object that stays also protects what
+ * it needs in the later groups.
+ */
+export async function* walkRemovals(
   ctx: RemoveContext,
   entries: readonly ManagedEntry[],
   options: RemoveOptions,
+): AsyncGenerator<Map<ManagedEntry, Outcome>> {
+  const { cause, desired = [], findUpdate, remove, limit = Infinity } = options;
+  const deleting = new Set(entries.map(entryId));
+  const scope = { ...deletionScope(ctx, cause, deleting, desired), findUpdate };
+  const deferred = new Map<ManagedEntry, Denial>();
+  let guard = new DeletionGuard(scope);
+  let started = 0;
+  for (const group of groupForDeletion(entries)) {
+    const outcomes = new Map<ManagedEntry, Outcome>();
+    await forEachLimit(group, async (entry) => {
+      if (started - deferred.size >= limit) return;
+      started++;
+      const content = findContent(entry, deferred.keys());
+      const outcome: Outcome = content
+        ? { kind: deferred.get(content)!.kind, reason: `${formatObjectRef(content)} would be deleted with it` }
+        : await removeEntry(ctx, entry, guard, options);
+      if (outcome.kind === "keep" || outcome.kind === "hold") deleting.delete(entryId(entry));
+      // Later groups proceed: they may contain the workload whose Pods this object waits for.
+      if (outcome.kind === "wait" || (outcome.kind === "hold" && cause === "prune")) deferred.set(entry, outcome);
+      outcomes.set(entry, outcome);
+    });
+    yield outcomes;
+    // A guard caches what it has read.
+    if (remove) guard = new DeletionGuard(scope);
+    if (remove && outcomes.values().some(({ kind }) => kind === "deleting" || kind === "failed")) break;
+  }
+  if (!deferred.values().some(({ kind }) => kind === "hold")) return;
+  // If the guard holds the workload that an object waits for, those Pods never terminate.
+  for (const [entry] of deferred.entries().filter(([, { kind }]) => kind === "wait")) {
+    const outcome = await removeEntry(ctx, entry, guard, { ...options, remove: undefined });
+    if (outcome.kind === "hold" || outcome.kind === "keep") yield new Map([[entry, { ...outcome, kind: "hold" }]]);
+  }
+}
+
+/** Returns what a removal would do with each entry. Changes nothing. */
+export async function previewRemoval(
+  ctx: RemoveContext,
+  entries: readonly ManagedEntry[],
+  options: Omit<RemoveOptions, "remove" | "limit">,
 ): Promise<Map<ManagedEntry, Outcome>> {
-  const { cause, desired = [], findUpdate } = options;
-  const guard = new DeletionGuard({ ...deletionScope(ctx, cause, new Set(entries.map(entryId)), desired), findUpdate });
-  const outcomes = new Map<ManagedEntry, Outcome>();
-  await forEachLimit(entries, async (entry) => {
-    outcomes.set(entry, await removeEntry(ctx, entry, guard, options, true));
-  });
-  return outcomes;
+  const groups = await Array.fromAsync(walkRemovals(ctx, entries, options));
+  return new Map(groups.flatMap((outcomes) => [...outcomes]));
 }
 
 /** If `entry` is a Namespace or a CRD, returns one of `others` that is in that namespace or API group. */
@@ -55,22 +98,21 @@ export function findContent(
   return [...others].find((other) => other.group === name.slice(name.indexOf(".") + 1));
 }
 
-export async function removeEntry(
+async function removeEntry(
   { target, release, signal, client, peers }: RemoveContext,
   entry: ManagedEntry,
   guard: DeletionGuard,
-  { manifests, cause }: RemoveOptions,
-  dryRun = false,
+  { manifests, cause, remove }: RemoveOptions,
 ): Promise<Outcome> {
   const redact = async (text: string): Promise<string> => (await loadRedactor(client, release, entry.renderRef))(text);
   async function attempt(): Promise<RemoveOutcome> {
     const location = await locateEntry(entry, target);
-    const options = { guard, manifest: manifests.find(entry), dryRun, signal };
+    const options = { guard, manifest: manifests.find(entry), dryRun: !remove, signal };
     if (!location) return { kind: "gone" };
     const remediation = cause === "prune" ? release.status?.remediation : undefined;
     return await checkRollbackHold({ target, signal }, remediation, location) ??
       await checkGeneratedUse({ release, peers, client }, entry) ??
-      await removeObject(target, location.resource, location.key, release, options);
+      await (remove ?? removeObject)(target, location.resource, location.key, release, options);
   }
   try {
     const outcome = await attempt();
@@ -112,4 +154,17 @@ async function checkRollbackHold(
   return Date.parse(live.metadata.creationTimestamp ?? "") >= Date.parse(remediation.startedAt)
     ? undefined
     : { kind: "hold", reason: "it existed before the failed rollout" };
+}
+
+function groupForDeletion(entries: readonly ManagedEntry[]): ManagedEntry[][] {
+  const firstWave = new Map<string, number>();
+  for (const { namespace = "", wave = 0 } of entries) {
+    firstWave.set(namespace, Math.min(wave, firstWave.get(namespace) ?? Infinity));
+  }
+  // A Namespace is applied with the first object in it, even if its own wave is later. It is therefore deleted with
+  // that earlier wave, after its contents.
+  const getWave = ({ group, kind, name, wave = 0 }: ManagedEntry) =>
+    group === "" && kind === "Namespace" ? Math.min(wave, firstWave.get(name) ?? Infinity) : wave;
+  const rank = (entry: ManagedEntry) => getWave(entry) * 1000 + applyRank(entry.group, entry.kind);
+  return groupByRank(entries.toSorted((a, b) => rank(a) - rank(b)).reverse(), rank);
 }

@@ -1,14 +1,14 @@
 /** Describes the Render that a Release is about to apply, and how. @module */
-import type { Release, ReleaseStatus } from "../../api/mod.ts";
+import type { Release, ReleaseStatus, RenderRow } from "../../api/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import type { ClusterChange, ConnectedCluster } from "../common/access.ts";
 import type { Rendered } from "../render/renderer.ts";
-import { canonicalJson } from "../../base/json/mod.ts";
-import { sha256 } from "../../hub/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import type { RolloutAction } from "../../render/pipeline/mod.ts";
 import type { ApplyItem } from "./items.ts";
-import { applyOverridesToAll, MutationError, overridesKey } from "../../cluster/apply/mod.ts";
+import { applyOverridesToAll, MutationError } from "../../cluster/apply/mod.ts";
+import type { ApplyPlan } from "./plan_apply.ts";
+import type { Revisions } from "../../api/state/mod.ts";
 
 /** A Render that can be loaded on demand. */
 export interface Candidate {
@@ -16,43 +16,6 @@ export interface Candidate {
   inputs: string;
   source: NonNullable<ReleaseStatus["source"]>;
   load(cluster?: ClusterChange): Promise<Rendered | Blocked>;
-}
-
-/** Specifies which objects of the desired Render a reconcile applies, and whether a rollout starts. */
-export interface ApplyPlan {
-  /** `All` sends every object, `Remaining` continues an unfinished apply, and `Drifted` follows a finished one. */
-  scope: "All" | "Remaining" | "Drifted";
-  /**
-   * - `Start`: a new rollout, with all hooks.
-   * - `Resume`: the same Render after a suspension, retirement or observation. Waves start again, after lower cluster waves.
-   * - `Retry`: waves start again, and failed hooks run again.
-   * - `Reevaluate`: mutations changed what a successful rollout runs. Finished waves stay finished.
-   */
-  rollout?: "Start" | "Resume" | "Retry" | "Reevaluate";
-  /**
-   * The name of the previous Render. It is set for `Start` if that Render is fully applied and the new Render is the
-   * only reason to apply. Objects that are the same in both Renders may then be skipped.
-   */
-  baseline?: string;
-}
-
-/**
- * Returns the value for `status.appliedSettings`. It covers the fields that affect an apply without changing the Render.
- * Changing another field, such as `spec.interval` or `spec.suspend`, must not revert manual edits.
- */
-export function settingsDigest({ spec }: Release): string {
-  const { render, createNamespace, adoptManagers, serviceAccountName, desiredState } = spec;
-  const settings = [
-    render.targetNamespace,
-    render.helm?.upgradeCRDs,
-    createNamespace,
-    adoptManagers,
-    serviceAccountName,
-    desiredState,
-    // `spec.hub` is appended only if it is set, so that the stored digests of Releases without it remain valid.
-    ...spec.hub ? [spec.hub] : [],
-  ];
-  return sha256(canonicalJson(settings.map((value) => value ?? null))).slice(0, 32);
 }
 
 interface SelectedRender extends Pick<Candidate, "source"> {
@@ -73,6 +36,12 @@ export interface DesiredState extends SelectedRender, Pick<Candidate, "inputs"> 
   action: RolloutAction;
 }
 
+/** The part of the desired state that a gate reads. A preview can build it without the target cluster. */
+export interface PendingRollout extends Pick<DesiredState, "plan" | "objects" | "isFallback"> {
+  rendered: Revisions & Pick<Rendered, "renderRef" | "digest" | "isFallback">;
+  cluster: Pick<ConnectedCluster, "change">;
+}
+
 /** A Render that is fully applied and was therefore not loaded. */
 export interface SettledState extends SelectedRender {
   settledRef: string;
@@ -86,7 +55,10 @@ export function isSettled(selected: DesiredState | SettledState): selected is Se
  * Whether `rendered` was loaded as the target of an automatic rollback. A Render of the same name that comes from the
  * source is not, and is recognized by its artifact digest.
  */
-export function isRollbackTarget({ remediation }: ReleaseStatus, { renderRef, digest }: Rendered): boolean {
+export function isRollbackTarget(
+  { remediation }: ReleaseStatus,
+  { renderRef, digest }: PendingRollout["rendered"],
+): boolean {
   return remediation?.rollback?.renderRef === renderRef && digest === undefined;
 }
 
@@ -102,8 +74,21 @@ export function applyOverrides(
   }
 }
 
-/** Returns the value for `status.appliedOverrides`. */
-export function overridesDigest(release: Release, now: number): string {
-  const key = overridesKey(release, now);
-  return key === "" ? "none" : sha256(key).slice(0, 32);
+/**
+ * Returns the pinned Render. A pin to a revision selects the newest Render of that revision.
+ * @returns Blocked with RenderFailed if no such Render is stored
+ */
+export function findPinnedRender(
+  pin: NonNullable<Release["spec"]["pin"]>,
+  { renders = [] }: ReleaseStatus,
+): RenderRow | Blocked {
+  const row = renders.findLast((r) => r.renderRef === pin.renderRef || r.revision === pin.revision);
+  if (row) return row;
+  const [field, value] = pin.renderRef === undefined ? ["revision", pin.revision] : ["renderRef", pin.renderRef];
+  const revisions = [...new Set(renders.map((r) => r.revision))].reverse();
+  const stored = revisions.slice(0, 5).join(", ") || "none";
+  return new Blocked(
+    "RenderFailed",
+    `spec.pin.${field} ${value} matches no stored Render (stored revisions: ${stored}); pin an entry of status.renders, or unpin`,
+  );
 }

@@ -1,12 +1,23 @@
 /** Holds changes back while the Cluster is frozen. See docs/reference/freezes.md. @module */
-import { activeRender, type ReleaseStatus } from "../../api/mod.ts";
-import { describeFreeze, haveSameRevisions } from "../../api/state/mod.ts";
+import {
+  activeRender,
+  getRestoreState,
+  isRenderName,
+  matchesRevision,
+  RELEASE_SET,
+  type ReleaseSpec,
+  type ReleaseStatus,
+  SYNC_REQUESTED_AT,
+} from "../../api/mod.ts";
+import { activePin, describeFreeze, haveSameRevisions, type Revisions } from "../../api/state/mod.ts";
 import { managedEntries, recordedHooks } from "../../status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { hasSucceeded, isActionRunning, isFrozen } from "../common/queries.ts";
+import { hasSucceeded, isActionRunning, isFrozen, isSyncRequested, rolloutStatus } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
-import { type DesiredState, isRollbackTarget, overridesDigest, settingsDigest } from "../desired/desired_state.ts";
-import type { Rendered } from "../render/renderer.ts";
+import { findPinnedRender, isRollbackTarget, type PendingRollout } from "../desired/desired_state.ts";
+import { overridesDigest, settingsDigest } from "../desired/plan_apply.ts";
+import { equalJson } from "../../base/json/mod.ts";
+import { isNamedBy } from "../render/source.ts";
 
 type FreezeContext = Uses<"release" | "status" | "wallTime">;
 
@@ -14,7 +25,7 @@ type FreezeContext = Uses<"release" | "status" | "wallTime">;
  * Returns `Blocked` if the Cluster is frozen and the plan makes a change that no override covers. Drift correction and
  * a rollout that was already running may continue during a freeze.
  */
-export function checkFreeze(ctx: FreezeContext, desired: DesiredState): Blocked | undefined {
+export function checkFreeze(ctx: FreezeContext, desired: PendingRollout): Blocked | undefined {
   if (!ctx.status.freeze || isCovered(ctx.status, desired.rendered)) return undefined;
   const change = describeChange(ctx, desired);
   return change ? block(ctx, change) : undefined;
@@ -30,7 +41,7 @@ export function checkFrozenUninstall(ctx: FreezeContext & Uses<"inventory">): Bl
   return isRemoved || (!inventory && !activeRender(status)) ? undefined : block(ctx, "The uninstall");
 }
 
-function isCovered(status: ReleaseStatus, rendered: Rendered): boolean {
+function isCovered(status: ReleaseStatus, rendered: PendingRollout["rendered"]): boolean {
   const { renderRef, digest } = rendered;
   if (isFrozen(status)) return false;
   const override = status.freeze!.override!;
@@ -41,7 +52,7 @@ function isCovered(status: ReleaseStatus, rendered: Rendered): boolean {
 /** Names what the plan would change. Returns undefined if it only maintains or finishes what was started before. */
 function describeChange(
   { release, status, wallTime }: FreezeContext,
-  { plan, rendered, cluster }: DesiredState,
+  { plan, rendered, cluster }: PendingRollout,
 ): string | undefined {
   const { continuesRollout, at = "" } = status.freeze!;
   const isRemediation = continuesRollout && cluster.change !== "Replaced" &&
@@ -62,4 +73,89 @@ function describeChange(
 
 function block({ release, status }: FreezeContext, change: string): Blocked {
   return new Blocked("Frozen", `${change} waits: ${describeFreeze(release.spec.cluster.name, status.freeze!)}`);
+}
+
+type Coverage = NonNullable<NonNullable<ReleaseStatus["freeze"]>["override"]>;
+type HistoryEntry = NonNullable<ReleaseStatus["history"]>[number];
+type OverrideRecord = NonNullable<HistoryEntry["freezeOverrides"]>[number];
+type FreezeInputs = Uses<"release" | "wallTime" | "syncRequest">;
+type FindSource = () => Revisions | Blocked;
+
+/** Returns the value for `status.freeze`: the Cluster's freeze, with what may continue and what an override covers. */
+export function bindFreeze(
+  inputs: FreezeInputs,
+  active: ReleaseStatus["freeze"],
+  findSource: FindSource,
+): ReleaseStatus["freeze"] {
+  if (!active) return undefined;
+  const { override: _bound, ...freeze } = active;
+  const { release, release: { status = {} } } = inputs;
+  const isKnown = status.freeze !== undefined && status.freeze.at === freeze.at;
+  const continuesRollout = isKnown ? status.freeze!.continuesRollout : isRolloutRunning(status);
+  const isForEarlierFreeze = Date.parse(release.spec.freezeOverride?.at ?? "") < Date.parse(freeze.at ?? "");
+  const override = isForEarlierFreeze ? undefined : bindOverride(inputs, findSource);
+  return { ...freeze, ...continuesRollout && { continuesRollout }, ...override && { override } };
+}
+
+function isRolloutRunning(status: ReleaseStatus): boolean {
+  const { history, remediation, interruptedBy } = status;
+  if (interruptedBy) return interruptedBy === "Remediation";
+  const isScheduled = (remediation?.nextRetryAt ?? remediation?.rollbackAt) !== undefined;
+  return isScheduled || (Boolean(history?.length) && rolloutStatus(status) === "Unknown");
+}
+
+/**
+ * Determines what `spec.freezeOverride` covers. A new override is bound to the revision or Render that the Release
+ * would deploy once the fetch that was requested with it has finished. A result with only `generation` covers nothing.
+ */
+function bindOverride(inputs: FreezeInputs, findSource: FindSource): Coverage | undefined {
+  const { release: { metadata: { generation, annotations }, spec, status }, syncRequest } = inputs;
+  if (!generation || spec.freezeOverride?.generation !== generation) return undefined;
+  const request = annotations?.[SYNC_REQUESTED_AT];
+  const stored = status?.freeze?.override;
+  // A later sync request ends the override.
+  if (stored?.generation === generation) return stored.request === request ? stored : { generation };
+  // The history lists this override, so it was bound before and must not be bound to a newer revision. The stored
+  // binding is lost when the Release temporarily has no access to its Cluster.
+  const record = describeOverride(spec.freezeOverride);
+  if (status?.history?.some((entry) => isRecorded(entry, record))) return { generation };
+  const target = request === syncRequest ? selectTarget(inputs, findSource) : undefined;
+  return target && { generation, ...request && { request }, ...target };
+}
+
+/** Returns the revision or Render that a new override covers, or undefined while the source may still deliver it. */
+function selectTarget(
+  { release, wallTime, syncRequest }: FreezeInputs,
+  findSource: FindSource,
+): Omit<Coverage, "generation"> | undefined {
+  const { metadata, spec, status = {} } = release;
+  const expected = spec.freezeOverride!.revision;
+  const onlyActive = { renderRef: activeRender(status)?.renderRef ?? "" };
+  if (expected && isRenderName(expected)) return { renderRef: expected };
+  if (metadata.deletionTimestamp || spec.desiredState === "Retired") return onlyActive;
+  const pin = activePin(release, wallTime);
+  if (pin) {
+    const row = findPinnedRender(pin, status);
+    const isExpected = !(row instanceof Blocked) && (!expected || matchesRevision(row.revision, expected));
+    return isExpected ? { renderRef: row.renderRef } : onlyActive;
+  }
+  const found = findSource();
+  // If the revision is not available, keep waiting only if the override or a ReleaseSet names it, because no other
+  // commit can then take its place. With a sync, the fetch has already finished, so there is nothing to wait for.
+  const isNamed = expected !== undefined || metadata.labels?.[RELEASE_SET] !== undefined;
+  const unavailable = isNamed && !isSyncRequested({ status, syncRequest }) ? undefined : onlyActive;
+  if (found instanceof Blocked) return found.reason === "Progressing" ? undefined : unavailable;
+  if (expected && !isNamedBy(found, expected, release)) return unavailable;
+  // An override that was restored from a backup and names no revision was meant for the one that was newest at the
+  // time. It must not cover the current one.
+  if (!expected && getRestoreState(release)) return onlyActive;
+  return found;
+}
+
+export function describeOverride({ id, reason, by, at }: NonNullable<ReleaseSpec["freezeOverride"]>): OverrideRecord {
+  return { id, reason, ...by && { by }, ...at && { at } };
+}
+
+export function isRecorded({ freezeOverrides = [] }: HistoryEntry, record: OverrideRecord): boolean {
+  return freezeOverrides.some((other) => equalJson(other, record));
 }

@@ -4,11 +4,12 @@ import { selectsCluster } from "../../api/releaseset/mod.ts";
 import { isContainerKind } from "../../cluster/deletion/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { entryId, formatObjectRef } from "../../status/inventory/mod.ts";
+import { entryKey, formatObjectRef } from "../../status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { FAST_POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
-import type { DesiredState } from "../desired/desired_state.ts";
+import type { PendingRollout } from "../desired/desired_state.ts";
+import { createManifestFinder } from "../../hub/mod.ts";
 
 /**
  * The deletion hands the objects over. A rollout that started earlier would fail with an ownership conflict, or time out
@@ -16,7 +17,7 @@ import type { DesiredState } from "../desired/desired_state.ts";
  */
 export function checkLeavingOwners(
   { release, status, peers, clusters }: Uses<"release" | "status" | "peers" | "clusters">,
-  { plan, items }: DesiredState,
+  { plan, objects }: PendingRollout,
 ): Blocked | undefined {
   if (plan.rollout !== "Start" || status.renderRef !== undefined) return undefined;
   for (const { release: owner, entries } of peers.list(release)) {
@@ -25,8 +26,8 @@ export function checkLeavingOwners(
     // The status of the set may not show yet that the cluster has left.
     const cluster = clusters.get(clusterKey(owner));
     if (!cluster || selectsCluster(set.spec.clusters, cluster)) continue;
-    const owned = new Set(entries().map(entryId));
-    const item = items.find(({ id, object }) => owned.has(id) && !isContainerKind(object));
+    const find = createManifestFinder(objects.filter((object) => !isContainerKind(object)), release);
+    const item = entries().map(entryKey).find(find);
     if (!item) continue;
     const { name } = set.metadata;
     const end = set.spec.suspend

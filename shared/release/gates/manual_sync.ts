@@ -1,9 +1,10 @@
 /** Holds back a new Render until a sync request approves it. @module */
-import { activeRender } from "../../api/mod.ts";
-import { describeImages, findChangedImages, haveSameRevisions } from "../../api/state/mod.ts";
+import { activeRender, findNewApproval, getRestoreState, isRenderName, type ReleaseStatus } from "../../api/mod.ts";
+import { describeImages, findChangedImages, haveSameRevisions, type Revisions } from "../../api/state/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import type { Uses } from "../context.ts";
-import type { Rendered } from "../render/renderer.ts";
+import { isNamedBy } from "../render/source.ts";
+import type { PendingRollout } from "../desired/desired_state.ts";
 
 /**
  * Returns `Blocked` for a Render of the source that no sync has approved. A pinned Render needs no approval, because a
@@ -11,7 +12,7 @@ import type { Rendered } from "../render/renderer.ts";
  */
 export function checkApproval(
   { release, status }: Uses<"release" | "status">,
-  rendered: Rendered,
+  { rendered }: PendingRollout,
 ): Blocked | undefined {
   const { renderRef, revision, digest, isFallback } = rendered;
   if (release.spec.syncPolicy !== "Manual" || isFallback || digest === undefined) return undefined;
@@ -25,4 +26,24 @@ export function checkApproval(
     "WaitingForSync",
     `A new Render of ${revision}${images && ` with ${images}`} waits for a sync, because spec.syncPolicy is Manual`,
   );
+}
+
+/**
+ * Records a new sync request as an approval of the Render that it names, or else of the source's current revision.
+ * Returns the new status, or undefined if there is no new request.
+ */
+export function bindApproval(
+  { release, status, syncRequest }: Uses<"release" | "status" | "syncRequest">,
+  findSource: () => Revisions | Blocked,
+): ReleaseStatus | undefined {
+  const approval = release.spec.syncPolicy === "Manual" ? findNewApproval(release) : undefined;
+  if (!approval || approval.request !== syncRequest) return undefined;
+  const { request, target } = approval;
+  if (target && isRenderName(target)) return { ...status, approval: { request, renderRef: target } };
+  const found = findSource();
+  if (found instanceof Blocked) return { ...status, approval: { request } };
+  // A request that was restored from a backup and names no revision approves nothing. It was meant for the revision
+  // that was newest at the time, not for the current one.
+  const isTargeted = target ? isNamedBy(found, target, release) : getRestoreState(release)?.syncRequest !== request;
+  return { ...status, approval: { request, ...isTargeted && found } };
 }

@@ -11,35 +11,21 @@ import { formatList } from "../../base/format/mod.ts";
 import { dependencyKeys, releasesOfTenant } from "../common/indexes.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { FAST_POLL_MS } from "../common/requeue.ts";
-import type { Uses } from "../context.ts";
-import { type DesiredState, isRollbackTarget, type SettledState } from "../desired/desired_state.ts";
+import { isRollbackTarget, type PendingRollout, type SettledState } from "../desired/desired_state.ts";
 import { relatedReleases } from "../peers/foreign_releases.ts";
 import { checkLowerWaves, type DescribeUnready, listLowerWaves } from "./cluster_wave.ts";
 import { checkCycle, checkDependencies, listHealthDependencies } from "./dependencies.ts";
+import type { GateContext } from "../context.ts";
 
 const HEARTBEAT_POLL_MS = 1_000;
-
-type PredecessorContext = Uses<
-  | "release"
-  | "status"
-  | "releases"
-  | "foreign"
-  | "peers"
-  | "heartbeats"
-  | "wallTime"
-  | "signal"
-  | "inventories"
-  | "client"
-  | "shard"
->;
 
 /**
  * Returns `Blocked` if dependencies and cluster waves form a cycle through this Release. The fallback is exempt, so
  * that the active Render is still maintained, and so is a pin of an installed application.
  */
 export function checkOrderIsPossible(
-  ctx: PredecessorContext,
-  selected: DesiredState | SettledState,
+  ctx: GateContext,
+  selected: PendingRollout | SettledState,
 ): Blocked | undefined {
   return selected.isFallback || isPinnedInPlace(ctx, selected)
     ? undefined
@@ -50,7 +36,7 @@ export function checkOrderIsPossible(
  * Returns `Blocked` while a Release that comes before this one is not ready. Only a new or resumed rollout waits. A running
  * rollout, a sync, a mutation, a pin and a rollback do not.
  */
-export async function checkPredecessors(ctx: PredecessorContext, desired: DesiredState): Promise<Blocked | undefined> {
+export async function checkPredecessors(ctx: GateContext, desired: PendingRollout): Promise<Blocked | undefined> {
   const { release, status, peers, wallTime } = ctx;
   const { plan, rendered } = desired;
   const isOrdered = plan.rollout === "Resume" || (plan.rollout === "Start" && !isRollbackTarget(status, rendered));
@@ -80,7 +66,7 @@ export async function checkPredecessors(ctx: PredecessorContext, desired: Desire
 
 /** Returns `Blocked` while a ReleaseSet has yet to create a Release of a lower cluster wave. */
 async function checkFutureWaves(
-  { release, peers }: PredecessorContext,
+  { release, peers }: GateContext,
   existing: readonly Release[],
 ): Promise<Blocked | undefined> {
   const future = await peers.sets?.listFutureLowerWaves(release, existing) ?? [];
@@ -96,7 +82,7 @@ async function checkFutureWaves(
  * Whether a Release of a lower wave was removed from its parent's Render and only waits to be pruned. Waiting for it
  * would deadlock, because the parent prunes only after its other children are healthy.
  */
-async function awaitsPrune(ctx: PredecessorContext, child: Release): Promise<boolean> {
+async function awaitsPrune(ctx: GateContext, child: Release): Promise<boolean> {
   const { inventories, client, shard, signal } = ctx;
   if (findCondition(child.status?.conditions, "Applied")?.reason !== "WaitingForDependency") return false;
   const owner = getOwner(child);
@@ -116,8 +102,8 @@ async function awaitsPrune(ctx: PredecessorContext, child: Release): Promise<boo
  * replaced cluster or after a retirement, still needs its dependencies.
  */
 function isPinnedInPlace(
-  { release, status, peers, wallTime }: PredecessorContext,
-  { cluster }: DesiredState | SettledState,
+  { release, status, peers, wallTime }: GateContext,
+  { cluster }: PendingRollout | SettledState,
 ): boolean {
   const isForced = status.renderRef !== undefined && peers.sets?.isForced(release) === true;
   return (isForced || activePin(release, wallTime) !== undefined) && cluster.change !== "Replaced" &&
@@ -126,7 +112,7 @@ function isPinnedInPlace(
 
 /** Returns `Blocked` until the health loop has confirmed that the health of these Releases is current. */
 function confirmHealth(
-  { release, heartbeats }: PredecessorContext,
+  { release, heartbeats }: GateContext,
   lower: readonly Release[],
   dependencies: readonly Release[],
 ): Blocked | undefined {

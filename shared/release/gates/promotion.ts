@@ -2,12 +2,12 @@
 import { findSetHold } from "../../api/state/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import type { Uses } from "../context.ts";
-import type { DesiredState } from "../desired/desired_state.ts";
+import type { PendingRollout } from "../desired/desired_state.ts";
 
 /** A running rollout continues, and so does one of a Render that the Release is pinned to or rolls back to. */
 export function checkPromotion(
   { release, peers }: Uses<"release" | "peers">,
-  { plan, rendered }: DesiredState,
+  { plan, rendered }: PendingRollout,
 ): Blocked | undefined {
   if (plan.rollout !== "Start" || rendered.isFallback || rendered.digest === undefined) return undefined;
   const set = peers.sets?.findSet(release);

@@ -52,6 +52,7 @@ export type PeerDelayReason =
   | "NotCreated"
   | "ChildNotCreated"
   | "Pinned"
+  | "Held"
   | AppliedReason;
 
 /** The source revision that a Release rendered last. */
@@ -71,6 +72,8 @@ export interface Peer {
   lastRendered: RenderedRevision | undefined;
   /** Returns the inventory entries of the peer's active Render, without stale ones. */
   entries(): ManagedEntry[];
+  /** In a plan, its objects after the merge, if it is not going to roll them out by itself. */
+  plannedEntries?: ManagedEntry[];
 }
 
 /** Bounds the memory use when one commit makes all Releases of a cluster wait for each other. */
@@ -95,7 +98,7 @@ export class PeerReleases {
   readonly #waitsFor = new Map<string, { pending: Set<string>; any: boolean }>();
   readonly #awaitedBy = new Map<string, Set<string>>();
 
-  constructor(private readonly deps: PeerDeps) {}
+  constructor(protected readonly deps: PeerDeps) {}
 
   get sets(): SetOrder | undefined {
     return this.deps.sets;

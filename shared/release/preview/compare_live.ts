@@ -7,9 +7,11 @@ import type { RenderContent, RolloutAction } from "../../render/pipeline/mod.ts"
 import { managedEntries } from "../../status/inventory/mod.ts";
 import { previewHooks } from "../diff/mod.ts";
 import type { PreviewInput, RolloutPreview } from "./object_preview.ts";
-import { previewRollout } from "./preview_rollout.ts";
+import { compareDrift, previewRollout } from "./preview_rollout.ts";
 
 interface Comparison extends Omit<PreviewInput, "rendered" | "deployed"> {
+  isDrift: boolean;
+  isInventoryOnly: boolean;
   /** `renderRef` is unset for local files. `label` identifies the objects in messages. */
   side: RenderContent & { label: string; renderRef?: string; action?: RolloutAction | undefined };
   /** Returns undefined if the Render is no longer stored. */
@@ -33,7 +35,10 @@ export async function compareLive(
   const lookedUpSecrets = [side, ...deployed].flatMap((render) => render?.lookedUpSecrets ?? []);
   const mask = createRedactor({ hasSecretInputs: false, secrets: lookedUpSecrets, objects: side.objects });
   const rendered = { renderRef, revision: side.label, objects: side.objects, inputs: "", rollout: 0, notes: [], mask };
-  const preview = await previewRollout({ ...input, rendered, deployed: current ?? [] });
+  const preview = await (input.isDrift ? compareDrift : previewRollout)(
+    { ...input, rendered, deployed: current ?? [] },
+    isInventoryOnly,
+  );
   const rollout = { renderRef, action: side.action };
   return {
     ...preview,

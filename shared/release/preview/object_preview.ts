@@ -1,20 +1,26 @@
 /** The input of a preview, and its result for one object. @module */
-import type { Release, ReleaseInventory } from "../../api/mod.ts";
-import { forEachLimit } from "../../base/runtime/mod.ts";
+import { goesToHub, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import { DiscoveryError, type KubeClient, StatusError, type Unstructured } from "../../kube/client/mod.ts";
-import type { EntryKey } from "../../status/inventory/mod.ts";
-import type { PeerReleases } from "../peers/peers.ts";
+import type { EntryKey, ManagedEntry } from "../../status/inventory/mod.ts";
 import type { AddedFields, ObjectNote, ReportEntry } from "../../cluster/diff/mod.ts";
 import type { Redact } from "../../masking/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { ResolvedRender } from "../../render/pipeline/mod.ts";
+import { checkOwnership, getLive, impersonation } from "../../cluster/apply/mod.ts";
+import { DeletionGuard } from "../../cluster/deletion/mod.ts";
+import type { Uses } from "../context.ts";
+import { locateEntry } from "../changes/live.ts";
+import type { StoredPeers } from "../peers/stored_peers.ts";
+import type { ArtifactStore } from "../../render/artifact/mod.ts";
+import { Blocked } from "../common/blocked.ts";
 
 /** What a Plan knows about the rest of its change. With it, creations and deletions also get a full dry run. */
 export interface PlanScope {
   /** Selects the manifests that get a dry run. */
   isChanged(object: Unstructured): boolean;
-  /** Returns the other Releases as the change leaves them. */
-  readPeers(): Promise<PeerReleases>;
+  /** The other Releases as the change leaves them. */
+  peers: StoredPeers;
+  artifacts: ArtifactStore;
   /** Returns the Release with this key if the change makes it hand the object over. */
   findGiver(owner: string, object: EntryKey): Release | undefined;
 }
@@ -36,6 +42,8 @@ export interface ObjectPreview {
   cause?: StatusError | "Conflict" | "Unserved" | "Irreversible";
   note?: string | undefined;
   added?: string[];
+  /** Whether `desired` differs from `live` at most in fields that are not drift. */
+  isIgnored?: boolean;
 }
 
 /** Converts an API error into the result for one object. For Secrets the message is dropped, as it may quote data. */
@@ -57,14 +65,6 @@ export async function orUnknown(
   }
 }
 
-export async function mapLimit<T, R>(values: readonly T[], convert: (value: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = [];
-  await forEachLimit([...values.entries()], async ([index, value]) => {
-    results[index] = await convert(value);
-  });
-  return results;
-}
-
 export interface PreviewInput {
   release: Release;
   inventory: ReleaseInventory | undefined;
@@ -75,13 +75,6 @@ export interface PreviewInput {
   rendered: ResolvedRender & { renderRef: string; revision: string; mask: Redact };
   /** The manifests that were applied last. A skipped object gets a note only if its manifest differs. */
   deployed: readonly Unstructured[];
-  /**
-   * Whether to preview drift instead of a rollout. The Render is then compared as it is stored, without overrides and
-   * without the rules for pruning.
-   */
-  isDrift: boolean;
-  /** Omits `spec.createNamespace` and the CRDs from `crds/`. */
-  isInventoryOnly: boolean;
   now: number;
   signal: AbortSignal;
 }
@@ -96,4 +89,33 @@ export interface RolloutPreview {
   notes: ObjectNote[];
   /** Why the rollout can change more than these objects. */
   warning?: string | undefined;
+}
+
+/**
+ * Previews a deletion that the guard allows. The result is empty if the Release has no such object.
+ * @throws StatusError if the cluster rejects the read or the dry run
+ */
+export async function previewDeletion(
+  { release, target, signal }: Uses<"release" | "target" | "signal">,
+  entry: ManagedEntry,
+  sendsDryRun: boolean,
+): Promise<Omit<ObjectPreview, "key">> {
+  const location = await locateEntry(entry, target);
+  const { impersonate } = goesToHub(release, entry.group) ? {} : impersonation(release);
+  const live = location && await getLive(target, location.resource, location.key, signal, impersonate);
+  if (!live || !["own", "former"].includes(checkOwnership(live, release))) return {};
+  if (sendsDryRun && !live.metadata.deletionTimestamp) {
+    await new DeletionGuard({ target, release, cause: "prune", impersonate, signal }).dryRun(location.resource, live);
+  }
+  return { live, effect: "Delete" };
+}
+
+/** A gate or an invalid Render keeps the rollout from starting. */
+export class BlockedRolloutError extends Error {}
+
+export function unlessBlocked<T>(result: T | Blocked): T {
+  if (result instanceof Blocked) {
+    throw new BlockedRolloutError(`The rollout would fail with ${result.reason}: ${result.message}`);
+  }
+  return result;
 }

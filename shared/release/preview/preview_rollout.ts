@@ -13,6 +13,7 @@ import {
   findSkip,
   ignoresDrift,
   impersonation,
+  isAutoscaler,
   OWNER_LABEL,
   previewApply,
   previewNamespace,
@@ -23,105 +24,127 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import {
   getGroupVersionKind,
   isPrerequisite,
-  isSyncHook,
   selectManagedObjects,
   unmarkPrerequisite,
 } from "../../render/pipeline/mod.ts";
 import {
-  mapLimit,
   type ObjectPreview,
   type ObjectsInput,
   orUnknown,
   type PreviewInput,
   type RolloutPreview,
+  unlessBlocked,
 } from "./object_preview.ts";
-import { entryId, entryKey, managedEntries } from "../../status/inventory/mod.ts";
+import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { createManifestFinder } from "../../hub/mod.ts";
 import { previewCrd } from "../changes/crds.ts";
 import { findExpiredJobs, hasTtl } from "../changes/finished_jobs.ts";
-import { Blocked } from "../common/blocked.ts";
-import { checkGrantedObjects } from "../gates/granted_objects.ts";
-import { checkHubObjects } from "../gates/hub_objects.ts";
 import { isUnchecked } from "../common/queries.ts";
 import { type ApplyItem, findCustomKinds, resolveItems } from "../desired/items.ts";
 import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
 import { applyOverrides } from "../desired/desired_state.ts";
 import { findUntracked } from "../changes/untracked.ts";
 import { findUnchangedManifests } from "../changes/unchanged_manifests.ts";
-import { previewStale } from "./preview_stale.ts";
+import { mapLimit } from "../../base/runtime/mod.ts";
+import type { ChangeSet } from "../changes/change_set.ts";
+import { previewPrune, toObjectPreviews } from "./preview_removal.ts";
+import { findFirstHold, RENDER_GATES } from "../gates/gates.ts";
 
-/** @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable */
-export async function previewRollout(input: PreviewInput): Promise<RolloutPreview> {
-  const { results, warning } = await previewObjects(input);
+/**
+ * @param isInventoryOnly omits `spec.createNamespace`, the CRDs from `crds/` and what a restore has left untracked
+ * @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable
+ */
+export async function previewRollout(input: PreviewInput, isInventoryOnly: boolean): Promise<RolloutPreview> {
+  const { results, warning } = await previewObjects(input, isInventoryOnly);
+  return { ...toSides(results), warning };
+}
+
+/** Compares the live objects with the Render as it is stored, without overrides, gates or the rules for pruning. */
+export async function compareDrift(input: PreviewInput): Promise<RolloutPreview> {
+  const { release, rendered: { objects }, now } = input;
+  const { items, stale } = await resolveObjects(input, objects, managedEntries(input.inventory));
+  const expired = new Set(await findFinishedJobs(input, items));
+  const results = await mapLimit(
+    items.filter((item) => !expired.has(item)),
+    (item) =>
+      orUnknown(entryKey(item), async () => {
+        const applied = await dryRunItem(input, item, { skipsValidation: true });
+        const { live, desired, isIgnored, ...preview } = applied ?? { desired: item.object };
+        const names = live === desired || isIgnored ? [] : findMutationNames(item.object, release, now);
+        const note = names.length > 0 ? `is patched by mutation ${names.join(", ")}, which is not drift` : undefined;
+        return { ...preview, live, desired: isIgnored ? live : desired, note };
+      }),
+  );
+  const extra: ChangeSet = new Map(release.spec.prune ? stale.map((entry) => [entry, { action: "Delete" }]) : []);
+  return toSides([...results, ...await toObjectPreviews(input, extra, false)]);
+}
+
+function toSides(results: readonly ObjectPreview[]): RolloutPreview {
   return {
     live: results.flatMap(({ live }) => live ? stripServerFields(live) : []),
     desired: results.flatMap(({ desired }) => desired ? stripServerFields(desired) : []),
     unknown: results.flatMap(({ key, error }) => error ? { ...key, change: "Unknown", message: error } : []),
     addedFields: results.flatMap(({ key, added }) => added?.length ? { ...key, paths: added } : []),
     notes: results.flatMap(({ key, note }) => note ? { ...key, message: note } : []),
-    warning,
   };
 }
 
-/** A gate or an invalid Render keeps the rollout from starting. */
-export class BlockedRolloutError extends Error {}
-
 /**
- * Returns the result for each object, unmasked. `pruneHold` is the reason why the deletions wait for a confirmation.
+ * Returns the result for each object, unmasked. `holds` are what the deletions wait for.
  * @throws BlockedRolloutError, or TransportError if the cluster becomes unreachable
  */
-export async function previewObjects(input: ObjectsInput): Promise<{
+export async function previewObjects(input: ObjectsInput, isInventoryOnly = false): Promise<{
   results: ObjectPreview[];
   items: ApplyItem[];
-  pruneHold: string | undefined;
+  holds: string[];
   warning: string | undefined;
 }> {
-  const { release, target, rendered, inventory, isDrift, now } = input;
-  const { objects } = isDrift ? rendered : unlessBlocked(applyOverrides(rendered.objects, release, now));
-  if (!isDrift) {
-    unlessBlocked(checkHubObjects(objects, release, target.grant !== undefined));
-    unlessBlocked(await checkGrantedObjects(objects, release, target));
-  }
+  const { release, target, rendered, inventory, now } = input;
+  const { objects } = unlessBlocked(applyOverrides(rendered.objects, release, now));
+  unlessBlocked(await findFirstHold(input, RENDER_GATES, { objects, target }));
   // The first rollout after a restore also prunes what was applied after the backup.
-  const untracked = isUnchecked(release) && !input.isInventoryOnly
+  const untracked = isUnchecked(release) && !isInventoryOnly
     ? await findUntracked({ ...input, inventory: () => inventory })
     : { entries: [], listErrors: [] };
-  const entries = [...managedEntries(inventory), ...untracked.entries];
-  const prerequisites = objects.filter(isPrerequisite);
-  const legacy = findLegacySyncHooks({ release, inventory: () => inventory }, rendered.renderRef, objects);
-  const managed = [...selectManagedObjects(objects), ...legacy];
-  const items = unlessBlocked(await resolveItems(managed, release, target, prerequisites, entries));
-  // An object that has become a hook or has moved to crds/ leaves the inventory, but is not pruned.
-  const find = createManifestFinder(objects, release, { hooks: true });
-  const ids = new Set(items.map(({ id }) => id));
-  const stale = entries.filter((entry) => !ids.has(entryId(entry)) && !find(entryKey(entry)));
-  if (!isDrift && stale.length > 0 && items.length === 0 && !release.spec.allowEmpty && !objects.some(isSyncHook)) {
-    throw new BlockedRolloutError(
-      `${rendered.revision} has no objects, so nothing would be deleted without spec.allowEmpty: true`,
-    );
-  }
-  const removals = await previewStale(input, items, stale);
+  const { items, stale } = await resolveObjects(input, objects, [...managedEntries(inventory), ...untracked.entries]);
+  const { changes, holds } = await previewPrune(input, { items, objects }, stale);
+  const removals = await toObjectPreviews(input, changes, input.plan !== undefined);
   // The replica count stays while its autoscaler moves to another Release.
-  const manifests = removals.isAutoscalerMoving || isDrift ? undefined : rendered.objects;
+  const isMoving = removals.some(({ key, effect }) => effect === "HandOver" && isAutoscaler(key));
+  const manifests = isMoving ? undefined : rendered.objects;
   const untrackedIds = new Set(untracked.entries.map(entryId));
   const results = [
-    ...input.isInventoryOnly ? [] : await previewPrerequisites(input, items, prerequisites),
+    ...isInventoryOnly ? [] : await previewPrerequisites(input, items, objects.filter(isPrerequisite)),
     ...await previewItems(
       input,
       items.filter(({ object }) => input.plan?.isChanged(object) ?? true),
       objects,
       manifests,
     ),
-    ...removals.previews.map((preview) => untrackedIds.has(entryId(preview.key)) ? omitContent(preview) : preview),
+    ...removals.map((preview) => untrackedIds.has(entryId(preview.key)) ? omitContent(preview) : preview),
   ];
   return {
     results,
     items,
-    pruneHold: removals.hold,
+    holds,
     warning: untracked.listErrors.length === 0
       ? undefined
       : "some kinds cannot be listed, so the rollout may prune more objects that were applied after the backup",
   };
+}
+
+async function resolveObjects(
+  { release, target, inventory, rendered }: PreviewInput,
+  objects: readonly Unstructured[],
+  entries: readonly ManagedEntry[],
+): Promise<{ items: ApplyItem[]; stale: ManagedEntry[] }> {
+  const legacy = findLegacySyncHooks({ release, inventory: () => inventory }, rendered.renderRef, objects);
+  const managed = [...selectManagedObjects(objects), ...legacy];
+  const items = unlessBlocked(await resolveItems(managed, release, target, objects.filter(isPrerequisite), entries));
+  // An object that has become a hook or has moved to crds/ leaves the inventory, but is not pruned.
+  const find = createManifestFinder(objects, release, { hooks: true });
+  const ids = new Set(items.map(({ id }) => id));
+  return { items, stale: entries.filter((entry) => !ids.has(entryId(entry)) && !find(entryKey(entry))) };
 }
 
 /** The Render of an untracked object is lost, so it is unknown which of its values come from a Secret. */
@@ -134,13 +157,6 @@ function omitContent({ live, note, ...preview }: ObjectPreview): ObjectPreview {
     live: { apiVersion, kind, metadata },
     note: note ?? "will be deleted. It was applied after the backup, so its content is not shown",
   };
-}
-
-function unlessBlocked<T>(result: T | Blocked): T {
-  if (result instanceof Blocked) {
-    throw new BlockedRolloutError(`The rollout would fail with ${result.reason}: ${result.message}`);
-  }
-  return result;
 }
 
 /** Covers `spec.createNamespace` and a chart's `crds/`. */
@@ -170,49 +186,47 @@ async function previewItems(
   objects: readonly Unstructured[],
   manifests: readonly Unstructured[] | undefined,
 ): Promise<ObjectPreview[]> {
-  const { release, target, signal, isDrift, now, plan } = input;
+  const { release, plan } = input;
   const expired = new Set(await findFinishedJobs(input, items));
   const customKinds = findCustomKinds(objects);
   const findDeployed = createManifestFinder(input.deployed, release);
   return await mapLimit(items, (item) =>
     orUnknown(entryKey(item), async () => {
-      const { object, group, kind, version } = item;
-      const isNew = !isDrift && !equalJson(findDeployed(item), object);
+      const { object, group, kind } = item;
+      const isNew = !equalJson(findDeployed(item), object);
       const isCustom = customKinds.has(`${group}/${kind}`);
       if (expired.has(item)) return { note: isNew ? "will not run again: it has completed" : undefined };
-      // An item also lacks a resource if its discovery failed, and its object may then exist.
-      const resource = item.resource ??
-        (findSkip(object) ? undefined : await target.resourceFor({ group, kind, version }));
-      if (!resource && !findSkip(object)) {
-        if (isDrift || (isCustom && !plan)) return { desired: object };
-        return { error: `kind ${kind} in ${object.apiVersion} is not served by the cluster`, cause: "Unserved" };
-      }
-      const desired = resource ? desiredObject(object, release, resource) : object;
-      // Objects in the hub are compared with the user's own permissions.
-      const identity = goesToHub(release, group) ? {} : impersonation(release);
-      const options = {
-        ...identity,
-        signal,
-        manifests,
-        skipsValidation: isDrift || isCustom,
-        isStrict: plan !== undefined,
-      };
-      let outcome = await previewApply(target, resource!, desired, release, options);
-      const giver = outcome.kind === "conflict" && plan?.findGiver(outcome.owner, item);
-      if (giver) {
-        // After the handover, the apply has the result that it would have for the current owner.
-        const owner = { ...release, metadata: giver.metadata };
-        outcome = await previewApply(target, resource!, desiredObject(object, owner, resource!), owner, options);
-      }
-      const preview = describeOutcome(input, desired, outcome, isNew);
-      if (!isDrift) return preview;
-      const names = findMutationNames(object, release, now);
-      const isMutated = names.length > 0 && preview.live !== preview.desired;
-      return {
-        ...preview,
-        note: isMutated ? `is patched by mutation ${names.join(", ")}, which is not drift` : undefined,
-      };
+      const preview = await dryRunItem(input, item, { manifests, skipsValidation: isCustom }, isNew);
+      if (preview) return preview;
+      if (isCustom && !plan) return { desired: object };
+      return { error: `kind ${kind} in ${object.apiVersion} is not served by the cluster`, cause: "Unserved" };
     }));
+}
+
+/** Returns undefined if the cluster does not serve the kind. @param isNew whether the manifest has changed */
+async function dryRunItem(
+  input: ObjectsInput,
+  item: ApplyItem,
+  settings: { manifests?: readonly Unstructured[] | undefined; skipsValidation: boolean },
+  isNew = false,
+): Promise<Omit<ObjectPreview, "key"> | undefined> {
+  const { release, target, signal, plan } = input;
+  const { object, group, kind, version } = item;
+  // An item also lacks a resource if its discovery failed, and its object may then exist.
+  const resource = item.resource ?? (findSkip(object) ? undefined : await target.resourceFor({ group, kind, version }));
+  if (!resource && !findSkip(object)) return undefined;
+  const desired = resource ? desiredObject(object, release, resource) : object;
+  // Objects in the hub are compared with the user's own permissions.
+  const identity = goesToHub(release, group) ? {} : impersonation(release);
+  const options = { ...identity, ...settings, signal, isStrict: plan !== undefined };
+  let outcome = await previewApply(target, resource!, desired, release, options);
+  const giver = outcome.kind === "conflict" && plan?.findGiver(outcome.owner, item);
+  if (giver) {
+    // After the handover, the apply has the result that it would have for the current owner.
+    const owner = { ...release, metadata: giver.metadata };
+    outcome = await previewApply(target, resource!, desiredObject(object, owner, resource!), owner, options);
+  }
+  return describeOutcome(input, desired, outcome, isNew);
 }
 
 /** Returns the Jobs that their TTL has removed and that the rollout does not create again. */
@@ -227,7 +241,7 @@ async function findFinishedJobs(input: PreviewInput, items: readonly ApplyItem[]
 }
 
 function describeOutcome(
-  { release, target, isDrift }: PreviewInput,
+  { release, target }: PreviewInput,
   manifest: Unstructured,
   outcome: ApplyPreview,
   isNew: boolean,
@@ -265,9 +279,9 @@ function describeOutcome(
   const changed = diffPaths(live, object, { ignore });
   // In a rollout, ignored fields count too, because a suspension scales a workload even if its replica count is
   // ignored.
-  const isChanged = changed.length > 0 || (!isDrift && diffPaths(live, object).length > 0);
+  const isChanged = changed.length > 0 || diffPaths(live, object).length > 0;
   const added = ignoresDrift(manifest, live) ? [] : findAddedPaths(live, manifest, ignore, changed);
-  return { live, desired: isChanged ? object : live, added };
+  return { live, desired: isChanged ? object : live, added, isIgnored: changed.length === 0 };
 }
 
 function stripServerFields({ status: _, metadata, ...rest }: Unstructured): Unstructured {

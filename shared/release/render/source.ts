@@ -99,8 +99,11 @@ export function getRevisions({ artifact: { revision }, values, images }: FoundSo
 }
 
 /** Whether a request that names the revision `expected` identifies this source. */
-export function isNamedBy(found: FoundSource, expected: string, release: Release): boolean {
-  const { revision, valuesRevision, images } = getRevisions(found);
+export function isNamedBy(
+  { revision, valuesRevision, images }: Revisions,
+  expected: string,
+  release: Release,
+): boolean {
   return [revision, valuesRevision].some((one) => matchesRevision(one, expected)) &&
     !findUnnamedImages(release, images);
 }

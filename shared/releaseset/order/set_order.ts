@@ -36,7 +36,7 @@ import {
   qualify,
   readHead,
 } from "./followed.ts";
-import { findRequiredRevision, type Position } from "./required_revision.ts";
+import { findRequiredRevision, hasReadInputs, type Position } from "./required_revision.ts";
 
 const BY_LABEL = "set-order-by-label";
 const BY_NAMESPACE = "set-order-by-namespace";
@@ -197,6 +197,12 @@ export class SetOrder {
     const mayBeLower = ({ spec }: ReleaseSet): boolean => isLower(spec.template.spec) || spec.overrides !== undefined;
     const future = release.spec.clusterWave > 0 ? await this.listFutureReleases(release, existing, mayBeLower) : [];
     return future.filter(({ set, spec }) => isLower(spec ?? set.spec.template.spec));
+  }
+
+  /** Whether the revision of the set has every change up to the newest commit of the Release's source. */
+  isNewest(set: ReleaseSet, revision: string, release: Release): boolean {
+    return set.spec.strategy.commits !== "Follow" && set.status?.revision === revision &&
+      hasReadInputs(this.deps, set) && this.sharesSource(set, release);
   }
 
   /** Whether a commit or an artifact of the Release's source can change the set. */

@@ -48,6 +48,7 @@ const OWNED_FIELDS = [
   "lastSuccessfulRenderRef",
   "next",
   "setPreview",
+  "unpruned",
   "freeze",
   "pin",
   "expired",

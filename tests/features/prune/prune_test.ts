@@ -59,7 +59,7 @@ Deno.test("exceeding spec.maxPrune requires a confirmation, which applies once a
   assert.equal((await listNames(target)).length, 6);
   assert.match(
     condition(blocked, "RolloutSucceeded")!.message,
-    /^3 objects applied and healthy; not pruned: ConfigMap default\/c3 /,
+    /^3 objects applied and healthy; not pruned: ConfigMap default\/c3\b.* --confirm-prune/,
     "blocked pruning does not fail the rollout",
   );
 

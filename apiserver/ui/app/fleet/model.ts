@@ -28,6 +28,7 @@ export const TONES: Record<StateWord, Tone> = {
   Mutated: "paused",
   Frozen: "paused",
   Behind: "progress",
+  Unpruned: "warn",
   Matching: "ok",
   Differing: "warn",
 };

@@ -8,14 +8,12 @@ import { desiredObject, impersonation, sendApply } from "../../../../shared/clus
 import { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
-import { canCheckPeers, checkPruneLimit, type PruneResult } from "../../../../shared/release/changes/prune.ts";
+import { checkPruneLimit, decidePrune, findPruneObstacle } from "../../../../shared/release/changes/prune.ts";
 import { formatList } from "../../../../shared/base/format/mod.ts";
 import { POLL_MS, requeueDelay } from "../../../../shared/release/common/requeue.ts";
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../../../shared/release/desired/items.ts";
 import { loadLastManifests } from "../../../../shared/hub/mod.ts";
-import { decideHandovers } from "../../../../shared/release/changes/handover.ts";
-import { isPruneFrozen } from "../../../../shared/release/common/queries.ts";
 import type { PruneContext, StaleObjects } from "../prune.ts";
 import { locateEntry } from "../../../../shared/release/changes/live.ts";
 import { previewRemoval, type RemoveOptions } from "../../../../shared/release/changes/removal.ts";
@@ -23,6 +21,9 @@ import { removeEntries } from "../remove.ts";
 import { findQuotaBlockers } from "./quota.ts";
 import { findValueHolders } from "../../../../shared/release/changes/rejections.ts";
 import { findWorkloadBlockers, isWorkload } from "./workloads.ts";
+import type { PruneResult } from "../../caches/prune_cache.ts";
+import type { Blocked } from "../../../../shared/release/common/blocked.ts";
+import { explainKept, selectEntries } from "../../../../shared/release/changes/change_set.ts";
 
 /** Quotas and admission webhooks notice a deletion with a delay. This many retries take about 15 seconds. */
 const MAX_SETTLING_ATTEMPTS = 5;
@@ -41,10 +42,9 @@ export async function pruneBlockers(
   stale: StaleObjects,
   awaited: readonly EntryKey[],
 ): Promise<PruneResult | undefined> {
-  const { release, pruneCache, applyCache } = ctx;
+  const { pruneCache, applyCache } = ctx;
   const entries = stale.entries.filter((entry) => !stale.handoverErrors.has(entryId(entry)));
-  if (entries.length === 0 || !release.spec.prune || !canCheckPeers(ctx.rendered)) return undefined;
-  if (isPruneFrozen(ctx.status)) return undefined;
+  if (entries.length === 0 || findPruneObstacle(ctx)) return undefined;
   const ids = new Set(awaited.map(entryId));
   const reader = new ClusterReader(ctx.target, ctx.signal);
   const blocked = new Map<ApplyItem, ManagedEntry[]>();
@@ -67,7 +67,7 @@ export async function pruneBlockers(
   if (blocked.size === 0 && requeueAfter === undefined) return undefined;
   const { notes, limit } = blocked.size > 0 ? await removeBlockers(ctx, items, entries, blocked) : { notes: [] };
   const pending = notes.length > 0 ? notes : stale.entries.map(formatObjectRef);
-  return { ...limit, removed: new Set(), pending, held: [], requeueAfter };
+  return { blocked: limit, removed: new Set(), pending, held: [], requeueAfter };
 }
 
 async function findApplyBlockers(
@@ -134,17 +134,17 @@ async function removeBlockers(
   items: readonly ApplyItem[],
   stale: readonly ManagedEntry[],
   blocked: ReadonlyMap<ApplyItem, ManagedEntry[]>,
-): Promise<{ notes: string[]; limit?: PruneResult }> {
-  const { release, client, events, rendered, applyCache } = ctx;
+): Promise<{ notes: string[]; limit?: Blocked }> {
+  const { release, client, events, applyCache } = ctx;
   const notes: string[] = [];
   const options: RemoveOptions = {
     cause: "prune",
     manifests: await loadLastManifests(stale, release, client),
     desired: items,
   };
-  const decisions = await decideHandovers(ctx, stale, rendered);
-  const limit = await checkPruneLimit(ctx, stale.filter((entry) => !decisions.has(entryId(entry))), options);
-  if (limit) return { notes, limit };
+  const changes = await decidePrune(ctx, stale);
+  const limit = await checkPruneLimit(ctx, selectEntries(changes, "Delete"), options);
+  if (limit) return { notes, limit: limit.blocked };
   for (const [item, blockers] of blocked) {
     const names = formatList(blockers.map(formatObjectRef));
     const conflict = `${names} blocks ${formatObjectRef(item)}`;
@@ -152,13 +152,10 @@ async function removeBlockers(
     const denials = outcomes.flatMap((outcome) =>
       "reason" in outcome && outcome.kind !== "wait" ? [outcome.reason] : []
     );
-    const peers = blockers.flatMap((entry) => decisions.get(entryId(entry)) ?? []).map((d) =>
-      "to" in d ? d.to : d.waitsFor
-    );
-    let note = peers.length > 0
-      ? `${conflict}, but Release ${peers[0]} may take it over`
-      : `${conflict} and is pruned first`;
-    if (denials.length === 0 && peers.length === 0) {
+    const claim = blockers.map((entry) => changes.get(entry)!).find((change) => change.action !== "Delete");
+    let note = `${conflict} and is pruned first`;
+    if (claim) note = `${conflict}, but ${"message" in claim ? claim.message : explainKept(claim)}`;
+    if (denials.length === 0 && !claim) {
       const { failed, pending } = await removeEntries(ctx, blockers, options);
       note = [note, ...pending].join("; ");
       if (failed) denials.push(...pending);

@@ -1,16 +1,54 @@
 /** Decides how much of a Render has to be applied. @module */
-import { activeRender, getRestoreState } from "../../../shared/api/mod.ts";
-import { managedEntries } from "../../../shared/status/inventory/mod.ts";
-import {
-  hasSucceeded,
-  isActionRunning,
-  isHealthUnreachable,
-  isSyncRequested,
-  rolloutStatus,
-} from "../../../shared/release/common/queries.ts";
+import { activeRender, getRestoreState, type Release } from "../../api/mod.ts";
+import { canonicalJson } from "../../base/json/mod.ts";
+import { sha256 } from "../../hub/mod.ts";
+import { overridesKey } from "../../cluster/apply/mod.ts";
+import { isActionRunning, isHealthUnreachable, isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import type { ClusterChange } from "../common/access.ts";
 import type { Uses } from "../context.ts";
-import type { ClusterChange, ConnectedCluster } from "../../../shared/release/common/access.ts";
-import { type ApplyPlan, overridesDigest, settingsDigest } from "../../../shared/release/desired/desired_state.ts";
+
+/** Specifies which objects of the desired Render a reconcile applies, and whether a rollout starts. */
+export interface ApplyPlan {
+  /** `All` sends every object, `Remaining` continues an unfinished apply, and `Drifted` follows a finished one. */
+  scope: "All" | "Remaining" | "Drifted";
+  /**
+   * - `Start`: a new rollout, with all hooks.
+   * - `Resume`: the same Render after a suspension, retirement or observation. Waves start again, after lower cluster waves.
+   * - `Retry`: waves start again, and failed hooks run again.
+   * - `Reevaluate`: mutations changed what a successful rollout runs. Finished waves stay finished.
+   */
+  rollout?: "Start" | "Resume" | "Retry" | "Reevaluate";
+  /**
+   * The name of the previous Render. It is set for `Start` if that Render is fully applied and the new Render is the
+   * only reason to apply. Objects that are the same in both Renders may then be skipped.
+   */
+  baseline?: string;
+}
+
+/**
+ * Returns the value for `status.appliedSettings`. It covers the fields that affect an apply without changing the Render.
+ * Changing another field, such as `spec.interval` or `spec.suspend`, must not revert manual edits.
+ */
+export function settingsDigest({ spec }: Release): string {
+  const { render, createNamespace, adoptManagers, serviceAccountName, desiredState } = spec;
+  const settings = [
+    render.targetNamespace,
+    render.helm?.upgradeCRDs,
+    createNamespace,
+    adoptManagers,
+    serviceAccountName,
+    desiredState,
+    // `spec.hub` is appended only if it is set, so that the stored digests of Releases without it remain valid.
+    ...spec.hub ? [spec.hub] : [],
+  ];
+  return sha256(canonicalJson(settings.map((value) => value ?? null))).slice(0, 32);
+}
+
+/** Returns the value for `status.appliedOverrides`. */
+export function overridesDigest(release: Release, now: number): string {
+  const key = overridesKey(release, now);
+  return key === "" ? "none" : sha256(key).slice(0, 32);
+}
 
 /** Plans the apply of `renderRef`. The result depends only on stored state, not on caches. */
 export function planApply(
@@ -49,27 +87,4 @@ export function planApply(
   const isApplied = status.renderRef === renderRef && status.appliedGeneration !== undefined &&
     (status.appliedGeneration === release.metadata.generation || status.appliedSettings === settingsDigest(release));
   return { scope: isApplied ? "Drifted" : "Remaining" };
-}
-
-export type SettledContext = Uses<
-  "release" | "status" | "now" | "wallTime" | "syncRequest" | "inventory" | "applyCache" | "driftCache"
->;
-
-/**
- * Returns the name of the Render for these inputs if it is settled: fully applied, with no pruning, hooks or drift
- * correction pending. A settled Render does not have to be loaded.
- */
-export function findSettledRender(ctx: SettledContext, inputs: string, cluster: ConnectedCluster): string | undefined {
-  const { release, status, applyCache: { settled, results }, driftCache } = ctx;
-  if (settled?.inputs !== inputs || isActionRunning(status)) return undefined;
-  if (cluster.identity && cluster.identity !== status.clusterIdentity) return undefined;
-  const { renderRef } = settled;
-  const entries = managedEntries(ctx.inventory());
-  const isSettled = planApply(ctx, renderRef, cluster.change).scope === "Drifted" &&
-    ctx.applyCache.findUnproven(entries).size === 0 &&
-    entries.length === results.size && entries.every((entry) => entry.renderRef === renderRef) &&
-    (hasSucceeded(status) || entries.every((entry) => entry.state !== "Missing")) &&
-    status.appliedGeneration === release.metadata.generation &&
-    driftCache.due(ctx, entries).length === 0 && !driftCache.arePrerequisitesDue(ctx);
-  return isSettled ? renderRef : undefined;
 }

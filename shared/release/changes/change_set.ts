@@ -1,0 +1,58 @@
+/** The decision about each object that a Release no longer needs. The controller executes it, and previews display it. @module */
+import type { ManagedEntry } from "../../status/inventory/mod.ts";
+import { formatList, formatObjectRef } from "../../base/format/mod.ts";
+import { goesToHub, type Release } from "../../api/mod.ts";
+import { isOrphaned } from "../common/queries.ts";
+
+export type ObjectChange =
+  | { action: "Delete" }
+  /** The object stays, and no Release manages it any longer. */
+  | { action: "Keep"; reason: "PruneDisabled" | "Orphan" | "InHub" | "Protected"; message: string }
+  | { action: "HandOver"; to: string }
+  /**
+   * The object stays in the inventory, and is decided again later. The rollout waits only for the reason `NotReadYet`.
+   * `Claimed` means that a Release with a pending Render is going to take it over, and `MayBeClaimed` that one might.
+   */
+  | {
+    action: "Wait";
+    reason: "Frozen" | "Fallback" | "NotReadYet" | "Claimed" | "MayBeClaimed" | "Limit";
+    message: string;
+  }
+  | { action: "Unknown"; message: string };
+
+export type ChangeSet = Map<ManagedEntry, ObjectChange>;
+
+export function selectEntries(changes: ChangeSet, action: ObjectChange["action"]): ManagedEntry[] {
+  return [...changes].flatMap(([entry, change]) => change.action === action ? [entry] : []);
+}
+
+/** Returns why the object is never going to be deleted, if that is so. */
+export function explainKept(change: ObjectChange): string | undefined {
+  if (change.action === "HandOver") return `it is handed over to Release ${change.to}`;
+  if (change.action === "Wait" && change.reason === "Claimed") return `it ${change.message}`;
+  return change.action === "Keep" ? change.message : undefined;
+}
+
+/** Describes the objects that wait, grouped by their cause. A rollout succeeds without deleting the `held` ones. */
+export function describeWaits(changes: ChangeSet): { pending: string[]; held: string[] } {
+  const waits = [...changes].flatMap(([entry, change]) => change.action === "Wait" ? { entry, ...change } : []);
+  const texts = { pending: [] as string[], held: [] as string[] };
+  for (const [message, group] of Map.groupBy(waits, ({ message }) => message)) {
+    const names = formatList(group.map(({ entry }) => formatObjectRef(entry)));
+    texts[group[0]!.reason === "NotReadYet" ? "pending" : "held"].push(`${names} ${message}`);
+  }
+  return texts;
+}
+
+/** Applies the rules of an uninstall that need only the Release. Other Releases and the deletion guard decide the rest. */
+export function decideUninstall(release: Release, entries: readonly ManagedEntry[], isDeletion: boolean): ChangeSet {
+  const decide = ({ group }: ManagedEntry): ObjectChange => {
+    if (isDeletion && isOrphaned(release)) {
+      const message = release.spec.observeOnly ? "the Release only observes it" : "the deletion policy is Orphan";
+      return { action: "Keep", reason: "Orphan", message };
+    }
+    if (!goesToHub(release, group)) return { action: "Delete" };
+    return { action: "Keep", reason: "InHub", message: "objects in the hub are deleted only by pruning" };
+  };
+  return new Map(entries.map((entry) => [entry, decide(entry)]));
+}

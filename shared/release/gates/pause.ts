@@ -1,0 +1,27 @@
+/** Holds a Release back at a user's request. @module */
+import type { Uses } from "../context.ts";
+import { Blocked } from "../common/blocked.ts";
+import { clusterKey, isHubOnly } from "../../api/mod.ts";
+import type { PendingRollout } from "../desired/desired_state.ts";
+import { activePin } from "../../api/state/mod.ts";
+
+export function checkPause({ release, status }: Uses<"release" | "status">): Blocked | undefined {
+  if (!release.spec.suspend) return undefined;
+  const last = status.source ? `; last applied revision: ${status.source.revision}` : "";
+  return new Blocked("Suspended", `The Release is paused: spec.suspend is true${last}`);
+}
+
+export function checkClusterPause({ release, clusters }: Uses<"release" | "clusters">): Blocked | undefined {
+  if (isHubOnly(release) || !clusters.get(clusterKey(release))?.spec.suspend) return undefined;
+  return new Blocked("Suspended", `Cluster ${release.spec.cluster.name} is suspended (spec.suspend)`);
+}
+
+/** Holds the source's Render. `Applied` never reports this, because the controller selects the pinned Render instead. */
+export function checkPin(
+  { release, wallTime }: Uses<"release" | "wallTime">,
+  { rendered, isFallback }: PendingRollout,
+): Blocked | undefined {
+  const pin = activePin(release, wallTime);
+  if (!pin || isFallback || rendered.digest === undefined) return undefined;
+  return new Blocked("Suspended", `The Release is pinned to ${pin.revision ?? pin.renderRef}`);
+}

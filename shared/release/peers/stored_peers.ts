@@ -1,0 +1,123 @@
+/** Gives a preview the controller's view of the other Releases, from what the hub has stored. @module */
+import {
+  ignoreNotFound,
+  type Informer,
+  InformerCache,
+  type KubeClient,
+  type KubeObject,
+  type ListOptions,
+  type Resource,
+} from "../../kube/client/mod.ts";
+import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts";
+import { type Peer, type PeerDelayReason, PeerReleases } from "./peers.ts";
+import {
+  type Cluster,
+  CLUSTERS,
+  getSourceRef,
+  GIT_REPOSITORIES,
+  type GitRepository,
+  HELM_REGISTRIES,
+  type HelmRegistry,
+  OCI_REGISTRIES,
+  type OCIRegistry,
+  type Release,
+  RELEASE_INVENTORIES,
+  RELEASE_SETS,
+  type ReleaseInventory,
+  RELEASES,
+  type ReleaseSet,
+} from "../../api/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+import { getSourceArtifact } from "../../hub/source_use/mod.ts";
+import { unlessForbidden } from "../../cluster/deletion/mod.ts";
+import { mapLimit, silentLogger } from "../../base/runtime/mod.ts";
+import { toObjectKey } from "../common/object_key.ts";
+import { addIndexes } from "../common/indexes.ts";
+import { SetOrder } from "../../releaseset/order/mod.ts";
+import { WriteThroughCache } from "../../status/release/mod.ts";
+
+/** Only a role can read the files of a source. */
+export const NO_ARTIFACTS: Pick<ArtifactStore, "files"> = {
+  files: () => Promise.reject(new ArtifactError("NotFound", "the files of the source are not available to a preview")),
+};
+
+/** Assumes that each peer has rendered the newest revision of its source, unless its status shows that it cannot. */
+export class StoredPeers extends PeerReleases {
+  override list(release: Release, includeUninstalling?: boolean): Peer[] {
+    return super.list(release, includeUninstalling).map((peer) => {
+      const { conditions, source, next, pin, renderRef = "" } = peer.release.status ?? {};
+      const { reason } = findCondition(conditions, "Applied") ?? {};
+      const isStuck = !next &&
+        ["SourceFailed", "RenderFailed", "NotGranted", "WaitingForDependency"].includes(reason ?? "");
+      const { digest, revision = "" } = (isStuck ? source : this.findArtifact(peer.release)) ?? {};
+      const pending = next &&
+        { next: { renderRef: next.renderRef, reason: pin ? "Pinned" : reason as PeerDelayReason } };
+      return { ...peer, lastRendered: { digest, revision, renderRef, ...pending } };
+    });
+  }
+
+  /** The digest is empty if the source cannot be read. */
+  findArtifact(release: Release): { digest: string; revision: string } {
+    const { digest = "", revision = "" } = getSourceArtifact(release, this.deps.sources) ?? {};
+    return { digest, revision };
+  }
+}
+
+export interface Surroundings {
+  releases: Informer<Release>;
+  inventories: Informer<ReleaseInventory>;
+  clusters: Informer<Cluster>;
+  peers: StoredPeers;
+}
+
+/**
+ * Reads the Releases on the same cluster and the dependencies. It omits the Clusters, sets and sources that the client
+ * may not list.
+ * @param needsObjects whether to read the inventories too
+ */
+export async function readSurroundings(
+  client: KubeClient,
+  release: Release,
+  needsObjects = true,
+): Promise<Surroundings> {
+  const { namespace = "" } = release.metadata;
+  const { name, namespace: clusterNamespace = namespace } = release.spec.cluster;
+  const list = async <T extends KubeObject>(resource: Resource, options: ListOptions): Promise<Informer<T>> => {
+    const result = await unlessForbidden(client.list<T>(resource, options));
+    return toSnapshot(resource, result?.items ?? []);
+  };
+  const { items } = await client.list<Release>(RELEASES, { namespace, fieldSelector: `spec.cluster.name=${name}` });
+  const found = await mapLimit(
+    needsObjects ? items : [],
+    ({ metadata }) => ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, toObjectKey(metadata))),
+  );
+  const known = new Map([...items, release].map((other) => [other.metadata.name, other]));
+  for (const { spec } of known.values()) {
+    for (const { name } of spec.dependsOn?.filter(({ name }) => !known.has(name)) ?? []) {
+      const dependency = await ignoreNotFound(client.get<Release>(RELEASES, { namespace, name }));
+      if (dependency) known.set(name, dependency);
+    }
+  }
+  const sourceScope = { namespace: getSourceRef(release).namespace };
+  const hub = {
+    releases: toSnapshot(RELEASES, known.values()),
+    inventories: toSnapshot(RELEASE_INVENTORIES, found.filter((inventory) => inventory !== undefined)),
+    clusters: await list<Cluster>(CLUSTERS, { namespace: clusterNamespace, fieldSelector: `metadata.name=${name}` }),
+    sets: await list<ReleaseSet>(RELEASE_SETS, { namespace }),
+    repositories: await list<GitRepository>(GIT_REPOSITORIES, sourceScope),
+    registries: {
+      HelmRegistry: await list<HelmRegistry>(HELM_REGISTRIES, sourceScope),
+      OCIRegistry: await list<OCIRegistry>(OCI_REGISTRIES, sourceScope),
+    },
+  };
+  addIndexes(hub.releases);
+  const sets = new SetOrder({ ...hub, client, artifacts: NO_ARTIFACTS, listGrants: () => [] });
+  return { ...hub, peers: new StoredPeers({ ...hub, sets, sources: hub, writeCache: new WriteThroughCache() }) };
+}
+
+/** Returns an informer whose objects never change. A later object replaces an earlier one with its name. */
+export function toSnapshot<T extends KubeObject>(resource: Resource, objects: Iterable<T>): Informer<T> {
+  const cache = new InformerCache<T>(resource, silentLogger);
+  for (const object of objects) cache.set(object);
+  return cache.toInformer({ synced: true, whenSynced: () => Promise.resolve() });
+}

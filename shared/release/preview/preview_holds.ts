@@ -1,0 +1,62 @@
+/** Asks the controller's gates what a rollout or an uninstall would wait for. @module */
+import { type Mode, readFreeze, type Revisions, selectMode } from "../../api/state/mod.ts";
+import type { GateContext, Uses } from "../context.ts";
+import { Blocked } from "../common/blocked.ts";
+import type { PendingRollout } from "../desired/desired_state.ts";
+import { planApply } from "../desired/plan_apply.ts";
+import { DELETION_GATES, evaluateGates, RETIREMENT_GATES, ROLLOUT_GATES } from "../gates/gates.ts";
+import { isOrphaned } from "../common/queries.ts";
+import { clusterKey, isHubOnly, type Release, SYNC_REQUESTED_AT } from "../../api/mod.ts";
+import { bindFreeze } from "../gates/freeze.ts";
+import { bindApproval } from "../gates/manual_sync.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+
+export type HoldContext = Omit<GateContext, "status">;
+
+const PASSIVE_HOLDS: Readonly<Record<Exclude<Mode, "Manage">, Blocked>> = {
+  Observe: new Blocked("ObserveOnly", "The Release only observes (spec.observeOnly)"),
+  Retire: new Blocked("Retired", "The Release is retired"),
+  Delete: new Blocked("Deleting", "The Release is being deleted"),
+};
+
+/** @param fetched what a new sync request or freeze override would cover */
+export async function listRolloutHolds(
+  base: HoldContext,
+  { rendered, objects }: Pick<PendingRollout, "rendered" | "objects">,
+  fetched?: Revisions,
+): Promise<Blocked[]> {
+  const mode = selectMode(base.release);
+  if (mode !== "Manage") return [PASSIVE_HOLDS[mode]];
+  const ctx = bindRequests(base, fetched);
+  const plan = planApply(ctx, rendered.renderRef, undefined);
+  const rollout = { rendered, objects, plan, isFallback: rendered.isFallback === true, cluster: { change: undefined } };
+  return [...await Array.fromAsync(evaluateGates(ctx, ROLLOUT_GATES, rollout)), ...readRestoreHold(ctx.release)];
+}
+
+export async function listUninstallHolds(base: HoldContext, mode: "Retire" | "Delete"): Promise<Blocked[]> {
+  if (mode === "Delete" && isOrphaned(base.release)) return [];
+  const gates = mode === "Delete" ? DELETION_GATES : RETIREMENT_GATES;
+  return await Array.fromAsync(evaluateGates(bindRequests(base, undefined), gates, undefined));
+}
+
+/** Returns the context with the status that the controller has once it has seen the Release's requests. */
+function bindRequests(ctx: HoldContext, fetched: Revisions | undefined): GateContext & Uses<"syncRequest"> {
+  const { release, clusters, wallTime } = ctx;
+  const inputs = { ...ctx, syncRequest: release.metadata.annotations?.[SYNC_REQUESTED_AT] };
+  const findSource = (): Revisions | Blocked => fetched ?? new Blocked("SourceFailed", "Nothing was fetched");
+  // A user may be unable to read a Cluster that another namespace has granted.
+  const cluster = isHubOnly(release) ? undefined : clusters.get(clusterKey(release));
+  const freeze = bindFreeze(inputs, cluster ? readFreeze(cluster, wallTime) : release.status?.freeze, findSource);
+  const status = { ...release.status, freeze };
+  return {
+    ...inputs,
+    release: { ...release, status },
+    status: bindApproval({ ...inputs, status }, findSource) ?? status,
+  };
+}
+
+/** The check after a restore compares Secret values with the cluster, so only the controller runs it. */
+function readRestoreHold({ status }: Release): Blocked[] {
+  const applied = findCondition(status?.conditions, "Applied");
+  return applied?.reason === "RestoreBlocked" ? [new Blocked(applied.reason, applied.message)] : [];
+}
