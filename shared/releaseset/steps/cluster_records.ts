@@ -88,7 +88,14 @@ export class ClusterRecords {
     this.revokeAfter(cluster, sequence);
     const [last] = record.passed;
     if (!this.isProven(cluster, revision)) {
-      record.passed = [{ revision, first: sequence, last: sequence }, ...record.passed.slice(0, MAX_PASSES - 1)];
+      // The content can have come with an earlier revision, whose step had not passed when this one replaced it.
+      const update = this.compare(cluster, revision)?.lastUpdate?.revision;
+      const origin = this.input.progress.revisions.find((other) => other.revision === update)?.sequence ?? sequence;
+      const isEarlier = origin < sequence && origin > (last?.last ?? 0) && this.isSame(cluster, update, revision);
+      record.passed = [
+        { revision, first: isEarlier ? origin : sequence, last: sequence },
+        ...record.passed.slice(0, MAX_PASSES - 1),
+      ];
       record.digests = "";
     } else if (last!.last !== sequence) record.passed = record.passed.with(0, { ...last!, revision, last: sequence });
     const state = this.compare(cluster, revision);

@@ -52,8 +52,11 @@ export function advanceRollback(context: StepContext, clusters: StepClusters): V
   );
   const cause = entry?.message ? ` (${entry.message})` : "";
   const { detail, wanted } = deploy(context, clusters, false);
+  const next = status.failedRevision === context.input.progress.revisions[0]!.revision
+    ? "A new revision or convoy sync tries again"
+    : "A newer revision follows once it has passed the earlier steps and the gates";
   const message = `Revision ${status.failedRevision} failed${cause}. ` +
-    `${detail ? "Returning" : "Returned"} to ${status.revision}${detail}. A new revision or convoy sync tries again`;
+    `${detail ? "Returning" : "Returned"} to ${status.revision}${detail}. ${next}`;
   // A cluster that has just joined has nothing to undo, so it does not start a withdrawn revision.
   const isWithdrawn = record.revision!.withdrawn && !record.mayDeploy();
   const returning = wanted.filter(({ cluster, members }) =>

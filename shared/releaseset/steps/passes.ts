@@ -72,7 +72,10 @@ export function recordMembers({ context: { record, records }, clusters, targets,
     const passed = records.compareWithPassed(cluster)?.members;
     if (revision && (isPinned || (members.length > 0 && members.every(({ isGiven }) => isGiven)))) {
       own.unproven = !records.isProven(cluster, revision);
-    } else if (passed) own.unproven = passed.some(({ isGiven, isMissing }) => !isGiven && !isMissing);
+    } else if (passed?.some(({ isMissing }) => !isMissing)) {
+      const hasOtherSpec = passed.some(({ isGiven, isMissing }) => !isGiven && !isMissing);
+      own.unproven = hasOtherSpec && !(lastUpdate && records.isProven(cluster, lastUpdate.revision));
+    }
   }
   const passes = clusters.own.map(({ cluster }) => records.get(cluster).passed).filter(({ length }) => length > 0);
   if (passes.length > 0) status.previousRevision = findLatestPass(passes.map(([, previous]) => previous))?.revision;

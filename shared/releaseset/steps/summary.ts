@@ -134,12 +134,15 @@ function selectHeadline(
   const open = results.filter(({ context }) => context.record.status.state !== "Done");
   const find = (test: (status: StepStatus) => boolean) => open.find(({ context }) => test(context.record.status));
   const newest = results[0]!.context.input.progress.revisions[0]!.revision;
+  // The pin of an earlier step keeps the fix from such a step.
+  const rolledBack = find(({ state }) => state === "RolledBack");
   // What needs a user comes first, and a fault before a gate. With `onChange: Queue`, that can be in any step.
   const headline = find(({ state }) => state === "Failed") ??
     find(({ state, failedRevision }) => state === "RolledBack" && failedRevision === newest) ??
     find(({ reason }) => reason === "RestoreBlocked") ??
     find(({ reason }) => reason === "WaitingForClusters" || reason === "ClustersUnreachable") ??
-    find(({ state }) => state === "RolledBack") ??
+    find(({ state, step }) => state === "Pinned" && step < (rolledBack?.context.record.status.step ?? 0)) ??
+    rolledBack ??
     find(({ state }) => state === "WaitingForApproval") ?? find(({ state }) => state === "Pinned") ??
     find(({ state }) => state !== "Pending") ?? open[0];
   if (!headline) return conclude(results);

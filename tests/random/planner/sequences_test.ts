@@ -15,6 +15,13 @@ const SEQUENCES = {
     "soak: commit bad; wait; rollback 1; rollback 1; unpin; rollback 1",
   "a rollback undoes a pin that never reached its cluster": "approval: leave a; commit good; pin 1; join a; rollback 1",
   "a paused cluster with withdrawn content is named": "chain: edit timeout; pause b; rollback; unpin",
+  "a rollback passes over a pending edit that changed no object": "soak: edit timeout; wait; edit steps; rollback",
+  "a rollback goes back one version while a Release is missing":
+    "soak: commit good; pause set; delete-release a; rollback",
+  "a rollback leaves content that passed together with the last change":
+    "soak: rollback 1; unpin; commit good b; wait; rollback",
+  "a rolled-back step suggests no sync for a superseded revision":
+    "approval: commit bad b; approve; wait; rollback 1; commit good; wait",
 };
 
 for (const [name, script] of Object.entries(SEQUENCES)) {
