@@ -70,7 +70,7 @@ export function waitForRollout(
     }
     if (unhealthy) return unhealthy;
     const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
-    for (const text of [sources.pauseWarning, ...stale, ...await readWarnings(client, release, children, signal)]) {
+    for (const text of [sources.pauseWarning, ...stale, ...readWarnings(release, children)]) {
       if (text) options.report?.(`warning: ${subject}${text}`);
     }
     return result;

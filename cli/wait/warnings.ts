@@ -2,23 +2,15 @@
 import type { Release } from "../../shared/api/mod.ts";
 import { listConditions, listWarnings } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { describeUnpruned } from "./unpruned.ts";
 
 /** Returns the warnings about a Release, and about the Releases that it manages. */
-export async function readWarnings(
-  client: KubeClient,
-  release: Release,
-  children: readonly Release[],
-  signal: AbortSignal,
-): Promise<string[]> {
-  const read = async (from: Release): Promise<string[]> => [await describeUnpruned(client, from, signal) ?? []].flat();
-  const warnings = [...listWarnings(release), ...await read(release)];
-  for (const child of children) {
-    for (const text of await read(child)) warnings.push(`Release ${keyOf(child)}: ${text}`);
-  }
-  return warnings;
+export function readWarnings(release: Release, children: readonly Release[]): string[] {
+  const read = ({ status }: Release): string[] =>
+    status?.unpruned ? [`objects that were removed from the Render are not pruned: ${status.unpruned}`] : [];
+  const inherited = children.flatMap((child) => read(child).map((text) => `Release ${keyOf(child)}: ${text}`));
+  return [...listWarnings(release), ...read(release), ...inherited];
 }
 
 /** Returns one warning for all unhealthy Releases of a set, or none. */

@@ -398,3 +398,11 @@ for (const [rule, [spec, files, kept]] of Object.entries(UNINSTALLED)) {
     },
   );
 }
+
+testFleet("a Release names a hub account that Convoy may not impersonate", FILES, async (fleet) => {
+  await fleet.applyRelease("web", "", { ...inGit("web"), ...IN_HUB, hub: { serviceAccountName: "deployer" } });
+  await fleet.until(
+    () => fleet.describe(RELEASES, "web", "Applied"),
+    /^NotGranted: .*impersonate spec.hub.serviceAccountName/,
+  );
+});

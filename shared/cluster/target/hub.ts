@@ -2,13 +2,14 @@
 import { API_VERSION, type Cluster, clusterSpec, GROUP, isHubOnly, type Release } from "../../api/mod.ts";
 import {
   failure,
+  hasReason,
   ignoreNotFound,
   keyOf,
   type KubeClient,
   type ObjectKey,
   type Resource,
 } from "../../kube/client/mod.ts";
-import type { Target } from "./contract.ts";
+import { type Target, TargetError } from "./contract.ts";
 import { getOwner, OWNER_ANNOTATION } from "./owner.ts";
 
 /** No Cluster has a name with a colon, so the key of a hub target cannot be that of a Cluster. */
@@ -41,7 +42,15 @@ export function connectToHub({ metadata: { namespace, name } }: Cluster, client:
     patch: (r, key, patch, options) => client.patch(r, key, patch, { ...options, ...as }),
     apply: (r, object, options) => client.apply(r, object, { ...options, ...as }),
     delete: (r, key, options) => client.delete(r, key, { ...options, ...as }),
-    raw: (request) => client.raw({ ...request, ...as }),
+    raw: (request) =>
+      client.raw<never>({ ...request, ...as }).catch((error) => {
+        // Every account may read these, so Convoy itself lacks the permission to act as this one.
+        if (!hasReason(error, "Forbidden") || !["/api", "/apis", "/version"].includes(request.path)) throw error;
+        throw new TargetError(
+          "NotGranted",
+          `Allow Convoy to impersonate spec.hub.serviceAccountName: ${error.message}`,
+        );
+      }),
     close() {},
   };
 }

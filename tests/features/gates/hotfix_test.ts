@@ -143,7 +143,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
       /not pruned: PersistentVolumeClaim/,
     );
     assert.equal(code, 0);
-    assert.match(err, /warning: .* not pruned: PersistentVolumeClaim apps\/data\. /);
+    assert.match(err, /warning: .* not pruned: PersistentVolumeClaim apps\/data: /);
   }
 });
 

@@ -102,6 +102,11 @@ const SCRIPTS = {
   "the wait for a hotfix fails if its Pods crash": "app a settling; promote a; hotfix a crash",
   "a Release whose image a user has replaced reports no success":
     "app a; sleep 40; commit a:image; sleep 3; repair a; sleep 18",
+  "a set that awaits an approval holds no deletion of another application":
+    "app a approval helm; app b c2; sleep 130; plan b:extra; plan b:extra",
+  "a plan lists the wait for a paused dependency": "app a; app b depends; sleep 18; pause a; sleep 8; plan b:own",
+  "a sync without a fetch approves nothing":
+    "app a; sleep 8; manual a; commit a:own; sleep 8; sync a --no-fetch --wait",
   "a canary passes its soak while it is scaled": "app a soak scaled; promote a; autoscale a",
   "a joining cluster gets the override that was written for it":
     "app a late three approval; promote a; override a c2; sleep 3; narrow a; sleep 8",

@@ -76,6 +76,7 @@ export function readState(
   const says = [...READY];
   if (!words.includes("Pinned")) says.push("unpinned");
   if (!words.includes("Mutated")) says.push("unmutated");
+  if (!words.includes("Unpruned")) says.push("pruned");
   if (unverified === 0) says.push("verified");
   return [{ reporter, release, revision, says }];
 }

@@ -2,7 +2,7 @@
 import { OCI_REGISTRIES } from "../../../../shared/api/mod.ts";
 import type { ServedPlanReport } from "../../../../shared/api/plan/mod.ts";
 import { checkReport, isPlanningDisturbed } from "../checks/plan_reports.ts";
-import { recordPredictions } from "../checks/predictions.ts";
+import { checkHeldDeletions, recordPredictions } from "../checks/predictions.ts";
 import { checkText } from "../checks/secrets.ts";
 import { SOURCE } from "../model/fixtures.ts";
 import type { World } from "../world.ts";
@@ -79,6 +79,7 @@ export const PLANS: Record<string, Action> = {
       await recordPredictions(world, result.report, startedAt, merge);
       await world.runUntil(() => false, QUIET_MS);
       await world.runUntil(() => world.predictions.every(({ planned }) => !planned || planned.holds), ROLLOUT_MS);
+      checkHeldDeletions(world);
     },
   },
 };

@@ -54,7 +54,7 @@ export async function sync(world: World, release: ReleaseModel, flags: readonly 
   const startedAt = world.now;
   const names: Record<string, string | undefined> = { pending: status?.next?.renderRef, deployed: status?.renderRef };
   const args = flags.flatMap((flag) => flag in names ? names[flag] ? ["--revision", names[flag]] : [] : [flag]);
-  const approves = !(flags.includes("deployed") && names["deployed"]);
+  const approves = !(flags.includes("deployed") && names["deployed"]) && !flags.includes("--no-fetch");
   const fetches = !args.includes("--no-fetch") && !args.includes("--revision") && !app.has("set");
   const result = await request(world, release, ["sync", ...args], () => {
     // Without a name, the request approves what is newest when the controller can handle it.
@@ -72,7 +72,8 @@ export async function sync(world: World, release: ReleaseModel, flags: readonly 
   await world.runUntil(() => false, world.platform.lagMs);
   const claims = readWait("sync --wait", release, result, fetches ? head.id : undefined);
   // With the name of a Render, the command reports on that Render, although a newer one may be waiting.
-  const isNamed = args.includes("--revision");
+  const isNamed = args.includes("--revision") ||
+    (args.includes("--no-fetch") && (app.currentSettings.isManual || world.findFreeze(release) !== undefined));
   checkClaims(world, claims.map((claim) => isNamed ? { ...claim, says: ["applied", "rolledOut"] } : claim), startedAt);
   const followed = app.tags.at(-1)?.value;
   if (fetches && result.code === 0 && followed && !release.live.objects["web"]?.endsWith(followed)) {

@@ -80,6 +80,10 @@ const STATEMENTS = {
   running: ({ snapshots }) =>
     snapshots.every(({ replicas, objects }) => replicas === 0 && objects["web"]) && "it is scaled to zero",
 
+  pruned: ({ release, deployed, snapshots }) =>
+    !release.hasOrphans && !release.app.has("keep") && snapshots.every(({ objects }) => objects["extra"]) &&
+    deployed.every((version) => !("extra" in release.render(version))) && "it does not show the held deletion",
+
   unpinned: ({ release }) =>
     release.requests.pin !== undefined && !release.requests.pin.hasExpired && "it does not show the pin",
 
@@ -134,6 +138,7 @@ export type Statement =
   | "current"
   | "rolledOut"
   | "running"
+  | "pruned"
   | "unpinned"
   | "unmutated"
   | "healthy"

@@ -178,6 +178,7 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
 
 function isCertainlyHeld(world: World, release: ReleaseModel): boolean {
   const { app, requests: { paused, retired, pin } } = release;
+  const dependency = world.releases.find((other) => other.app === app.dependency && other.cluster === release.cluster);
   return world.readRelease(release) !== undefined && [
     paused,
     retired,
@@ -185,6 +186,7 @@ function isCertainlyHeld(world: World, release: ReleaseModel): boolean {
     world.findFreeze(release),
     world.clusters[release.cluster]!.pausedStep,
     app.findStart("isManual"),
+    dependency?.app.currentSettings.observeOnly ? undefined : dependency?.requests.paused,
     app.has("follow") ? undefined : world.getSet(app).pausedStep,
   ].some((step) => world.isSeen(step));
 }

@@ -181,3 +181,16 @@ export function checkPredictions(world: World): void {
   if (world.changes.length > 0) return;
   world.predictions = world.predictions.filter((prediction) => checkPrediction(world, prediction));
 }
+
+/** A deletion that a plan lists without a hold must not be held after the merge. */
+export function checkHeldDeletions(world: World): void {
+  for (const { name, planned } of world.isCalm(120_000) ? world.predictions : []) {
+    const { unpruned } = world.readRelease({ name })?.status ?? {};
+    const isHeld = planned?.consequences.some(({ type, object }) =>
+      type === "Delete" && unpruned?.includes(object!.name)
+    );
+    if (isHeld && !planned!.holds && world.apps.every((app) => !app.head.value.defect)) {
+      world.report({ rule: "plan/held-deletion", message: `The plan for ${name} has no hold, but ${unpruned}` });
+    }
+  }
+}
