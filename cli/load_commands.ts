@@ -18,7 +18,7 @@ interface CommandModule {
 }
 
 /** Within a group, the help lists the commands in this order. */
-const MODULES: readonly CommandModule[] = [
+const MODULES = [
   { names: ["run"], load: async () => withPrinters((await import("./commands/run.ts")).addRun) },
   { names: ["demo"], load: async () => withPrinters((await import("./commands/demo.ts")).addDemo) },
   { names: ["up"], load: async () => withPrinters((await import("./commands/up.ts")).addUp) },
@@ -55,14 +55,16 @@ const MODULES: readonly CommandModule[] = [
   { names: ["api"], load: async () => withPrinters((await import("./commands/api.ts")).addApi) },
   // Completion needs every command.
   { names: [], load: async () => (await import("./commands/completion.ts")).addCompletion },
-];
+] as const satisfies readonly CommandModule[];
+
+export type CommandName = typeof MODULES[number]["names"][number];
 
 /** Loads the module of the command that `args` starts with, or every module if it starts with anything else. */
 export async function loadCommands(args: readonly string[] = []): Promise<AddCommands> {
   // Every program has the version command, which needs no further module.
   if (args[0] === "version" || args[0] === "--version") return () => {};
   const { systemClock } = await import("../shared/base/runtime/mod.ts");
-  const named = MODULES.find(({ names }) => names.includes(args[0] ?? ""));
+  const named = MODULES.find(({ names }) => names.some((name) => name === args[0]));
   const commands: AddCommands<CommandIo>[] = [];
   for (const { load } of named ? [named] : MODULES) commands.push(await load());
   return (program, { clock = systemClock, ...io }) => {

@@ -13,11 +13,17 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { assessBase, explainChanges, isDeployedRender, previewHooks } from "../../shared/release/diff/mod.ts";
+import {
+  assessBase,
+  compareRenders,
+  explainChanges,
+  isDeployedRender,
+  previewHooks,
+} from "../../shared/release/diff/mod.ts";
 import { ignoreForbidden } from "../common/forbidden.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 import {
-  compareSides,
+  compareThroughHub,
   compareWithCluster,
   type DiffFormat,
   type DiffResult,
@@ -26,8 +32,8 @@ import {
   readRender,
   readStoredSide,
   type Side,
+  toDiffResult,
 } from "./preview/compare.ts";
-import { compareThroughHub } from "./preview/hub_diff.ts";
 import { diffSet, formatSetting } from "./preview/set_diff.ts";
 import { describeUnrendered } from "./preview/unrendered.ts";
 import { renderFolder } from "../local/folder_render.ts";
@@ -84,7 +90,7 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
         "For a Release that only observes or waits for a sync, the default is the live objects and the pending Render. " +
         "With --from live, it shows what a rollout would do to the cluster. " +
         "For a ReleaseSet, it shows the commits, images and diffs that its steps wait for, with equal diffs grouped. " +
-        "The command changes nothing and masks the values of Secret objects. " +
+        "The command changes nothing and masks Secret data. " +
         "It reads the live objects through the hub, or else with the Cluster's credentials. " +
         "If neither is possible, it warns and reports the last observed drift. " +
         "It exits with 0 if there are no differences, 1 if there are, and 2 if the comparison failed or is incomplete.",
@@ -249,7 +255,7 @@ async function diffSides(
     ? await compareThroughHub(client, path, { from, to, isInventoryOnly, format })
     : {};
   // The Cluster's credentials may show what the hub hides or cannot read.
-  if (hub.result && hub.isComplete) return hub.result;
+  if (hub.result?.warnings?.length === 0) return hub.result;
   let cluster: LiveCluster | undefined;
   try {
     cluster = await connectToLiveCluster(convoy, release);
@@ -281,7 +287,7 @@ async function diffSides(
   }
   try {
     const renderLocalSide = async (dir: string): Promise<Side> => {
-      const { objects, lookedUpSecrets, notes, action } = await renderFolder(dir, release, {
+      const { notes, ...rendered } = await renderFolder(dir, release, {
         convoy: client,
         clock: convoy.clock,
         cluster,
@@ -289,7 +295,7 @@ async function diffSides(
         valuesDir: options.valuesDir,
       });
       for (const note of notes ?? []) printError(`warning: ${note}`);
-      return { objects, lookedUpSecrets, action, origin: { folder: dir }, label: dir };
+      return { ...rendered, origin: { folder: dir }, label: dir };
     };
     const other = options.folder === undefined
       ? await readStoredSide(client, release, from === "live" ? to : from)
@@ -302,7 +308,7 @@ async function diffSides(
     const isSame = equalJson(stored.objects, other.objects);
     const base = assessBase(release, stored.renderRef!, isSame ? stored.renderRef! : "local");
     if (!isDeployedRender(release, stored.renderRef!) || isSame) {
-      return compareSides(release, stored, other, format, base);
+      return toDiffResult(release, compareRenders(release, stored, other, base), format);
     }
     const now = convoy.clock.now();
     const notes = explainChanges(stored.objects, other.objects, { release, ignoreRules: cluster?.ignoreRules, now });
@@ -311,7 +317,7 @@ async function diffSides(
       ? undefined
       : await readInventory(client, release);
     const hooks = previewHooks(release, inventory, other.objects, { renderRef: "local", action: other.action }, now);
-    return compareSides(release, stored, other, format, { notes, hooks, ...base });
+    return toDiffResult(release, compareRenders(release, stored, other, { notes, hooks, ...base }), format);
   } catch (error) {
     if (hub.result && isAccessError(error)) return hub.result;
     throw error;

@@ -1,5 +1,4 @@
 /** Formats what an import did not carry over. @module */
-import { SecretTexts } from "../../shared/render/pipeline/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import type { InputObject } from "./checkout.ts";
 import type { Conversion } from "./conversion.ts";
@@ -7,6 +6,7 @@ import { maskCredentials } from "./credentials.ts";
 import type { Remark } from "./fields.ts";
 import { getKey } from "./input.ts";
 import { type Finding, type Impact, summarize } from "./summary.ts";
+import { createRedactor } from "../../shared/masking/mod.ts";
 
 /** Each finding has a line of the form `LOCATION: KIND NAMESPACE/NAME: CATEGORY: TEXT`. A summary follows them. */
 export class Report {
@@ -68,7 +68,7 @@ export class Report {
       `${partial} converted with ${formatCount(fields, "field")} not carried over, ${failed} not converted, ` +
       `${outOfScope} out of scope${unreadable > 0 ? `; ${formatCount(unreadable, "input")} could not be read` : ""}`;
     const secrets = [...this.#secrets].map(([name, text]) => `Secret ${name} is needed: ${text}`).sort();
-    const { mask } = SecretTexts.of(this.#masked);
+    const mask = createRedactor({ hasSecretInputs: false, secrets: this.#masked });
     const hide = (text: string): string => maskCredentials(mask(text));
     // The summary shortens texts, so they are masked before it could cut a secret in two.
     const summary = summarize([

@@ -1,5 +1,5 @@
 import { join, relative, resolve } from "node:path";
-import { ValuesReader, withClusterSecrets } from "../../shared/render/inputs/mod.ts";
+import { ValuesReader } from "../../shared/render/inputs/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
 import { selectImages } from "../../shared/api/state/mod.ts";
 import { readImageRegistries } from "../common/read_source.ts";
@@ -17,6 +17,7 @@ import {
   type ResolvedRender,
   resolveRender,
   TargetReader,
+  withHiddenSpans,
 } from "../../shared/render/pipeline/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { addMissingDependencies, readReleaseRegistries } from "./chart_dependencies.ts";
@@ -95,7 +96,7 @@ export async function renderFolder(
       job.files = job.files.map((file) => ({ ...file, path: cleanPath(root + file.path.slice(folder.length)) }));
     }
     const resolved = await resolveRender(job, { release, engines, reader, load });
-    return withClusterSecrets(resolved, inputs.clusterSecrets);
+    return withHiddenSpans(resolved, job, reader);
   } catch (error) {
     if (!(error instanceof RenderError)) throw error;
     const problems = error.problems.map((p) => `\n  ${describeProblem(p)}`).join("");

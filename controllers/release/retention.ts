@@ -9,7 +9,7 @@ import type { Rendered } from "../../shared/release/render/renderer.ts";
 type References = Pick<ReleaseStatus, "renders" | "next" | "setPreview">;
 
 export function storeRender(client: KubeClient, release: Release, rendered: Rendered): ReturnType<typeof putRender> {
-  return putRender(client, release, rendered.revision, rendered.objects, rendered.inputs, rendered.lookedUpSecrets);
+  return putRender(client, release, rendered.revision, rendered.objects, rendered);
 }
 
 /** Deletes the Renders that lose their last reference with this change of the status. */

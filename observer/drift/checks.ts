@@ -6,7 +6,7 @@ import { backoffDelay, inParallel } from "../../shared/base/runtime/mod.ts";
 import { applyOverrides, findSkip, MutationError } from "../../shared/cluster/apply/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
-import { createRenderRedactor, getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
+import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { entryId, isObserved, type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
 import { type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
 import type { CachedCheck, DriftCache, DriftResult, StoredDrift } from "./cache.ts";
@@ -14,6 +14,7 @@ import { type CheckInput, checkObject } from "./check.ts";
 import type { EntryDrift } from "./condition.ts";
 import { CrdSchemas } from "./crd_schemas.ts";
 import { getStoredResult, isStoredResultTrusted } from "./entries.ts";
+import { createRenderRedactor } from "../../shared/masking/mod.ts";
 
 /**
  * How long to delay the check of an object that changes while its entry waits for an apply. The change is usually that

@@ -3,9 +3,10 @@ import { type HealthRuleObject, type Release, type ReleaseInventory, rendersSecr
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import { type CompiledHealthRules, compileHealthRules } from "../../shared/cluster/health/mod.ts";
 import { type Informer, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { hasSecretInputs, loadRenderFacts } from "../../shared/render/pipeline/mod.ts";
+import { loadRenderFacts } from "../../shared/render/pipeline/mod.ts";
 import type { ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import type { HealthCache } from "./cache.ts";
+import { hasSecretInputs } from "../../shared/masking/mod.ts";
 
 /**
  * Returns the custom health rules for a Release. If its manifests may contain values from a Secret, the rules are

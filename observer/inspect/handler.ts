@@ -19,7 +19,7 @@ import { connect, type InspectDeps, type Inspection } from "./access.ts";
 import { inspectDiff } from "./diff.ts";
 import { InspectLimits } from "./limits.ts";
 import { inspectLog } from "./log.ts";
-import { coversSecrets, createMaskLoader } from "./masks.ts";
+import { createMaskLoader } from "./masks.ts";
 import { inspectObject, inspectTree } from "./objects.ts";
 import { DIFF_QUERY, LOG_QUERY, OBJECT_QUERY, parseQuery, TREE_QUERY } from "./query.ts";
 
@@ -70,7 +70,7 @@ export function createInspectHandler(
       // A rollout during the request can put Secret values on the cluster that its masks did not know.
       const later = await readRelease();
       if (later.metadata.resourceVersion === release.metadata.resourceVersion) return response;
-      if (coversSecrets(masks, await deps.loadMasks(later, inventory))) return response;
+      if (masks.current.covers((await deps.loadMasks(later, inventory)).current)) return response;
       release = later;
     }
     throw unavailable(`The Secrets of Release ${name} changed while its objects were read; try again`);

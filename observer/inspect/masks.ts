@@ -1,20 +1,12 @@
-/** Selects how a Release's live objects are masked, from what its Renders record. @module */
+/** Loads and caches the masks for a Release's live objects. @module */
 import { LRUCache } from "lru-cache";
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import { stringifyJson } from "../../shared/base/json/mod.ts";
-import { createMask, listRoots, type Mask } from "../../shared/cluster/inspect/mod.ts";
-import { listSecretValues } from "../../shared/masking/mod.ts";
 import type { KubeClient, Unstructured } from "../../shared/kube/client/mod.ts";
-import {
-  getRender,
-  hasSecretInputs,
-  listPublicImages,
-  RenderStoreError,
-  type StoredRender,
-} from "../../shared/render/pipeline/mod.ts";
+import { createMask, type StoredRender, tryGetRender } from "../../shared/render/pipeline/mod.ts";
+import { type Mask, UNKNOWN_RENDER } from "../../shared/masking/mod.ts";
+import { listLiveRenders } from "../../shared/release/preview/compare_live.ts";
 
-/** The number of retained Renders that are searched for Secret values, in addition to those in use. */
-const MAX_RECENT_RENDERS = 10;
 const MAX_CACHED_RELEASES = 8;
 /** The maximum size of the manifests that the cached masks retain, as JSON. One larger Release is cached alone. */
 const MAX_CACHED_BYTES = 32 * 2 ** 20;
@@ -22,16 +14,14 @@ const MAX_CACHED_BYTES = 32 * 2 ** 20;
 export interface ReleaseMasks {
   /** The mask for the inventory entries and for messages about them. */
   current: Mask;
-  /** Returns a Render, if it is recent or in use. */
-  getRender(renderRef: string): StoredRender | undefined;
+  /** The Renders that are recent or in use, by name. */
+  renders: ReadonlyMap<string, StoredRender>;
   /**
    * Returns a strict mask if an object may stem from a Render that is not known, as an old ReplicaSet may.
    * @param renderRef the Render of the inventory entry or hook
    * @param createdAt the creation times of the object and of its owners below that entry
    */
   select(renderRef: string, createdAt: readonly (string | undefined)[]): Mask;
-  /** The values of the Secrets in the Renders. */
-  secretValues: ReadonlySet<string>;
 }
 
 /** @param compared a further Render that the response shows */
@@ -41,20 +31,12 @@ export type MaskLoader = (
   compared?: string,
 ) => Promise<ReleaseMasks>;
 
-/** Whether `masks` also hide what the masks of a later version of the Release hide. */
-export function coversSecrets(masks: ReleaseMasks, later: ReleaseMasks): boolean {
-  return masks.current.isStrict || !later.current.isStrict && later.secretValues.isSubsetOf(masks.secretValues);
-}
-
 /** The web UI polls, and preparing a mask visits every rendered object, so the latest masks are cached. */
 export function createMaskLoader(client: KubeClient): MaskLoader {
   const cache = new LRUCache<string, ReleaseMasks>({ maxSize: MAX_CACHED_BYTES });
   return async (release, inventory, compared) => {
-    const { metadata: { uid, generation, namespace = "" }, status = {} } = release;
-    const roots = [...listRoots(inventory).values()];
-    const entries = roots.filter(({ isHook }) => !isHook).map(({ renderRef }) => renderRef);
-    const recent = (status.renders ?? []).slice(-MAX_RECENT_RENDERS).map(({ renderRef }) => renderRef);
-    const refs = [...new Set([...entries, ...recent, ...[status.renderRef ?? [], compared ?? []].flat()])];
+    const { metadata: { uid, generation }, status = {} } = release;
+    const refs = [...new Set(listLiveRenders(release, inventory).concat(compared ?? []))];
     const horizon = findHorizon(release, refs);
     const key = JSON.stringify([uid, generation, refs, horizon, status.versions]);
     const cached = cache.get(key);
@@ -68,44 +50,25 @@ export function createMaskLoader(client: KubeClient): MaskLoader {
       return distinct.get(text)!;
     }
     for (const ref of refs.filter(Boolean)) {
-      const render = await getRender(client, namespace, ref).catch((error) =>
-        error instanceof RenderStoreError ? undefined : Promise.reject(error)
-      );
+      const render = await tryGetRender(client, release.metadata, ref);
       if (render?.release === release.metadata.name) {
-        renders.set(ref, { ...render, objects: render.objects.map(share) });
+        renders.set(ref, { ...render, renderRef: ref, objects: render.objects.map(share) });
       }
     }
     const isComplete = renders.size === refs.length;
-    const masks = createMasks(release, renders, isComplete, horizon);
+    const createStrict = (): Mask => createMask(release, [...renders.values(), UNKNOWN_RENDER]);
+    const current = isComplete ? createMask(release, [...renders.values()]) : createStrict();
+    let outdated = current.isStrict ? current : undefined;
+    const select: ReleaseMasks["select"] = (renderRef, createdAt) => {
+      if (renders.has(renderRef) && createdAt.every((time) => Date.parse(time ?? "") > horizon)) return current;
+      return outdated ??= createStrict();
+    };
+    const masks = { current, renders, select };
     const size = distinct.keys().reduce((sum, text) => sum + text.length, MAX_CACHED_BYTES / MAX_CACHED_RELEASES);
+    // The cached functions must not retain the JSON texts.
+    distinct.clear();
     if (isComplete) cache.set(key, masks, { size: Math.min(size, MAX_CACHED_BYTES) });
     return masks;
-  };
-}
-
-function createMasks(
-  release: Release,
-  byName: ReadonlyMap<string, StoredRender>,
-  isComplete: boolean,
-  horizon: number,
-): ReleaseMasks {
-  const renders = [...byName.values()];
-  const isStrict = !isComplete || hasSecretInputs(release, renders) || renders.some((r) => r.secretInputs !== false);
-  const objects = [...new Set(renders.flatMap((render) => render.objects))];
-  const secrets = [...new Set(renders.flatMap((render) => render.lookedUpSecrets ?? []))];
-  const images = [...byName].map(([renderRef, render]) => listPublicImages(release, renderRef, render.objects));
-  const publicData = [release.metadata.name, release.spec, release.status?.versions, images];
-  const current = createMask({ isStrict, objects, secrets, publicData });
-  let outdated = isStrict ? current : undefined;
-  return {
-    current,
-    secretValues: new Set(listSecretValues(objects)),
-    getRender: (renderRef) => byName.get(renderRef),
-    select(renderRef, createdAt) {
-      if (byName.has(renderRef) && createdAt.every((time) => Date.parse(time ?? "") > horizon)) return current;
-      // The known Renders have no Secret inputs, so the values in them are public.
-      return outdated ??= createMask({ isStrict: true, objects, secrets, publicData: [...publicData, objects] });
-    },
   };
 }
 

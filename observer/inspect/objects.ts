@@ -1,7 +1,6 @@
 /** Builds the responses of `releases/objects`. @module */
 import type { LiveDifference, LiveKey, LiveNode, LiveObject, LiveTree, Unreadable } from "../../shared/api/live/mod.ts";
 import { API_VERSION } from "../../shared/api/mod.ts";
-import type { JsonObject } from "../../shared/base/json/mod.ts";
 import {
   applyOverrides,
   desiredObject,
@@ -9,19 +8,13 @@ import {
   resolveObjectNamespace,
 } from "../../shared/cluster/apply/mod.ts";
 import { changedFields, unifiedDiff } from "../../shared/cluster/diff/mod.ts";
-import {
-  findOwnedObject,
-  listRoots,
-  type Mask,
-  readEvents,
-  readTree,
-  type Root,
-} from "../../shared/cluster/inspect/mod.ts";
+import { findOwnedObject, listRoots, readEvents, readTree, type Root } from "../../shared/cluster/inspect/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, isHook, type StoredRender } from "../../shared/render/pipeline/mod.ts";
 import { entryId, entryKey } from "../../shared/status/inventory/mod.ts";
 import { type Inspection, notOwned } from "./access.ts";
 import { compareOwned } from "./diff.ts";
+import type { Mask } from "../../shared/masking/mod.ts";
 
 export async function inspectTree(inspection: Inspection, labelSelector: string | undefined): Promise<LiveTree> {
   const { reader, release, inventory, clock, signal } = inspection;
@@ -34,7 +27,7 @@ export async function inspectTree(inspection: Inspection, labelSelector: string 
     const renderRef = owner?.renderRef ?? roots.get(entryId(node))!.renderRef;
     const createdAt = owner ? [...owner.createdAt, node.createdAt] : [];
     origins.set(node.uid, { renderRef, createdAt });
-    return masks.select(renderRef, createdAt).node(node);
+    return maskNode(node, masks.select(renderRef, createdAt));
   });
   return { ...tree, objects, unreadable: maskUnreadable(tree.unreadable, masks.current) };
 }
@@ -55,7 +48,7 @@ export async function inspectObject(inspection: Inspection, key: LiveKey): Promi
   const below = owned?.chain.slice(0, -1) ?? [];
   const mask = masks.select(root.renderRef, below.map(({ metadata }) => metadata.creationTimestamp));
   const live = owned?.chain[0];
-  const render = listed && masks.getRender(listed.renderRef);
+  const render = listed && masks.renders.get(listed.renderRef);
   const manifest = listed && findDesired(inspection, listed, render);
   function compare(): Promise<LiveDifference | undefined> | LiveDifference | undefined {
     if (!listed || listed.isHook) return undefined;
@@ -79,8 +72,8 @@ export async function inspectObject(inspection: Inspection, key: LiveKey): Promi
     kind: "ReleaseObject",
     metadata: { namespace: release.metadata.namespace ?? "", name: release.metadata.name },
     object: key,
-    ...(desired && { desired: mask.object(desired) as unknown as JsonObject }),
-    ...(live && { live: mask.object(live) as unknown as JsonObject }),
+    ...(desired && { desired: mask.object(desired) }),
+    ...(live && { live: mask.object(live) }),
     ...(difference && { difference }),
     ...(mask.isStrict && { valuesHidden: true }),
     events,
@@ -125,12 +118,27 @@ async function compareObject(
   const id = entryId(root);
   const entries = inspection.inventory!.inventory!.filter((entry) => entryId(entry) === id);
   const inventory = { ...inspection.inventory!, inventory: entries };
-  const side = { objects: [manifest], renderRef: root.renderRef, label: "desired" };
-  const { changes: [change], withheld: [entry] } = await compareOwned({ ...inspection, inventory }, side, mask);
+  const side = { objects: [manifest], renderRef: root.renderRef, origin: {}, label: "desired" };
+  const { changes: [change], withheld: [entry] = [] } = await compareOwned({ ...inspection, inventory }, side, mask);
   if (entry) return { change: "Unknown", message: entry.message ?? absent.message };
   if (!change?.from || !change.to) return change && absent;
   const text = unifiedDiff(change, { from: "desired", to: "live" });
   return { change: "Changed", fields: changedFields(change.from, change.to), text };
+}
+
+function maskNode({ images, cause, containers, defaultContainer, ...node }: LiveNode, mask: Mask): LiveNode {
+  const shown = containers?.map((c) => ({
+    ...c,
+    name: mask.value(c.name, "Name"),
+    image: mask.value(c.image, "Image"),
+  }));
+  return {
+    ...node,
+    ...(cause && { cause: mask.text(cause) }),
+    ...(images && { images: images.map((image) => mask.value(image, "Image")) }),
+    ...(shown && { containers: shown }),
+    ...(defaultContainer && { defaultContainer: mask.value(defaultContainer, "Name") }),
+  };
 }
 
 function maskUnreadable(list: readonly Unreadable[], mask: Mask): Unreadable[] {

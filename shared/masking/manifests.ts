@@ -1,15 +1,14 @@
-/** Sorts the strings of manifests into names, which messages may show, and values. @module */
+/** Lists the names, values, lines and Secret data of manifests. @module */
 import { Buffer } from "node:buffer";
 import { isObject } from "../base/json/mod.ts";
 import type { Unstructured } from "../kube/client/mod.ts";
-import { findFragments, listForms, maskForms, MIN_SECRET_LENGTH } from "./search.ts";
-import { isVocabulary } from "./vocabulary.ts";
+import { MIN_SECRET_LENGTH } from "./search.ts";
 
 /** Matches `PARENT.FIELD` for the fields that name a container, a variable, a volume, a finalizer or another object. */
 const NAME_FIELD =
   /^(containers|initContainers|env|volumes|configMap|imagePullSecrets|\w+Ref)\.name$|KeyRef\.key$|^metadata\.finalizers$|\.(secret|claim|serviceAccount|storageClass|priorityClass)Name$/;
-/** Matches a name in which a masked value is a part of its own, as in `VALUE-key`. */
-const MASKED_PART = /(?<![a-z\d])\[redacted\](?![a-z\d])/i;
+/** A line without its indentation. */
+export const LINE = /\S(?:.*\S)?/g;
 
 interface ManifestStrings {
   /** The kinds, namespaces and names of the objects. The inventory lists them in any case. */
@@ -41,29 +40,41 @@ export function collectStrings(objects: readonly Unstructured[]): ManifestString
 }
 
 /** Returns the plain and base64 values of the Secrets among the objects. A chart may copy a generated password. */
-export function listSecretValues(objects: readonly Unstructured[]): string[] {
+export function listSecretValues(objects: readonly Unstructured[], keys: RegExp = /^/): string[] {
   const texts = (map: unknown): string[] =>
-    isObject(map) ? Object.values(map).filter((v) => typeof v === "string") : [];
-  const values = objects.filter((o) => o.kind === "Secret" && o.apiVersion === "v1").flatMap((secret) => [
+    isObject(map) ? Object.entries(map).flatMap(([key, v]) => keys.test(key) && typeof v === "string" ? v : []) : [];
+  const values = objects.filter(isSecret).flatMap((secret) => [
     ...texts(secret["data"]).map((value) => Buffer.from(value, "base64")),
     ...texts(secret["stringData"]).map((value) => Buffer.from(value)),
   ]).filter((value) => value.length >= MIN_SECRET_LENGTH);
-  return [...new Set(values.flatMap((value) => [value.toString(), value.toString("base64")]))];
+  const forms = new Set(values.flatMap((value) => [value.toString(), value.toString("base64")]));
+  // Binary data can be copied only as base64, and preparing the search for its decoded form is slow.
+  return [...forms].filter((form) => form.length < 256 || !form.includes("\uFFFD"));
+}
+
+export function isSecret({ apiVersion, kind }: Pick<Unstructured, "apiVersion" | "kind">): boolean {
+  return kind === "Secret" && apiVersion === "v1";
 }
 
 /**
- * Returns the map keys and names in the objects that were made from the Secret values. A Render records them, because
- * the readers of a stored Render do not know its inputs and would show them like any other name.
+ * Returns the distinct lines of all keys and values, except the values of Secrets. Stored Renders refer to the lines by
+ * index, so the result for given objects must never change.
  */
-export function findSecretNames(objects: readonly Unstructured[], secrets: readonly string[]): string[] {
-  if (secrets.length === 0) return [];
-  const { identities, names } = collectStrings(objects);
-  const candidates = [...names.difference(identities)].filter((name) => !isVocabulary(name));
-  const forms = new Set(listForms(secrets).map((form) => form.toLowerCase()));
-  const fragments = findFragments(candidates, secrets);
-  // A short value has no fragments.
-  const parts = listForms(secrets.filter((secret) => !isVocabulary(secret)));
-  return candidates.filter((name) =>
-    forms.has(name.toLowerCase()) || fragments.has(name) || MASKED_PART.test(maskForms(name, parts))
-  );
+export function listLines(objects: readonly Unstructured[]): string[] {
+  const omitValues = ({ data, stringData, ...rest }: Unstructured): unknown => [
+    rest,
+    [data, stringData].filter(isObject).map(Object.keys),
+  ];
+  return [...collectLines(objects.map((object) => isSecret(object) ? omitValues(object) : object))].sort();
+}
+
+export function collectLines(data: unknown, lines: Set<string> = new Set()): Set<string> {
+  if (Array.isArray(data)) data.forEach((item) => collectLines(item, lines));
+  else if (isObject(data)) collectLines(Object.entries(data).filter(([, value]) => value !== undefined), lines);
+  else for (const line of splitLines(String(data ?? ""))) lines.add(line);
+  return lines;
+}
+
+export function splitLines(text: string): string[] {
+  return text.match(LINE) ?? [];
 }

@@ -1,5 +1,11 @@
-/** Removes Secret data from the text of target clusters and engines. @module */
-export { collectStrings, findSecretNames, listSecretValues } from "./manifests.ts";
-export { createRedactor, type Redact, type RedactionContext } from "./redactor.ts";
-export { listForms, maskForms, REDACTED, replaceForms } from "./search.ts";
-export { isVocabulary } from "./vocabulary.ts";
+/**
+ * The policy for Secret data in diffs, live objects and messages. `hidden_spans.ts` records what a Render must not show,
+ * `level.ts` decides how to treat all other text, and `mask.ts` and `redactor.ts` apply both to objects and to messages.
+ * @module
+ */
+export { readHiddenSpans, recordHiddenSpans } from "./hidden_spans.ts";
+export { hasSecretInputs, type RenderFacts, UNKNOWN_RENDER } from "./level.ts";
+export { isSecret, listSecretValues } from "./manifests.ts";
+export { Mask, type MaskObject } from "./mask.ts";
+export { createRedactor, createRenderRedactor, type Redact, type RedactorOptions } from "./redactor.ts";
+export { MIN_SECRET_LENGTH } from "./search.ts";

@@ -9,13 +9,17 @@ import { LRUCache } from "lru-cache";
 import { limitEntries } from "../base/runtime/mod.ts";
 import type { Unstructured } from "../kube/client/mod.ts";
 import { collectStrings, listSecretValues } from "./manifests.ts";
-import { findFragments, listForms, maskForms, REDACTED } from "./search.ts";
+import { findFragments, listForms, maskForms, REDACTED, type Span } from "./search.ts";
 import { isVocabulary } from "./vocabulary.ts";
+import type { Release } from "../api/mod.ts";
+import { type RenderFacts, selectLevel } from "./level.ts";
+import { stringifyJson } from "../base/json/mod.ts";
+import { listHiddenTexts } from "./hidden_spans.ts";
 
 /** Removes Secret data from text. It can be applied to its own result. */
 export type Redact = (text: string) => string;
 
-export interface RedactionContext {
+interface RedactionContext {
   /** Whether the render read a Secret or an encrypted file. If not, only the known values are removed. */
   hasSecretInputs: boolean;
   /** The Secret values that the caller knows. */
@@ -24,6 +28,11 @@ export interface RedactionContext {
   objects?: readonly Unstructured[] | undefined;
   /** Returns texts whose words may be shown, such as the Release's spec or a chart's templates. */
   publicTexts?: (() => Iterable<string>) | undefined;
+}
+
+export interface RedactorOptions extends Pick<RedactionContext, "secrets"> {
+  /** Further texts that the role `view` can read, such as health rules. */
+  publicTexts?: readonly string[];
 }
 
 /** Longer text is truncated, which bounds the work. No stored message is that long. */
@@ -55,6 +64,27 @@ const SEPARATORS = /[.,:;=/!?*|$()<>{}[\]'`…]+/;
 const SMALL_NUMBER = /^-?\d{1,3}(?:[smh%]|ms|[KMGT]B?)?$|^\d{1,5}(?:m|[KMGT]iB?)$/;
 /** A longer number with a thousands separator or a decimal point, as Helm's schema errors print it. */
 const SPLIT_NUMBER = /(?<![\w.])(?=(?:[.,]?\d){4})\d+[.,]\d/;
+/** An ordinal, or random characters from the alphabet that Kubernetes uses for names. */
+const POD_SUFFIX = /-(?:\d{1,3}|[b-df-hj-np-tv-xz24-9]{5})$/;
+/** The index of a Job's Pod, the time of a CronJob's Job, or the hash of a ReplicaSet. */
+const OWNER_SUFFIX = /-(?:\d{1,3}|\d{8}|[b-df-hj-np-tv-xz24-9]{6,10})$/;
+
+/** Returns the redactor for text about objects that may come from any of the Renders. */
+export function createRenderRedactor(
+  release: Release,
+  renders: readonly RenderFacts[],
+  { secrets = [], publicTexts = [] }: RedactorOptions = {},
+): Redact {
+  let redact: Redact | undefined;
+  // Most reconciles have nothing to redact.
+  return (text) =>
+    (redact ??= createRedactor({
+      hasSecretInputs: selectLevel("Messages", release, renders) === "Strict",
+      secrets: [...secrets, ...renders.flatMap(listHiddenTexts)],
+      objects: [...new Set(renders.flatMap((render) => render.objects))],
+      publicTexts: () => [release.metadata.name, stringifyJson(release.spec), ...publicTexts],
+    }))(text);
+}
 
 /** Returns the function that removes the Secret data of one render. It prepares nothing until it is called. */
 export function createRedactor(context: RedactionContext): Redact {
@@ -69,11 +99,11 @@ function prepare({ hasSecretInputs, secrets = [], objects = [], publicTexts }: R
   const hidden = known.filter((value) => !identities.has(value));
   const forms = listForms(hidden);
   if (!hasSecretInputs) {
-    const isPublic = (part: string): boolean => identities.has(part) || names.has(part) || isVocabulary(part);
+    const isPublic = (part: string): boolean => isObjectName(part, identities) || names.has(part) || isVocabulary(part);
     // The errors for many objects differ only in the names, so most words need to be searched for only once.
     const harmless = new LRUCache<string, true>(limitEntries(1_000));
     return (text) => {
-      const masked = maskForms(text.slice(0, MAX_TEXT_LENGTH), forms);
+      const masked = maskForms(text.slice(0, MAX_TEXT_LENGTH), forms, findObjectNames(text, identities));
       const words = masked.match(WORD)?.filter((word) => !harmless.get(word) && !toParts(word).every(isPublic)) ?? [];
       const fragments = findFragments(words, hidden);
       for (const word of words) if (!fragments.has(word)) harmless.set(word, true);
@@ -89,7 +119,24 @@ function prepare({ hasSecretInputs, secrets = [], objects = [], publicTexts }: R
   const allIdentities = [...identities].join(" ");
   const phrases = [...values].filter((value) => isPhrase(value) && !words.has(value) && !allIdentities.includes(value));
   const masked = [...forms, ...phrases];
-  return (text) => keepPublicWords(maskForms(text.slice(0, MAX_TEXT_LENGTH), masked), words);
+  return (text) => {
+    const spans = findObjectNames(text, identities);
+    const objectNames = addWords(new Set(), spans.map((span) => text.slice(...span)).join(" "));
+    const shown = objectNames.isSubsetOf(words) ? words : words.union(objectNames);
+    return keepPublicWords(maskForms(text.slice(0, MAX_TEXT_LENGTH), masked, spans), shown);
+  };
+}
+
+function findObjectNames(text: string, identities: ReadonlySet<string>): Span[] {
+  const words = [...text.slice(0, MAX_TEXT_LENGTH).matchAll(/\w(?:[\w.-]*\w)?/g)];
+  return words.filter(([word]) => isObjectName(word, identities))
+    .map(({ 0: word, index }) => [index, index + word.length]);
+}
+
+/** Whether the word names a rendered object, or a ReplicaSet, Job or Pod that Kubernetes has created for one. */
+function isObjectName(word: string, identities: ReadonlySet<string>): boolean {
+  const owner = word.replace(POD_SUFFIX, "");
+  return [word, owner, owner.replace(OWNER_SUFFIX, "")].some((name) => identities.has(name));
 }
 
 function addWords(words: Set<string>, text: string): Set<string> {

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import * as fc from "fast-check";
 import { runs } from "../../tests/support/base/long.ts";
 import type { Unstructured } from "../kube/client/mod.ts";
-import { createRedactor, findSecretNames } from "./mod.ts";
+import { createRedactor } from "./mod.ts";
 import { findFragments, maskForms } from "./search.ts";
 
 const object = (kind: string, rest: object): Unstructured =>
@@ -85,11 +85,16 @@ Deno.test("without Secret inputs, only the values of rendered Secrets are remove
   );
 });
 
-Deno.test("map keys that were made from a Secret are found", () => {
-  const config = object("ConfigMap", { data: { "ZEBRA": "", "x-quartz-1234": "", "gearbox": "", "name": "" } });
-  assert.deepEqual(findSecretNames([config], ["zebra", "u:quartz-1234", "name", "gear"]), ["ZEBRA", "x-quartz-1234"]);
-  const joined = object("ConfigMap", { data: { "ZEBRA_KEY": "", "pin.47-11.txt": "", "first-name": "" } });
-  assert.deepEqual(findSecretNames([joined], ["zebra", "47-11", "name"]), ["ZEBRA_KEY", "pin.47-11.txt"]);
+Deno.test("messages show the names of Pods, also if a Secret value is a part of their workload's name", () => {
+  const objects = [{ ...POD, metadata: { name: "db-postgres" } }, object("Secret", { stringData: { db: "postgres" } })];
+  for (const hasSecretInputs of [true, false]) {
+    const redact = createRedactor({ hasSecretInputs, objects, secrets: ["web-x7k2p"] });
+    for (const name of ["db-postgres-0", "db-postgres-7d9f8b6c5d-x7k2p", "web-29453760-q4zzn", "web-q4zzn"]) {
+      assert.equal(redact(`Pod ${name} is not ready yet`), `Pod ${name} is not ready yet`);
+    }
+    assert.equal(redact("cannot use postgres or web-x7k2p"), "cannot use [redacted] or [redacted]");
+  }
+  assert.equal(redact("Pod web-hunter2 is not ready yet"), "Pod [redacted] is not ready yet");
 });
 
 Deno.test("the Secret values are prepared once, however many texts are searched", () => {

@@ -38,41 +38,55 @@ export function listForms(values: Iterable<string>): string[] {
   return [...forms];
 }
 
-/**
- * Replaces each occurrence of the forms, in any letter case. Overlapping occurrences are replaced together.
- * @param lists forms of at least {@link MIN_SECRET_LENGTH} characters. A list is indexed once, so it must not change.
- */
-export function maskForms(text: string, ...lists: (readonly string[])[]): string {
-  return replaceForms(text, lists, () => REDACTED);
-}
+/** The start of a part of a text, and the index after its end. */
+export type Span = [start: number, end: number];
 
-/** Like {@link maskForms}, with a replacement for each run of text that was found. */
-export function replaceForms(
-  text: string,
-  lists: readonly (readonly string[])[],
-  replace: (found: string) => string,
-): string {
-  const indexes = lists.filter((forms) => forms.length > 0).map(indexForms);
-  if (indexes.length === 0) return text;
+/**
+ * Finds each occurrence of the forms, in any letter case. The spans may overlap.
+ * @param list forms of at least {@link MIN_SECRET_LENGTH} characters. A list is indexed once, so it must not change.
+ */
+export function findForms(text: string, list: readonly string[]): Span[] {
+  if (list.length === 0) return [];
+  const { forms, lengths } = indexForms(list);
   const lower = toLowerAscii(text);
-  const isSecret = new Uint8Array(text.length);
-  for (const { forms, lengths } of indexes) {
-    for (let at = 0; at + MIN_SECRET_LENGTH <= lower.length; at++) {
-      for (const length of lengths.get(lower.slice(at, at + MIN_SECRET_LENGTH)) ?? []) {
-        const end = at + length;
-        if (end <= lower.length && forms.has(lower.slice(at, end))) isSecret.fill(1, at, end);
-      }
+  const spans: Span[] = [];
+  for (let at = 0; at + MIN_SECRET_LENGTH <= lower.length; at++) {
+    for (const length of lengths.get(lower.slice(at, at + MIN_SECRET_LENGTH)) ?? []) {
+      if (at + length <= lower.length && forms.has(lower.slice(at, at + length))) spans.push([at, at + length]);
     }
   }
-  if (!isSecret.includes(1)) return text;
+  return spans;
+}
+
+/** Replaces each occurrence of the forms with {@link REDACTED}, unless it is only a part of one of the `names`. */
+export function maskForms(text: string, forms: readonly string[], names: readonly Span[] = []): string {
+  const isInName = ([start, end]: Span): boolean =>
+    names.some(([from, to]) => from <= start && end <= to && end - start < to - from);
+  const found = findForms(text, forms).filter((span) => !isInName(span));
   // A value may be a part of the marker, and text can be redacted twice.
-  for (const { index } of text.matchAll(/\[redacted\]/g)) isSecret.fill(1, index, index + REDACTED.length);
-  return text.replace(/[^]/g, (character, at) => {
-    if (!isSecret[at]) return character;
-    if (isSecret[at - 1]) return "";
-    const end = isSecret.indexOf(0, at);
-    return replace(text.slice(at, end < 0 ? undefined : end));
-  });
+  const markers = text.matchAll(/\[redacted\]/g).map(({ index }): Span => [index, index + REDACTED.length]);
+  return replaceSpans(text, [...found, ...markers], () => REDACTED);
+}
+
+/** Sorts spans and joins those that touch. With `text`, it also joins those that only white space separates. */
+export function mergeSpans(spans: readonly Span[], text?: string): Span[] {
+  const merged: Span[] = [];
+  for (const [start, end] of spans.toSorted(([a], [b]) => a - b)) {
+    const last = merged.at(-1);
+    if (last && (start <= last[1] || text?.slice(last[1], start).trim() === "")) last[1] = Math.max(last[1], end);
+    else merged.push([start, end]);
+  }
+  return merged;
+}
+
+export function replaceSpans(text: string, spans: readonly Span[], replace: (found: string) => string): string {
+  let result = "";
+  let at = 0;
+  for (const [start, end] of mergeSpans(spans)) {
+    result += text.slice(at, start) + replace(text.slice(start, end));
+    at = end;
+  }
+  return result + text.slice(at);
 }
 
 function indexForms(list: readonly string[]): FormIndex {

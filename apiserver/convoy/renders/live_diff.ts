@@ -5,10 +5,11 @@
  */
 import type { InventoryEntry, Release, ReleaseInventory } from "../../../shared/api/mod.ts";
 import {
-  formatChangedPaths,
-  formatRemarks,
+  changedFields,
+  describeCluster,
+  describeRender,
+  formatDiff,
   type ReportEntry,
-  serializeReport,
 } from "../../../shared/cluster/diff/mod.ts";
 import {
   entryId,
@@ -19,15 +20,23 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { badRequest, type ServerResponse } from "../../generic/mod.ts";
 import { type OutputFormat, streamResponse } from "./output_format.ts";
-import type { RetainedRender } from "./refs.ts";
+import { readRender, type RetainedRender } from "../../../shared/release/diff/mod.ts";
+import {
+  applyOverrides,
+  MutationError,
+  overridesKey,
+  resolveObjectNamespace,
+} from "../../../shared/cluster/apply/mod.ts";
+import { type KubeClient, parseApiVersion, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 
 /** Responds with the drift recorded in the inventory. @throws StatusError 400 unless `from` is applied, active or observed */
 export async function respondWithLiveDiff(
+  client: KubeClient,
   release: Release,
   from: RetainedRender,
   inventory: ReleaseInventory | undefined,
   format: OutputFormat,
-  overrides: (keys: readonly EntryKey[]) => Promise<ReadonlyMap<string, readonly string[]>>,
   outage?: string,
 ): Promise<ServerResponse> {
   const { renderRef, renders = [], observedSince, next } = release.status ?? {};
@@ -38,7 +47,7 @@ export async function respondWithLiveDiff(
     );
   }
   const managed = monitoredEntries(inventory);
-  const paths = await overrides(managed.map(entryKey));
+  const paths = await findOverriddenPaths(client, release, from, managed.map(entryKey), Date.now());
   const entries = managed.flatMap((entry): ReportEntry | [] =>
     outage
       ? { ...entryKey(entry), change: "Unknown", message: outage }
@@ -49,20 +58,15 @@ export async function respondWithLiveDiff(
       ? { ...entryKey(entry), paths: drift.added }
       : []
   );
-  if (format === "text") {
-    if (!inventory) {
-      return await streamResponse(format, ["# The drift is unknown: the Release has no inventory yet.\n"]);
-    }
-    return await streamResponse(format, [...entries.map(formatChangedPaths), formatRemarks({ addedFields })]);
+  if (format === "text" && !inventory) {
+    return await streamResponse(format, ["# The drift is unknown: the Release has no inventory yet.\n"]);
   }
-  const sides = {
-    from: { renderRef: from.renderRef, revision: from.revision },
-    to: { live: true, cluster: release.spec.cluster.name, ...(!inventory && { unchecked: true }) },
-    addedFields,
-  };
+  const to = describeCluster(release);
+  if (!inventory) to.origin = { ...to.origin, unchecked: true };
   // Objects that are missing from the cluster do not count as live.
-  const live = managed.length - entries.filter((e) => e.change === "Removed").length;
-  return await streamResponse(format, serializeReport(release, sides, entries, live, format));
+  const total = managed.length - entries.filter((e) => e.change === "Removed").length;
+  const content = { from: describeRender(from), to, changes: [], withheld: entries, total, remarks: { addedFields } };
+  return await streamResponse(format, formatDiff(release, content, format));
 }
 
 function toReportEntry(
@@ -70,8 +74,8 @@ function toReportEntry(
   from: RetainedRender,
   overrides: readonly string[] = [],
 ): ReportEntry | undefined {
-  const { group = "", kind, namespace = "", name, drift } = entry;
-  const key = { group, kind, namespace, name };
+  const { drift } = entry;
+  const key = entryKey(entry);
   if (!drift || toRenderName(drift.checkedRenderRef ?? "") !== from.renderRef) {
     return { ...key, change: "Unknown", message: "the object has not been checked against this Render yet" };
   }
@@ -88,5 +92,41 @@ function toReportEntry(
       return changed(drift.fields ?? []);
     default:
       return { ...key, change: "Unknown", message: "the drift check failed; see the InSync condition" };
+  }
+}
+
+/** Returns the overridden paths by {@link entryId}. The Render is loaded only if an override is active. */
+async function findOverriddenPaths(
+  client: KubeClient,
+  release: Release,
+  from: RetainedRender,
+  keys: readonly EntryKey[],
+  nowMs: number,
+): Promise<Map<string, string[]>> {
+  const paths = new Map<string, string[]>();
+  if (overridesKey(release, nowMs) === "") return paths;
+  const toKey = (group: string, kind: string, name: string) => entryId({ group, kind, name });
+  const byName = Map.groupBy(
+    selectManagedObjects((await readRender(client, release, from)).objects),
+    (o) => toKey(parseApiVersion(o.apiVersion).group, o.kind, o.metadata.name),
+  );
+  for (const key of keys) {
+    const { group, kind, namespace, name } = key;
+    const object = byName.get(toKey(group, kind, name))
+      ?.find((o) => resolveObjectNamespace(o, release, { namespaced: namespace !== "" }) === namespace);
+    const changed = object ? diffOverrides(object, release, nowMs) : [];
+    if (changed.length > 0) paths.set(entryId(key), changed);
+  }
+  return paths;
+}
+
+function diffOverrides(object: Unstructured, release: Release, nowMs: number): string[] {
+  try {
+    const desired = applyOverrides(object, release, nowMs);
+    return desired === object ? [] : changedFields(object, desired).map(({ path }) => path);
+  } catch (error) {
+    // The controller does not apply a failing mutation, so it overrides no paths.
+    if (error instanceof MutationError) return [];
+    throw error;
   }
 }

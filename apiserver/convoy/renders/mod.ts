@@ -6,29 +6,25 @@ import {
   RELEASE_INVENTORIES,
   type ReleaseInventory,
 } from "../../../shared/api/mod.ts";
-import { assessBase, isDeployedRender } from "../../../shared/release/diff/mod.ts";
-import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
-import { createKubeClient, hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { assessBase, findRender, isDeployedRender, readRender } from "../../../shared/release/diff/mod.ts";
+import { createKubeClient, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { type ApiHandler, type Authorizer, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
-import { explainRollout, NO_RENDER, readMask, respondWithDiff } from "./diff.ts";
-import { negotiateFormat } from "./output_format.ts";
+import { checkMask, explainRollout, NO_RENDER, respondWithDiff } from "./diff.ts";
+import { negotiateFormat, respondWithRender } from "./output_format.ts";
 import { respondWithLiveDiff } from "./live_diff.ts";
-import { findRender, readRender } from "./refs.ts";
-import { respondWithRender } from "./render.ts";
-import { findOverriddenPaths } from "./overrides.ts";
 import { createPlanDiffRead } from "./plan_diff.ts";
 import { createSetDiffRead } from "./set_diff.ts";
 
-export { findRender } from "./refs.ts";
+export { findRender } from "../../../shared/release/diff/mod.ts";
 
 /** Like {@link releaseReads}, for a ReleaseSet. */
-export function releaseSetReads(api: () => ApiHandler): Readonly<Record<string, ReadHandler>> {
+export function releaseSetReads(api: () => ApiHandler): Record<"diff", ReadHandler> {
   return { diff: createSetDiffRead(connectLazily(api)) };
 }
 
 /** Like {@link releaseReads}, for a Plan. */
-export function planReads(api: () => ApiHandler, authorizer: Authorizer): Readonly<Record<string, ReadHandler>> {
+export function planReads(api: () => ApiHandler, authorizer: Authorizer): Record<"diff", ReadHandler> {
   return { diff: createPlanDiffRead(connectLazily(api), authorizer) };
 }
 
@@ -41,7 +37,7 @@ function connectLazily(api: () => ApiHandler): () => KubeClient {
 export function releaseReads(
   api: () => ApiHandler,
   describeStaleDrift?: (release: Release) => string | undefined,
-): Readonly<Record<string, ReadHandler>> {
+): Record<"render" | "diff", ReadHandler> {
   const client = connectLazily(api);
   return {
     render: {
@@ -50,10 +46,14 @@ export function releaseReads(
         const release = ctx.object as unknown as Release;
         const format = negotiateFormat(ctx, ["json", "yaml"]);
         const render = findRender(release, ctx.query.get("ref") ?? "");
-        const { objects, lookedUpSecrets = [] } = await readRender(client(), release, render);
-        // Clients use lookedUpSecrets to redact diffs. The objects already contain these values.
-        const metadata = ctx.query.get("lookedUpSecrets") === "true" ? { lookedUpSecrets } : {};
-        return respondWithRender(objects, format, metadata);
+        const { objects, lookedUpSecrets, secretInputs, hiddenSpans } = await readRender(client(), release, render);
+        // Clients use these fields to mask diffs. The objects already contain the values.
+        const facts = {
+          lookedUpSecrets: lookedUpSecrets ?? [],
+          secretInputs: lookedUpSecrets ? true : secretInputs,
+          hiddenSpans,
+        };
+        return respondWithRender(objects, format, ctx.query.get("lookedUpSecrets") === "true" ? facts : {});
       },
     },
     diff: {
@@ -65,13 +65,11 @@ export function releaseReads(
         const isFirst = ctx.query.get("from") === "none";
         const from = isFirst ? NO_RENDER : findRender(release, ctx.query.get("from") ?? "");
         const to = ctx.query.get("to") ?? (ctx.query.get("from") ? "applied" : "live");
-        const isStrict = readMask(ctx);
+        checkMask(ctx);
         if (to === "live") {
-          const findOverrides = (keys: readonly EntryKey[]) =>
-            findOverriddenPaths(client(), release, from, keys, Date.now());
           const outage = describeStaleDrift?.(release);
           const inventory = await getInventory(client(), release);
-          return await respondWithLiveDiff(release, from, inventory, format, findOverrides, outage);
+          return await respondWithLiveDiff(client(), release, from, inventory, format, outage);
         }
         const [before, after] = await Promise.all([from, findRender(release, to)].map(async (render) => ({
           ...isFirst && render === from ? NO_RENDER : await readRender(client(), release, render),
@@ -84,18 +82,12 @@ export function releaseReads(
           ? await explainRollout(client(), release, await getInventory(client(), release), before!, after!, isPinned)
           : {};
         const base = assessBase(release, from.renderRef, after!.renderRef);
-        return respondWithDiff(release, before!, after!, format, isStrict, { ...remarks, ...base });
+        return respondWithDiff(release, before!, after!, format, { ...remarks, ...base });
       },
     },
   };
 }
 
-async function getInventory(client: KubeClient, { metadata }: Release): Promise<ReleaseInventory | undefined> {
-  const key = { namespace: metadata.namespace ?? "", name: metadata.name };
-  try {
-    return await client.get<ReleaseInventory>(RELEASE_INVENTORIES, key);
-  } catch (error) {
-    if (hasReason(error, "NotFound")) return undefined;
-    throw error;
-  }
+function getInventory(client: KubeClient, { metadata }: Release): Promise<ReleaseInventory | undefined> {
+  return ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata));
 }

@@ -1,6 +1,9 @@
 /** Negotiates the output format and streams large responses without blocking other requests. @module */
 import { setImmediate } from "node:timers/promises";
 import { badRequest, negotiateMediaType, type ReadContext, type ServerResponse } from "../../generic/mod.ts";
+import { stringifyJson } from "../../../shared/base/json/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { toYaml } from "../../../shared/base/yaml/mod.ts";
 
 const MEDIA_TYPES = { json: "application/json", yaml: "application/yaml", text: "text/plain" } as const;
 
@@ -56,4 +59,30 @@ async function* toChunks(parts: Iterable<string>): AsyncGenerator<string, undefi
 async function* prepend(first: string, rest: AsyncIterable<string>): AsyncGenerator<string> {
   yield first;
   yield* rest;
+}
+
+/** Responds with the rendered objects. `metadata` becomes the List's metadata in JSON output. */
+export function respondWithRender(
+  objects: readonly Unstructured[],
+  format: "json" | "yaml",
+  metadata: object = {},
+): Promise<ServerResponse> {
+  return streamResponse(format, format === "json" ? serializeList(objects, metadata) : serializeDocuments(objects));
+}
+
+function* serializeList(objects: readonly Unstructured[], metadata: object): Generator<string> {
+  let prefix = `{"apiVersion":"v1","kind":"List","metadata":${stringifyJson(metadata)},"items":[`;
+  for (const object of objects) {
+    yield prefix + stringifyJson(object);
+    prefix = ",";
+  }
+  yield objects.length > 0 ? "]}\n" : `${prefix}]}\n`;
+}
+
+function* serializeDocuments(objects: readonly Unstructured[]): Generator<string> {
+  let prefix = "";
+  for (const object of objects) {
+    yield prefix + toYaml(object);
+    prefix = "---\n";
+  }
 }

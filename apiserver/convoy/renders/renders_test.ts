@@ -294,11 +294,16 @@ Deno.test("GET /diff?mask=strict hides Secret data in other kinds, also after th
       subresource: "status",
     });
     const diff = async (query: string) => (await get(server, `/diff?mask=strict&${query}`)).text;
-    for (const query of ["from=r0&to=r1", "from=r1&to=r0", "from=r1&to=r3"]) {
+    const expected = {
+      "from=r0&to=r1": { from: "*** (before)", to: "a:*** (after)" },
+      "from=r1&to=r0": { from: "a:*** (before)", to: "*** (after)" },
+      "from=r1&to=r3": { from: "a:*** (before)", to: "*** (after)" },
+    };
+    for (const [query, change] of Object.entries(expected)) {
       const report = JSON.parse(await diff(query));
       const text = await diff(`${query}&output=text`);
       assert.equal(report.valuesHidden, true);
-      assert.deepEqual(report.objects[0].fields, [{ path: "/data/url", from: "*** (before)", to: "*** (after)" }]);
+      assert.deepEqual(report.objects[0].fields, [{ path: "/data/url", ...change }]);
       assert.match(text, /^# Values are hidden/);
       assert.doesNotMatch(text, /topsecret|hunter2|unrecorded/);
     }

@@ -6,7 +6,7 @@ import { failure, type KubeClient, type StatusError } from "../../../shared/kube
 import { RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
 import { getInstallPreviews, getInstallRender } from "../../../shared/release/diff/mod.ts";
 import { badRequest, type ReadContext, type ReadHandler, type ServerResponse } from "../../generic/mod.ts";
-import { explainRollout, NO_RENDER, readMask, respondWithDiff } from "./diff.ts";
+import { checkMask, explainRollout, NO_RENDER, respondWithDiff } from "./diff.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
 
 /** Lists the previews of `?step` for `?revision`. With `?release`, it responds with the diff of one of them. */
@@ -37,12 +37,13 @@ async function respond(client: KubeClient, ctx: ReadContext): Promise<ServerResp
     return await streamResponse(negotiateFormat(ctx, ["json"]), [stringifyJson(list)]);
   }
   const format = negotiateFormat(ctx, ["json", "yaml", "text"]);
+  checkMask(ctx);
   const { renderRef, error } = items.find((item) => item.name === name) ?? {};
   if (!renderRef) throw notFound(ctx, error ?? "the step does not create that Release, or it is not rendered yet");
   const { release, render } = await getInstallRender(client, set, renderRef);
   const to = { ...render, renderRef };
   const remarks = await explainRollout(client, release, undefined, NO_RENDER, to);
-  return await respondWithDiff(release, NO_RENDER, to, format, readMask(ctx), remarks);
+  return await respondWithDiff(release, NO_RENDER, to, format, remarks);
 }
 
 function notFound({ object }: ReadContext, cause: string): StatusError {

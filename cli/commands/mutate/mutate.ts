@@ -6,9 +6,9 @@ import { describeReadError, readTextFile } from "../../../shared/base/text/mod.t
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { applyOverridesToAll, MutationError, overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { hasReason, type StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { explainChanges } from "../../../shared/release/diff/mod.ts";
+import { compareRenders, explainChanges } from "../../../shared/release/diff/mod.ts";
 import { type ApiConnection, withConnection } from "../../common/connect.ts";
-import { compareSides, readStoredSide, type Side } from "../preview/compare.ts";
+import { readStoredSide, type Side, toDiffResult } from "../preview/compare.ts";
 import { previewOnCluster, printPreview } from "../preview/preview_request.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { createImageMutations, parseImageRequest } from "./image_mutations.ts";
@@ -21,6 +21,7 @@ import { addOverrideOption } from "../freeze.ts";
 import { parseExpiry, warnIfInactive } from "../requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "../shared.ts";
 import { describeUnreached } from "./unreached.ts";
+import { createMask } from "../../../shared/render/pipeline/mod.ts";
 
 interface Options extends ChangeOptions, SelectOptions {
   output: string;
@@ -192,7 +193,12 @@ async function preview(
     const before = { ...render, objects: applyIfValid(render.objects, current, now), label: "before" };
     const plain = { ...planned, spec: { ...planned.spec, mutations: [] } };
     const notes = explainChanges(before.objects, objects, { release: plain, ignoreRules: undefined, now });
-    result = compareSides(planned, before, { ...render, objects, label: "after" }, "text", { notes });
+    const after = { ...render, objects, label: "after" };
+    result = toDiffResult(
+      planned,
+      compareRenders(planned, before, after, { notes }, createMask(planned, [render])),
+      "text",
+    );
   }
   printPreview(result, io);
   if (result.changedObjects + result.unknown > 0 || overridesKey(current, now) + overridesKey(planned, now) === "") {

@@ -1,26 +1,26 @@
 /** Compares a Release's Renders, local files and live objects, and formats the result. @module */
 import { findRender } from "../../../apiserver/mod.ts";
-import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { activeRender, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { parseJson } from "../../../shared/base/json/mod.ts";
 import {
-  compareObjects,
-  type DiffRemarks,
+  describeRender,
+  type DiffContent,
+  formatChanges,
+  formatDiff,
   formatObjectPath,
   formatRemarks,
-  listKnownSecrets,
   type ReleaseDiff,
-  type ReportEntry,
-  serializeReport,
-  toReportEntries,
-  unifiedDiff,
 } from "../../../shared/cluster/diff/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import type { RenderContent, RolloutAction } from "../../../shared/render/pipeline/mod.ts";
-import { compareLive } from "../../../shared/release/preview/compare_live.ts";
+import { createMask, type RenderContent } from "../../../shared/render/pipeline/mod.ts";
+import { compareLive, listLiveRenders, type Side } from "../../../shared/release/preview/compare_live.ts";
 import { releasePath } from "../shared.ts";
 import { serialize } from "../../common/output.ts";
 import type { ApiConnection } from "../../common/connect.ts";
+import { type RenderFacts, UNKNOWN_RENDER } from "../../../shared/masking/mod.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
+import { isAccessError } from "../../target/connection.ts";
 
 export type DiffFormat = "text" | "json" | "yaml";
 
@@ -35,27 +35,20 @@ export interface DiffResult {
   incomplete?: string | undefined;
 }
 
-/** One side of a comparison. `origin` identifies it in JSON and YAML output, and `label` in text output. */
-export interface Side extends RenderContent {
-  origin: object;
-  label: string;
-  /** Unset for local files and live objects. */
-  renderRef?: string;
-  action?: RolloutAction | undefined;
-}
+export type { Side };
 
 export async function readRender(client: KubeClient, { metadata }: Release, renderRef: string): Promise<RenderContent> {
-  const list = await client.raw<{ items: Unstructured[]; metadata: { lookedUpSecrets?: string[] } }>({
+  const list = await client.raw<{ items: Unstructured[]; metadata: Omit<RenderFacts, "objects"> }>({
     method: "GET",
     path: `${releasePath(metadata.namespace ?? "", metadata.name)}/render?ref=${renderRef}&lookedUpSecrets=true`,
   });
-  return { objects: list.items, lookedUpSecrets: list.metadata.lookedUpSecrets };
+  const { lookedUpSecrets, ...facts } = list.metadata;
+  return { ...facts, renderRef, objects: list.items, ...lookedUpSecrets?.length && { lookedUpSecrets } };
 }
 
 export async function readStoredSide(client: KubeClient, release: Release, ref: string): Promise<Side> {
-  const { renderRef, revision } = findRender(release, ref);
-  const label = `${renderRef.slice(0, 19)} ${revision}`;
-  return { ...await readRender(client, release, renderRef), origin: { renderRef, revision }, label, renderRef };
+  const render = findRender(release, ref);
+  return { ...await readRender(client, release, render.renderRef), ...describeRender(render) };
 }
 
 export function readInventory(client: KubeClient, { metadata }: Release): Promise<ReleaseInventory | undefined> {
@@ -81,54 +74,24 @@ export async function compareWithCluster(
   { format, isDrift = false, isInventoryOnly = isDrift, signal = new AbortController().signal }: LiveOptions,
 ): Promise<DiffResult> {
   const inventory = await readInventory(client, release);
-  const loadRender = (ref: string): Promise<RenderContent | undefined> =>
-    ignoreNotFound(readRender(client, release, ref));
-  const input = {
-    release,
-    inventory,
-    client,
-    target,
-    side,
-    loadRender,
-    isDrift,
-    isInventoryOnly,
-    now: clock.now(),
-    signal,
-  };
-  const { live, desired, unknown, secrets, addedFields, notes, hooks, warning } = await compareLive(
-    input,
-  );
-  const { name: cluster } = release.spec.cluster;
-  const liveSide = {
-    objects: live,
-    lookedUpSecrets: secrets,
-    origin: { live: true, cluster },
-    label: `live on ${cluster}`,
-  };
-  const other = { ...side, objects: desired };
-  const [from, to] = isDrift ? [other, liveSide] : [liveSide, other];
-  return {
-    ...compareSides(release, from, to, format, { addedFields, notes, hooks, warning }, unknown),
-    warnings: unknown.map((entry) => `${formatObjectPath(entry)}: ${entry.message}`),
-  };
+  const renders = await mapLimit(listLiveRenders(release, inventory), async (ref) => {
+    return await ignoreNotFound(readRender(client, release, ref)) ?? UNKNOWN_RENDER;
+  });
+  const active = activeRender(release.status);
+  const deployed = active && renders.find(({ renderRef }) => renderRef === active.renderRef)?.objects;
+  const mask = createMask(release, [side, ...renders]);
+  const input = { release, inventory, client, target, side, deployed, mask, isDrift, isInventoryOnly, signal };
+  return toDiffResult(release, await compareLive({ ...input, now: clock.now() }), format);
 }
 
-export function compareSides(
-  release: Release,
-  from: Side,
-  to: Side,
-  format: DiffFormat,
-  remarks: DiffRemarks = {},
-  unknown: readonly ReportEntry[] = [],
-): DiffResult {
-  const secrets = [from, to].flatMap(listKnownSecrets);
-  const changes = [...compareObjects(from.objects, to.objects, secrets)];
-  const entries = [...toReportEntries(changes), ...unknown];
-  const sides = { from: from.origin, to: to.origin, ...remarks };
-  const pieces = serializeReport(release, sides, entries, to.objects.length + unknown.length, "json");
-  const labels = { from: from.label, to: to.label };
-  const text = (): string => changes.map((change) => unifiedDiff(change, labels)).join("");
-  return formatReport(parseJson([...pieces].join("")) as unknown as ReleaseDiff, format, text);
+export function toDiffResult(release: Release, content: DiffContent, format: DiffFormat): DiffResult {
+  const report = parseJson([...formatDiff(release, content, "json")].join("")) as unknown as ReleaseDiff;
+  const text = (): string => [...formatChanges({ ...content, withheld: [] })].join("");
+  return { ...formatReport(report, format, text), warnings: explainUnknown(report) };
+}
+
+function explainUnknown({ objects }: ReleaseDiff): string[] {
+  return objects.filter(({ change }) => change === "Unknown").map((one) => `${formatObjectPath(one)}: ${one.message}`);
 }
 
 export function formatReport(report: ReleaseDiff, format: DiffFormat, text = (): string => ""): DiffResult {
@@ -139,4 +102,40 @@ export function formatReport(report: ReleaseDiff, format: DiffFormat, text = ():
     unknown,
     incomplete: report.incomplete,
   };
+}
+
+interface HubDiff {
+  result?: DiffResult;
+  /** The reason why there is no result. */
+  error?: Error;
+}
+
+type HubResponse = ReleaseDiff & { values?: true; valuesHidden?: true; text?: string };
+
+/** @param path the Release's path */
+export async function compareThroughHub(
+  client: KubeClient,
+  path: string,
+  { from, to, isInventoryOnly, format }: { from: string; to: string; isInventoryOnly: boolean; format: DiffFormat },
+): Promise<HubDiff> {
+  const query = new URLSearchParams({ from, to, values: "true" });
+  if (from === "live" && isInventoryOnly) query.set("inventoryOnly", "true");
+  if (format === "text") query.set("unified", "true");
+  let response: HubResponse;
+  try {
+    response = await client.raw<HubResponse>({ method: "GET", path: `${path}/diff?${query}` });
+  } catch (error) {
+    if (isAccessError(error)) return { error };
+    throw error;
+  }
+  const { values, text = "", ...report } = response;
+  // An earlier version ignores the parameter, and responds with the drift loop's last result.
+  if (!values) return { error: new Error("its version of Convoy does not serve live values") };
+  const warnings = explainUnknown(report);
+  if (report.objects.some(({ change, message }) => change === "Changed" && message !== undefined)) {
+    warnings.push(
+      "the hub hides values of objects that the Release does not own. To see them, read the cluster with its own credentials",
+    );
+  }
+  return { result: { ...formatReport(report, format, () => text), warnings } };
 }

@@ -11,6 +11,7 @@ import type { ApiConnection } from "../../common/connect.ts";
 import { connectToLiveCluster, type LiveCluster } from "../../target/live_cluster.ts";
 import { addHubError, ClusterAccessError } from "../../target/connection.ts";
 import {
+  compareThroughHub,
   compareWithCluster,
   type DiffResult,
   readInventory,
@@ -18,7 +19,6 @@ import {
   readStoredSide,
   type Side,
 } from "./compare.ts";
-import { compareThroughHub } from "./hub_diff.ts";
 import { findPinnedRender } from "../../../shared/release/desired/desired_state.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { unlessForbidden } from "../../../shared/cluster/deletion/mod.ts";

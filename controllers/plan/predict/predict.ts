@@ -7,12 +7,7 @@ import { activeRender, getRestoreState, SET_ROLLOUT } from "../../../shared/api/
 import { selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import {
-  computeRenderRef,
-  hasSecretInputs,
-  type StoredRender,
-  tryGetRender,
-} from "../../../shared/render/pipeline/mod.ts";
+import { computeRenderRef, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
 import { isOrphaned } from "../../../shared/release/common/queries.ts";
@@ -21,12 +16,12 @@ import { getTarget } from "../../../shared/release/common/access.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import type { PlanContext } from "./context.ts";
-import { addImageChanges, hideStoredTexts, listChangedSettings, listChanges, toDiff } from "./diff.ts";
+import { addImageChanges, compareSides, listChangedSettings, toDiff } from "./diff.ts";
 import { Findings } from "./findings.ts";
 import { PlannedPeers } from "./planned_peers.ts";
 import { NEW_RENDER, predictRollout } from "./predict_rollout.ts";
 import { predictUninstall } from "./predict_uninstall.ts";
-import { type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
+import { type BaseRender, type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
 import { catchFailures, RenderFailure } from "./side_renderer.ts";
 import { decideUninstall, explainKept } from "../../../shared/release/changes/change_set.ts";
 import {
@@ -34,8 +29,11 @@ import {
   listRolloutHolds,
   listUninstallHolds,
 } from "../../../shared/release/preview/preview_holds.ts";
+import { hasSecretInputs, type RenderFacts } from "../../../shared/masking/mod.ts";
 
 type PredictContext = Omit<ClusterContext, "target"> & { deployed: StoredRender | undefined };
+
+const NO_OBJECTS: RenderFacts = { objects: [], hiddenSpans: "" };
 
 export async function predict(
   base: PlanContext,
@@ -96,7 +94,9 @@ async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode
     for (const [entry, change] of changes) findings.add("Keep", entryKey(entry), explainKept(change));
     return;
   }
-  if (base && !(base instanceof RenderFailure)) findings.prediction.diff = toDiff(listChanges(base.shown, []));
+  if (base && !(base instanceof RenderFailure)) {
+    findings.prediction.diff = toDiff(compareSides(release, toFacts(base), NO_OBJECTS));
+  }
   for (const { message } of await listUninstallHolds(await toHoldContext(ctx), mode)) findings.addHold(message);
   await useCluster(ctx, (cluster) => predictUninstall(cluster, ctx.deployed, mode === "Delete"));
 }
@@ -117,9 +117,9 @@ async function predictUpdate(
     findings.add("Note", undefined, "A SOPS value counts as changed even if it was only encrypted again");
   }
   const base = sides.base instanceof RenderFailure ? undefined : sides.base;
-  const from = base?.shown ?? replaceBase(ctx, sides, merged);
-  const changes = from ? listChanges(from, merged.shown) : [];
-  prediction.diff = toDiff(changes);
+  const from = base ? toFacts(base) : replaceBase(ctx, sides, merged);
+  const content = from && compareSides(release, from, toFacts(merged));
+  prediction.diff = content && toDiff(content);
   if (merged.isExact && sides.doubts.length === 0) {
     prediction.renderRef = computeRenderRef({ namespace, name }, merged.applied);
   }
@@ -130,7 +130,7 @@ async function predictUpdate(
   const rollout = { rendered: { renderRef, revision: "this change", digest: "" }, objects: merged.shown };
   for (const { message } of await listRolloutHolds(await toHoldContext(ctx), rollout)) findings.addHold(message);
   if (selectMode(release) !== "Manage") return;
-  addImageChanges(findings, changes);
+  addImageChanges(findings, content?.changes ?? []);
   if (base && deployed && !isDeployed(base.real)) {
     findings.add(
       "Note",
@@ -162,20 +162,21 @@ function replaceBase(
   { release, findings, deployed }: PredictContext,
   { base }: RenderedSides,
   merged: MergedRender,
-): readonly Unstructured[] | undefined {
-  if (!activeRender(release.status)) return [];
+): RenderFacts | undefined {
+  if (!activeRender(release.status)) return NO_OBJECTS;
   const isOutage = base instanceof RenderFailure && base.kind === "Transient";
   if (!deployed || isOutage || !merged.isExact || hasSecretInputs(release, [deployed])) {
     const cause = isOutage ? `: ${base.message}` : ", and the deployed Render may have Secret data";
     findings.addNotChecked(undefined, `the base cannot be rendered${cause}`, isOutage);
     return undefined;
   }
-  findings.add(
-    "Note",
-    undefined,
-    "The base cannot be rendered, so the diff starts at the deployed Render, with its old texts hidden",
-  );
-  return hideStoredTexts(deployed.objects, merged.shown);
+  findings.add("Note", undefined, "The base cannot be rendered, so the diff starts at the deployed Render");
+  // Without a record, the Render may have values that a chart in a kustomization has generated.
+  return { objects: deployed.objects, hiddenSpans: deployed.hiddenSpans };
+}
+
+function toFacts({ shown, hiddenSpans }: BaseRender | MergedRender): RenderFacts {
+  return { objects: shown, hiddenSpans };
 }
 
 async function useCluster(ctx: PredictContext, run: (ctx: ClusterContext) => Promise<void>): Promise<void> {

@@ -6,7 +6,6 @@ import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   computeRenderRef,
   createCounterpartFinder,
-  createRenderRedactor,
   installState,
   isHook,
   tryGetRender,
@@ -35,6 +34,7 @@ import { type ReportContext, reportPreviews } from "./report_previews.ts";
 import { addRestart } from "./restarts.ts";
 import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
+import { createRenderRedactor } from "../../../shared/masking/mod.ts";
 
 type Objects = readonly Unstructured[];
 

@@ -1,6 +1,6 @@
 /** Predicts what deleting or retiring a Release does to its cluster. @module */
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { createRenderRedactor, isHook, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
+import { isHook, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { findDeleteHookRender } from "../../../shared/release/changes/delete_hooks.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
@@ -14,6 +14,7 @@ import {
   type UninstallPreview,
 } from "../../../shared/release/preview/preview_removal.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
+import { createRenderRedactor } from "../../../shared/masking/mod.ts";
 
 /** @param isDeleted false for a retirement, which leaves the namespace */
 export async function predictUninstall(

@@ -7,6 +7,7 @@ import {
   computeRenderRef,
   hasCharts,
   installState,
+  recordSourceSecrets,
   type RenderContent,
   type RenderJob,
   type ResolvedRender,
@@ -30,6 +31,8 @@ type Objects = readonly Unstructured[];
 export interface BaseRender {
   /** The objects with placeholders and fixed generated values. */
   shown: Objects;
+  /** The text of `shown` that a diff hides. */
+  hiddenSpans: string;
   /** What the Release controller renders. It is the same list as `shown` if nothing is hidden, and is otherwise secret. */
   real: Objects;
 }
@@ -37,6 +40,8 @@ export interface BaseRender {
 export interface MergedRender extends Pick<ResolvedRender, "action"> {
   revision: string;
   shown: Objects;
+  /** The text of `shown` that a diff hides. */
+  hiddenSpans: string;
   /** `applied` without the real values of the base. A text that overwrites one of them is replaced. */
   candidate: Objects;
   /** The closest approximation of the real objects, for dry runs. It is as secret as the real base. */
@@ -71,7 +76,7 @@ interface RenderOptions {
 type MergeOptions = Required<Pick<RenderOptions, "isProbe">> & Pick<MergedRender, "replacesUnknownChart">;
 
 /** The base while its job is still needed. */
-interface PreparedBase extends BaseRender {
+interface PreparedBase extends Omit<BaseRender, "hiddenSpans"> {
   job: RenderJob;
   resolved: ResolvedRender;
   hasSecrets: boolean;
@@ -123,13 +128,17 @@ export async function renderChange(
   const options: MergeOptions = { isProbe, replacesUnknownChart };
   const merged = after && await run(after, (renderer) => renderMerged(ctx, renderer, placeholders, prepared, options));
   return {
-    base: prepared ? { shown: prepared.shown, real: prepared.real } : base,
+    base: base instanceof RenderFailure ? base : base && toBaseRender(base),
     merged,
     ...reads,
     doubts: [...placeholders.doubts],
     hidesTemplates: placeholders.hidesTemplates,
     encryptedFiles: placeholders.encryptedFiles,
   };
+}
+
+function toBaseRender({ shown, real, job }: PreparedBase): BaseRender {
+  return { shown, real, hiddenSpans: recordSourceSecrets(shown, job) };
 }
 
 async function renderBase(renderer: SideRenderer, job: RenderJob, placeholders: Placeholders): Promise<PreparedBase> {
@@ -197,6 +206,7 @@ async function renderMerged(
     revision: source.artifact.revision,
     ...result.action && { action: result.action },
     shown,
+    hiddenSpans: recordSourceSecrets(shown, job),
     candidate: base && !isChanged ? base.shown : candidate,
     applied: base && !isChanged ? base.real : isHidden ? restoreValues(candidate, base.shown, base.current) : next,
     isExact: !isHidden && !replacesUnknownChart && !placeholders.isUsed && placeholders.doubts.size === 0 &&

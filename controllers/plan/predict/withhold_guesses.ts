@@ -1,9 +1,8 @@
 /** Relates the merged objects to their earlier manifests, and withholds the dry runs that would confirm a guess. @module */
-import { Buffer } from "node:buffer";
 import { goesToHub, GROUP } from "../../../shared/api/mod.ts";
 import { checkOwnership, formatOwner } from "../../../shared/cluster/apply/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { hasSecretInputs, isPrerequisite, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
+import { isPrerequisite, secretData, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findLive } from "../../../shared/release/changes/live.ts";
@@ -11,6 +10,7 @@ import type { ObjectPreview } from "../../../shared/release/preview/object_previ
 import { listGuesses, SUBSTITUTE } from "./guesses.ts";
 import type { ClusterContext, Rollout } from "./cluster_context.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
+import { hasSecretInputs } from "../../../shared/masking/mod.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -121,11 +121,8 @@ function isHarmless(value: unknown): boolean {
 /** Moves `stringData` to `data`, as the API server does. */
 function encodeSecret(object: Unstructured | undefined): unknown {
   if (object?.kind !== "Secret") return object;
-  const { stringData, data, ...rest } = object;
-  const encoded = Object.entries(stringData ?? {}).map((
-    [key, text],
-  ) => [key, Buffer.from(`${text}`).toString("base64")]);
-  return { ...rest, data: Object.fromEntries([...Object.entries(data ?? {}), ...encoded]) };
+  const { stringData: _, ...rest } = object;
+  return { ...rest, data: Object.fromEntries(secretData(object)) };
 }
 
 async function readLive(ctx: ClusterContext, key: EntryKey): Promise<Unstructured | undefined> {

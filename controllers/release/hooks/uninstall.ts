@@ -1,6 +1,6 @@
 /** Loads and runs the PreDelete and PostDelete hooks. @module */
 import { durationMs, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import { createRenderRedactor, getRender, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
+import { getRender, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
 import { recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
@@ -11,6 +11,7 @@ import { formatHooks, nextHookStep } from "./plan.ts";
 import { HOOKS_ANNOTATION } from "../../../shared/release/diff/mod.ts";
 import { startHooks } from "./start.ts";
 import { findDeleteHookRender, selectDeleteHooks } from "../../../shared/release/changes/delete_hooks.ts";
+import { createRenderRedactor } from "../../../shared/masking/mod.ts";
 
 type DeletePhase = "PreDelete" | "PostDelete";
 

@@ -247,7 +247,7 @@ export const releaseStatus = z.object({
       }).optional().describe("The latest inputs of a chart that resulted in this Render. They are not rendered again."),
       chart,
       publicImageParts: z.string().optional().describe(
-        "For a Render with Secret inputs, one digit for each distinct part of its images. Versions show only the parts with a 1.",
+        "For a Render with Secret data, one digit for each distinct part of its images. Versions show only the parts with a 1.",
       ),
       hooksCompleted: z.boolean().optional().describe(
         "Its rollout succeeded and was reopened by a change of spec.mutations, which runs no hooks.",

@@ -57,5 +57,5 @@ export {
   REPLICAS_ANNOTATION,
 } from "./overrides/overrides.ts";
 export { predictTakeover } from "./predict/takeover.ts";
-export { isSecret, typingErrors } from "./common/errors.ts";
+export { typingErrors } from "./common/errors.ts";
 export { ObjectSizes } from "./common/size_limits.ts";

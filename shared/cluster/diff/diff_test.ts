@@ -2,7 +2,15 @@ import assert from "node:assert/strict";
 import { applyPatch } from "diff";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { toYaml } from "../../base/yaml/mod.ts";
-import { changedFields, compareObjects, formatObjectPath, unifiedDiff } from "./mod.ts";
+import { changedFields, compareObjects as compareMasked, formatObjectPath, unifiedDiff } from "./mod.ts";
+import type { ObjectChange } from "./objects.ts";
+import type { Release } from "../../api/mod.ts";
+import { Mask } from "../../masking/mod.ts";
+
+function compareObjects(from: Unstructured[], to: Unstructured[]): ObjectChange[] {
+  const release = { metadata: { name: "web" }, spec: {} } as Release;
+  return compareMasked(from, to, new Mask(release, [{ objects: [...from, ...to], secretInputs: false }]));
+}
 
 const object = (apiVersion: string, kind: string, name: string, rest: object = {}, namespace = "default") =>
   ({ apiVersion, kind, metadata: { name, ...(namespace ? { namespace } : {}) }, ...rest }) as unknown as Unstructured;

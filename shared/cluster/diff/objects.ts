@@ -1,7 +1,6 @@
 import { equalJson } from "../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
-import { listForms } from "../../masking/mod.ts";
-import { maskSecret, maskTexts } from "./secrets.ts";
+import type { Mask, MaskObject } from "../../masking/mod.ts";
 
 /** Both versions of a changed object. Secret values are masked, so they are safe to display. */
 export interface ObjectChange {
@@ -14,23 +13,17 @@ export interface ObjectChange {
   to?: Unstructured;
 }
 
-/**
- * Yields the changed objects in the order of `to`, then the removed ones in the order of `from`.
- * @param secrets Secret values to mask in objects of any kind
- */
-export function* compareObjects(
-  from: readonly Unstructured[],
-  to: readonly Unstructured[],
-  secrets: readonly string[] = [],
-): Generator<ObjectChange, void> {
-  const forms = listForms(new Set(secrets));
+/** Returns the changed objects in the order of `to`, then the removed ones in the order of `from`. */
+export function compareObjects(from: readonly Unstructured[], to: readonly Unstructured[], mask: Mask): ObjectChange[] {
+  const maskObject = mask.forObjects([...from, ...to]);
+  const changes: ObjectChange[] = [];
   const removed = indexByIdentity(from);
   for (const [id, object] of indexByIdentity(to)) {
     const before = removed.get(id);
     removed.delete(id);
-    if (!before || !equalJson(before, object)) yield createChange(before, object, forms);
+    if (!before || !equalJson(before, object)) changes.push(createChange(before, object, maskObject));
   }
-  for (const object of removed.values()) yield createChange(object, undefined, forms);
+  return [...changes, ...removed.values().map((object) => createChange(object, undefined, maskObject))];
 }
 
 /**
@@ -39,30 +32,22 @@ export function* compareObjects(
 function indexByIdentity(objects: readonly Unstructured[]): Map<string, Unstructured> {
   const all = new Map<string, Unstructured>();
   for (const object of objects) {
-    let id = getIdentity(object);
+    let id = formatObjectPath(identify(object));
     while (all.has(id)) id += "/";
     all.set(id, object);
   }
   return all;
 }
 
-function getIdentity({ apiVersion, kind, metadata }: Unstructured): string {
-  return [parseApiVersion(apiVersion).group, kind, metadata.namespace ?? "", metadata.name].join("/");
+function identify({ apiVersion, kind, metadata: { namespace = "", name } }: Unstructured): ObjectChange {
+  return { group: parseApiVersion(apiVersion).group, kind, namespace, name };
 }
 
-function createChange(
-  from: Unstructured | undefined,
-  to: Unstructured | undefined,
-  forms: readonly string[],
-): ObjectChange {
-  const { apiVersion, kind, metadata } = (to ?? from)!;
+function createChange(from: Unstructured | undefined, to: Unstructured | undefined, mask: MaskObject): ObjectChange {
   return {
-    group: parseApiVersion(apiVersion).group,
-    kind,
-    namespace: metadata.namespace ?? "",
-    name: metadata.name,
-    ...(from ? { from: maskTexts(maskSecret(from, to, "before"), to, "before", forms) } : {}),
-    ...(to ? { to: maskTexts(maskSecret(to, from, "after"), from, "after", forms) } : {}),
+    ...identify((to ?? from)!),
+    ...(from ? { from: mask(from, to, "before") } : {}),
+    ...(to ? { to: mask(to, from, "after") } : {}),
   };
 }
 

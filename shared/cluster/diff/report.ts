@@ -1,12 +1,13 @@
-/** Serializes a diff as a ReleaseDiff document, one object at a time. @module */
+/** The one builder of diff reports, as text or as a ReleaseDiff document. It yields one object at a time. @module */
 import { API_VERSION, type Release } from "../../api/mod.ts";
 import { stringifyJson } from "../../base/json/mod.ts";
 import { toYaml } from "../../base/yaml/mod.ts";
 import { changedFields, type FieldChange } from "./fields.ts";
 import { formatObjectPath, type ObjectChange } from "./objects.ts";
+import { unifiedDiff } from "./unified_diff.ts";
 
-/** The type of change to an object. Unknown means that the object could not be compared. */
-type Change = "Added" | "Removed" | "Changed" | "Unknown";
+/** The type of change to an object. */
+type Change = "Added" | "Removed" | "Changed";
 
 export interface ReportEntry {
   group: string;
@@ -14,7 +15,7 @@ export interface ReportEntry {
   /** The namespace, which is empty for cluster-scoped objects. */
   namespace: string;
   name: string;
-  change: Change;
+  change: Change | "Unknown";
   /** The changed fields. Set only if `change` is Changed. */
   fields?: FieldChange[];
   /** The reason why the object could not be compared. */
@@ -57,36 +58,74 @@ export interface ReleaseDiff extends DiffRemarks {
   summary: Record<"added" | "removed" | "changed" | "unknown" | "unchanged", number>;
 }
 
-export function* toReportEntries(changes: Iterable<ObjectChange>): Generator<ReportEntry> {
+/** `origin` identifies a side in JSON and YAML, and `label` in text. */
+export interface DiffSide {
+  origin: object;
+  label: string;
+}
+
+/** The masked result of a comparison. */
+export interface DiffContent {
+  from: DiffSide;
+  to: DiffSide;
+  changes: readonly ObjectChange[];
+  /** The objects that could not be compared, or whose values are not available. */
+  withheld?: readonly ReportEntry[];
+  /** The number of objects on the new side, including those that could not be compared. */
+  total: number;
+  /** Whether the changes have passed a strict mask. */
+  isStrict?: boolean;
+  remarks: DiffRemarks;
+}
+
+export function describeRender({ renderRef, revision }: { renderRef: string; revision: string }): DiffSide {
+  return { origin: { renderRef, revision }, label: `${renderRef.slice(0, 19)} ${revision}`.trimEnd() };
+}
+
+export function describeCluster({ spec: { cluster } }: Release): DiffSide {
+  return { origin: { live: true, cluster: cluster.name }, label: `live on ${cluster.name}` };
+}
+
+/** Yields the text of a report without its remarks. */
+export function* formatChanges(content: Omit<DiffContent, "total" | "remarks">): Generator<string> {
+  const { from, to, changes, withheld = [], isStrict } = content;
+  if (isStrict && changes.length > 0) {
+    yield "# Values are hidden where they may come from a Secret or an encrypted file.\n";
+  }
+  for (const change of changes) yield unifiedDiff(change, { from: from.label, to: to.label });
+  yield* withheld.map(formatChangedPaths);
+}
+
+export function* toReportEntries(changes: Iterable<ObjectChange>): Generator<ReportEntry & { change: Change }> {
   for (const { from, to, group, kind, namespace, name } of changes) {
     const change: Change = !from ? "Added" : !to ? "Removed" : "Changed";
     yield { group, kind, namespace, name, change, ...(from && to ? { fields: changedFields(from, to) } : {}) };
   }
 }
 
-/**
- * Yields a serialized {@link ReleaseDiff} in chunks.
- * @param sides Descriptions of the two compared versions.
- * @param total The number of objects on the `to` side, including those that could not be compared.
- */
-export function* serializeReport(
+/** Yields a report in chunks. @param fields further fields of the {@link ReleaseDiff} */
+export function* formatDiff(
   { metadata: { name, namespace } }: Pick<Release, "metadata">,
-  { addedFields, notes, hooks, incomplete, warning, ...sides }: Pick<ReleaseDiff, "from" | "to"> & DiffRemarks,
-  entries: Iterable<ReportEntry>,
-  total: number,
-  format: "json" | "yaml",
+  content: DiffContent,
+  format: "text" | "json" | "yaml",
+  fields: object = {},
 ): Generator<string> {
+  const { from, to, changes, withheld = [], total, isStrict, remarks } = content;
+  if (format === "text") {
+    yield* formatChanges(content);
+    return yield formatRemarks(remarks);
+  }
   const header = {
     apiVersion: API_VERSION,
     kind: "ReleaseDiff",
     metadata: { name, namespace },
-    ...sides,
-    ...(addedFields?.length ? { addedFields } : {}),
-    ...(notes?.length ? { notes } : {}),
-    ...(hooks?.length ? { hooks } : {}),
-    ...(incomplete ? { incomplete } : {}),
-    ...(warning ? { warning } : {}),
+    from: from.origin,
+    to: to.origin,
+    ...isStrict && changes.length + withheld.length > 0 && { valuesHidden: true },
+    ...fields,
+    ...Object.fromEntries(Object.entries(remarks).filter(([, remark]) => remark?.length)),
   };
+  const entries = [toReportEntries(changes), withheld].values().flatMap((list) => list);
   const isJson = format === "json";
   yield isJson ? `${stringifyJson(header).slice(0, -1)},"objects":[` : toYaml(header, { sortKeys: false });
   const count = { added: 0, removed: 0, changed: 0, unknown: 0 };

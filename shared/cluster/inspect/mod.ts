@@ -1,12 +1,11 @@
 /**
  * Reads the live objects, events and logs of a Release, for the `inspect` role and for the CLI. `ownership.ts` decides
- * which objects belong to a Release, and `mask.ts` removes Secret data from them.
+ * which objects belong to a Release. The results are not masked.
  * @module
  */
 export { readEvents } from "./events.ts";
 export { listByNamespace } from "./list.ts";
 export { openLog, truncateLines } from "./log.ts";
-export { createMask, type Mask, type MaskContext } from "./mask.ts";
 export { describeNode } from "./nodes.ts";
 export {
   findOwnedObject,

@@ -17,11 +17,11 @@ export interface InstallRender extends RenderContent, Pick<StoredRender, "revisi
 export async function putInstallRender(
   client: KubeClient,
   { metadata }: ReleaseSet,
-  { release: { metadata: { name }, spec }, revision, objects, lookedUpSecrets }: InstallRender,
+  { release: { metadata: { name }, spec }, revision, objects, lookedUpSecrets, hiddenSpans }: InstallRender,
 ): Promise<string> {
   const owner = { kind: "ReleaseSet", metadata, spec };
   const all = [createHeader("InstallPreview", name, { spec, revision }), ...objects];
-  return (await putRender(client, owner, revision, all, undefined, lookedUpSecrets)).renderRef;
+  return (await putRender(client, owner, revision, all, { lookedUpSecrets, hiddenSpans })).renderRef;
 }
 
 /** @throws RenderStoreError */

@@ -1,50 +1,64 @@
 /** Compares a Render with the live objects, for `convoy diff` and the `inspect` role. @module */
-import { activeRender } from "../../api/mod.ts";
+import { activeRender, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
-import { listKnownSecrets, type PlannedHook } from "../../cluster/diff/mod.ts";
-import { createRedactor } from "../../masking/mod.ts";
-import type { RenderContent, RolloutAction } from "../../render/pipeline/mod.ts";
-import { managedEntries } from "../../status/inventory/mod.ts";
-import { previewHooks } from "../diff/mod.ts";
+import type { RolloutAction } from "../../render/pipeline/mod.ts";
+import { compareRenders, previewHooks } from "../diff/mod.ts";
 import type { PreviewInput, RolloutPreview } from "./object_preview.ts";
 import { compareDrift, previewRollout } from "./preview_rollout.ts";
+import type { Mask, RenderFacts } from "../../masking/mod.ts";
+import { describeCluster, type DiffContent, type DiffSide } from "../../cluster/diff/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
+import { listRoots } from "../../cluster/inspect/mod.ts";
+
+/** The number of retained Renders that are searched for Secret values, in addition to those in use. */
+const MAX_RECENT_RENDERS = 10;
+
+export type Side = RenderFacts & DiffSide & { action?: RolloutAction | undefined };
 
 interface Comparison extends Omit<PreviewInput, "rendered" | "deployed"> {
   isDrift: boolean;
   isInventoryOnly: boolean;
-  /** `renderRef` is unset for local files. `label` identifies the objects in messages. */
-  side: RenderContent & { label: string; renderRef?: string; action?: RolloutAction | undefined };
-  /** Returns undefined if the Render is no longer stored. */
-  loadRender(renderRef: string): Promise<RenderContent | undefined>;
+  side: Side;
+  /** The objects of the active Render, if it is stored. */
+  deployed: readonly Unstructured[] | undefined;
+  /** The mask for the side and for the Renders of {@link listLiveRenders}. */
+  mask: Mask;
+  /** Removes the objects whose live values the user may not see, before anything is derived from them. */
+  withhold?(preview: RolloutPreview): RolloutPreview;
 }
 
-/**
- * The objects are not masked, and only the known Secret values are removed from messages.
- * @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable
- */
-export async function compareLive(
-  { side, loadRender, ...input }: Comparison,
-): Promise<RolloutPreview & { hooks: PlannedHook[]; secrets: string[] }> {
-  const { release, inventory, isInventoryOnly, now } = input;
+/** Returns the names of the Renders whose text the live objects may contain. */
+export function listLiveRenders({ status }: Release, inventory: ReleaseInventory | undefined): string[] {
+  const entries = [...listRoots(inventory).values()].filter(({ isHook }) => !isHook);
+  const users = [...entries, ...status?.renders?.slice(-MAX_RECENT_RENDERS) ?? [], status];
+  return [...new Set(users.flatMap((user) => user?.renderRef ?? []))];
+}
+
+/** @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable */
+export async function compareLive({ side, deployed, mask, withhold, ...input }: Comparison): Promise<DiffContent> {
+  const { release, inventory, isDrift, isInventoryOnly, now } = input;
+  const { objects, label, action } = side;
   const active = activeRender(release.status)?.renderRef;
-  const refs = new Set([active, release.status?.renderRef, ...managedEntries(inventory).map((e) => e.renderRef)]);
-  const deployed = await Promise.all([...refs].map((ref) => ref ? loadRender(ref) : undefined));
-  const current = deployed[0]?.objects;
   // Local files that give the active Render start no new rollout.
-  const renderRef = side.renderRef ?? (active && equalJson(current, side.objects) ? active : "local");
-  const lookedUpSecrets = [side, ...deployed].flatMap((render) => render?.lookedUpSecrets ?? []);
-  const mask = createRedactor({ hasSecretInputs: false, secrets: lookedUpSecrets, objects: side.objects });
-  const rendered = { renderRef, revision: side.label, objects: side.objects, inputs: "", rollout: 0, notes: [], mask };
-  const preview = await (input.isDrift ? compareDrift : previewRollout)(
-    { ...input, rendered, deployed: current ?? [] },
-    isInventoryOnly,
-  );
-  const rollout = { renderRef, action: side.action };
-  return {
+  const renderRef = side.renderRef ?? (active && equalJson(deployed, objects) ? active : "local");
+  const rendered = { renderRef, revision: label, objects, inputs: "", rollout: 0, notes: [], mask: mask.text };
+  const compare = isDrift ? compareDrift : previewRollout;
+  const preview = await compare({ ...input, rendered, deployed: deployed ?? [] }, isInventoryOnly);
+  const redacted = {
     ...preview,
-    unknown: preview.unknown.map((entry) => ({ ...entry, message: mask(entry.message ?? "") })),
-    notes: preview.notes.map((note) => ({ ...note, message: mask(note.message) })),
-    hooks: isInventoryOnly ? [] : previewHooks(release, inventory, side.objects, rollout, now),
-    secrets: [side, ...deployed].flatMap((render) => render ? listKnownSecrets(render) : []),
+    unknown: preview.unknown.map((one) => ({ ...one, message: mask.text(one.message ?? "") })),
   };
+  const { live, desired, unknown, addedFields, notes, ...rest } = withhold?.(redacted) ?? redacted;
+  const maskPath = (path: string): string => path.replace(/[^/]{4,}/g, (key) => mask.text(key) === key ? key : "***");
+  const remarks = {
+    addedFields: addedFields.map((entry) => ({ ...entry, paths: entry.paths.map(maskPath) })),
+    notes: notes.map((note) => ({ ...note, message: mask.text(note.message) })),
+    hooks: isInventoryOnly ? [] : previewHooks(release, inventory, objects, { renderRef, action }, now),
+    ...rest,
+  };
+  const liveSide = { ...describeCluster(release), objects: live };
+  const desiredSide = { ...side, objects: desired };
+  const [from, to] = isDrift ? [desiredSide, liveSide] : [liveSide, desiredSide];
+  const total = (isDrift ? preview.live : preview.desired).length + preview.unknown.length;
+  return { ...compareRenders(release, from, to, remarks, mask), withheld: unknown, total };
 }

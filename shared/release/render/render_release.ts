@@ -29,7 +29,6 @@ import { addCharts, resolveDependencies } from "./charts.ts";
 import { addContentDigest, type ArtifactContext, currentArtifact, type FoundSource, type Source } from "./source.ts";
 import { requireGrant } from "../../cluster/target/mod.ts";
 import { getSourceObject } from "../../hub/source_use/mod.ts";
-import { withClusterSecrets, withSecretNames } from "../../render/inputs/mod.ts";
 
 const EMPTY_RENDER_HINT = "the path in spec.source, or set spec.allowEmpty: true if this is intended";
 
@@ -43,8 +42,6 @@ export interface SourceContext extends ArtifactContext {
 export interface RenderOptions extends Omit<ResolveContext, "release" | "artifactDigest"> {
   /** The result of {@link prepareJob}. A plan renders one job several times. */
   job: RenderJob;
-  /** The referenced values that come from Secrets on the target cluster. */
-  clusterSecrets?: readonly string[];
 }
 
 /** Returns the source with its digest and its dependencies, within the current Grants. */
@@ -66,12 +63,9 @@ export async function loadSource(
   });
 }
 
-/** Returns the Render that the Release deploys from the source, and records its Secret data. @throws RenderError */
-export async function renderRelease(release: Release, source: Source, options: RenderOptions): Promise<ResolvedRender> {
-  const { job, reader, clusterSecrets = [] } = options;
-  const resolved = await resolveRender(job, { ...options, release, artifactDigest: source.artifact.digest });
-  const lookedUp = resolved.lookedUpSecrets ? reader.secrets : [];
-  return withSecretNames(withClusterSecrets(resolved, clusterSecrets), [...job.secrets, ...lookedUp]);
+/** Returns the Render that the Release deploys from the source. @throws RenderError */
+export function renderRelease(release: Release, source: Source, options: RenderOptions): Promise<ResolvedRender> {
+  return resolveRender(options.job, { ...options, release, artifactDigest: source.artifact.digest });
 }
 
 /** Reads the files of the source that the render needs. @throws ArtifactError, RenderError */

@@ -4,7 +4,7 @@ import { activeRender, type Cluster, type Release, type RenderRow, rendersSecret
 import type { Revisions } from "../../api/state/mod.ts";
 import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import { type Clock, limitEntries, type Metrics } from "../../base/runtime/mod.ts";
-import type { Redact } from "../../masking/mod.ts";
+import { createRenderRedactor, isSecret, type Redact } from "../../masking/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { NotReadyError } from "../../kube/controller/mod.ts";
@@ -12,7 +12,6 @@ import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts"
 import {
   computeRenderRef,
   createEngines,
-  createRenderRedactor,
   EngineFailure,
   type Engines,
   evictRender,
@@ -31,6 +30,7 @@ import {
   type SecretTexts,
   TargetReader,
   tryGetRender,
+  withHiddenSpans,
 } from "../../render/pipeline/mod.ts";
 import type { DecryptionKeys, SopsProgram } from "../../render/sops/mod.ts";
 import { Blocked } from "../common/blocked.ts";
@@ -51,8 +51,6 @@ type VersionInputs = Pick<RenderRow, "chart" | "publicImageParts">;
 /** The objects of one revision. They are shared and must not be modified. */
 export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
   renderRef: string;
-  /** Whether the inputs of a stored Render included Secrets or encrypted files, if that is known. */
-  secretInputs?: boolean;
   /** Digest of the artifact. Unset for a pinned Render. */
   digest?: string;
   /** Whether this is the active Render, used because a newer one is blocked. */
@@ -238,23 +236,24 @@ export class Renderer {
       const job = await prepareJob(this.#artifacts, release, source, { ...values, keyService, capabilities }, meter);
       const { size } = job.secrets;
       if (size > 0) this.#secrets.set(inputs, job.secrets, { size: size + inputs.length });
-      const resolved = await renderRelease(release, source, {
+      const result = await renderRelease(release, source, {
         job,
         engines: meter.engines(this.#engines),
         reader,
         load: (renderRef) => this.loadContent(release, renderRef),
-        clusterSecrets: values.clusterSecrets,
         isClusterReplaced,
         isReapplied,
       });
-      const { objects, lookedUpSecrets, ...outcome } = resolved;
+      const resolved = withHiddenSpans(result, job, reader);
+      const { objects, lookedUpSecrets, hiddenSpans, ...outcome } = resolved;
       const renderRef = computeRenderRef({ namespace, name }, objects);
-      const content = { objects, lookedUpSecrets, inputs: resolved.inputs, secretInputs: rendersSecrets(release) };
+      const secretInputs = rendersSecrets(release);
+      const content = { objects, lookedUpSecrets, hiddenSpans, inputs: resolved.inputs, secretInputs };
       this.#contents.set(renderRef, content, { size: stringifyJson(objects).length });
-      const hasSecrets = content.secretInputs || lookedUpSecrets !== undefined;
+      const hasSecrets = secretInputs || lookedUpSecrets !== undefined || objects.some(isSecret);
       const versionInputs: VersionInputs = {
         chart: readChartVersion(job),
-        publicImageParts: hasSecrets ? findPublicImageParts(objects, job, values.values) : undefined,
+        publicImageParts: hasSecrets ? findPublicImageParts(objects, hiddenSpans) : undefined,
       };
       await cacheOutcome({ ...outcome, ...versionInputs, renderRef });
       return await this.#toRendered(release, source, inputs, { ...resolved, ...versionInputs, renderRef });

@@ -80,7 +80,7 @@ class Scenario {
   }
 
   async store({ revision, objects, inputs, lookedUpSecrets, rollout, digests }: Rendered) {
-    const stored = await putRender(this.client, this.release, revision, objects, inputs, lookedUpSecrets);
+    const stored = await putRender(this.client, this.release, revision, objects, { inputs, lookedUpSecrets });
     return { ...stored, revision, time: "2026-01-01T00:00:00Z", rollout, inputs: digests };
   }
 
@@ -240,7 +240,7 @@ Deno.test("Renderer", async (t) => {
     const { release } = scenario;
     const digest = JSON.stringify({ "a.yaml": configMap("") });
     const source = { artifact: { digest, revision: "main", lastUpdateTime: "" }, path: ".", content: digest };
-    const inputs = { values: [], variables: [], clusterSecrets: [], target: "" };
+    const inputs = { values: [], variables: [], target: "" };
     const render = async (): Promise<Rendered> =>
       await scenario.renderer.render(release, source, {
         inputs,

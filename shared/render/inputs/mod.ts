@@ -1,5 +1,4 @@
 /** Reads the ConfigMaps and Secrets that a Release references as values, variables and decryption keys. @module */
-export { withClusterSecrets, withSecretNames } from "./cluster_secrets.ts";
 export * from "./generated_names.ts";
 export * from "./pinned_references.ts";
 export { ReferenceWatches } from "./reference_watches.ts";

@@ -4,7 +4,7 @@ import { TextError } from "../../base/text/mod.ts";
 import type { Release } from "../../api/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
-import { type ChartValues, decodeEntry, decodeVariable, SecretTexts, type Variable } from "../pipeline/mod.ts";
+import { type ChartValues, decodeEntry, decodeVariable, type Variable } from "../pipeline/mod.ts";
 import { AgeIdentities, CREDENTIAL_KEYS, SopsError } from "../sops/mod.ts";
 import { ValuesError } from "./errors.ts";
 import { hasHashSuffix } from "./generated_names.ts";
@@ -26,8 +26,6 @@ export interface ReferencedValues {
   values: ChartValues[];
   /** The variables from `substitute.variablesFrom`, in list order. */
   variables: Variable[];
-  /** The values among them that come from Secrets on the target cluster. They are masked like looked-up ones. */
-  clusterSecrets: string[];
   /** The contents of the age identity files in the `decryption` Secret. Set whenever `decryption` is. */
   ageKeys?: string[];
   /** The armored PGP keys in that Secret, by name. */
@@ -56,7 +54,6 @@ export class ValuesReader {
     replace?: ReplaceData,
   ): Promise<ReferencedValues> {
     const { helm, substitute, decryption } = release.spec.render;
-    const clusterSecrets = new SecretTexts();
     const valuesFrom = helm?.valuesFrom ?? [];
     const variablesFrom = substitute?.variablesFrom ?? [];
     const keysFrom: Reference[] = decryption?.secretRef ? [{ kind: "Secret", name: decryption.secretRef.name }] : [];
@@ -73,35 +70,20 @@ export class ValuesReader {
     };
 
     const values = await Promise.all(valuesFrom.map(async (from) => {
-      const found = (await select(from, "helm.valuesFrom")).map(([key, value]): ChartValues => {
+      return (await select(from, "helm.valuesFrom")).map(([key, value]): ChartValues => {
         const name = `the key "${key}" of ${title(from)}`;
         const { targetPath } = from;
         return { name, text: decode(value, name), isSecret: isSecret(from), ...(targetPath && { targetPath }) };
       });
-      if (from.clusterNamespace && !from.useName) clusterSecrets.addValues(found);
-      return found;
     }));
     const variables = await Promise.all(variablesFrom.map(async (from) => {
-      const found = (await select(from, "substitute.variablesFrom")).map(([key, value]): Variable => ({
+      return (await select(from, "substitute.variablesFrom")).map(([key, value]): Variable => ({
         ...decodeVariable(from.variable ?? key, value, `the key "${key}" of ${title(from)}`),
         isSecret: isSecret(from),
       }));
-      if (from.clusterNamespace && isSecret(from)) {
-        // A substituted value is parsed as YAML, which removes its quotes.
-        for (const { value } of found) {
-          clusterSecrets.add([value, value.replaceAll("\n", "")]);
-          clusterSecrets.addYaml(value);
-        }
-      }
-      return found;
     }));
     const keys = keysFrom[0] && extractKeys(title(keysFrom[0]), await select(keysFrom[0], "decryption"));
-    return {
-      values: values.flat(),
-      variables: variables.flat(),
-      clusterSecrets: [...clusterSecrets].sort(),
-      ...(decryption && (keys ?? { ageKeys: [] })),
-    };
+    return { values: values.flat(), variables: variables.flat(), ...(decryption && (keys ?? { ageKeys: [] })) };
   }
 }
 

@@ -57,8 +57,8 @@ export { ignoresOverlay, overlayIgnoredGeneration } from "./kustomize/ignored_ov
 export { listArtifact } from "./files/read_cache.ts";
 export { listValuesPaths } from "./helm/values_files.ts";
 export { decodeEntry } from "./common/text_encoding.ts";
-export { createRenderRedactor, hasSecretInputs, loadRedactor, loadRenderFacts } from "./secrets/secret_redactor.ts";
-export { findPublicImageParts, listPublicImages, redactImages } from "./versions/public_images.ts";
+export { createMask, loadRedactor, loadRenderFacts, recordSourceSecrets, withHiddenSpans } from "./render_masks.ts";
+export { findPublicImageParts, redactImages } from "./versions/public_images.ts";
 export { readChartVersion } from "./versions/chart_version.ts";
 export { type ChartValues, SecretTexts } from "./secrets/secret_texts.ts";
 export {
@@ -78,3 +78,4 @@ export { RenderGate, type RenderMeter } from "./files/render_gate.ts";
 export { isValuePath, overlapsTargetPath } from "./helm/target_path.ts";
 export { normalizeImageName } from "./images/image_name.ts";
 export { isChartFile } from "./kustomize/kustomize_charts.ts";
+export { secretData } from "./secrets/secret_data.ts";

@@ -280,26 +280,32 @@ export function hasCharts(job: RenderJob): boolean {
 
 /** Yields the settings, paths and files of a job. An error may show their words, such as the text of a `fail`. */
 export function* listSources(job: RenderJob): Generator<string> {
+  yield* listSettings(job);
+  for (const file of listSourceFiles(job)) yield* file;
+}
+
+export function* listSettings(job: RenderJob): Generator<string> {
   yield `${job.namespace} ${job.type === "Helm" ? job.job.releaseName : ""} ${stringifyJson(job.settings)}`;
   if (job.images) yield job.images.map((one) => `${stringifyJson(one)} ${normalizeImageName(one.image)}`).join(" ");
-  for (const file of listSourceFiles(job)) yield* file;
 }
 
 /** Yields the files of a job. The text of a `.tgz` file is that of its tar archive. */
 export function* listSourceFiles(job: RenderJob): Generator<[path: string, text: string]> {
   const own = job.type === "Manifests" ? [...job.files, ...job.jsonnet?.files ?? []] : job.job.files;
   const files = [...own, ...job.type === "Kustomize" ? [] : job.postRender?.files ?? []];
-  for (const { path, data } of [...files, ...files.filter(isChartFile).flatMap(({ chart }) => chart.job.files)]) {
-    yield [path, new TextDecoder().decode(path.endsWith(".tgz") ? tryGunzip(data) : data)];
+  for (const file of [...files, ...files.filter(isChartFile).flatMap(({ chart }) => chart.job.files)]) {
+    yield [file.path, readSourceText(file)];
   }
 }
 
 /** A tar archive holds the paths and the text of its files as they are. */
-function tryGunzip(data: Uint8Array): Uint8Array | undefined {
+export function readSourceText({ path, data }: EngineFile): string {
   try {
-    return gunzipSync(data, { maxOutputLength: MAX_SOURCE_BYTES });
+    return new TextDecoder().decode(
+      path.endsWith(".tgz") ? gunzipSync(data, { maxOutputLength: MAX_SOURCE_BYTES }) : data,
+    );
   } catch {
-    return undefined;
+    return "";
   }
 }
 

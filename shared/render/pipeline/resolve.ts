@@ -8,7 +8,7 @@
  * @module
  */
 import { activeRender, getRestoreState, type Release, type ReleaseStatus, type RenderRow } from "../../api/mod.ts";
-import { isSecret, wasApplied } from "../../cluster/apply/mod.ts";
+import { wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { findInstalledRevision } from "./helm/application.ts";
@@ -24,14 +24,12 @@ import { type RenderedRelease, renderJob, renderOffline } from "./render.ts";
 import { secretData, withLiveValues } from "./secrets/secret_data.ts";
 import { requireRead, type TargetReader } from "./helm/target_reader.ts";
 import { sha256 } from "../artifact/mod.ts";
+import { isSecret, type RenderFacts } from "../../masking/mod.ts";
 
-export interface RenderContent {
-  /** The objects, in apply order. */
-  objects: readonly Unstructured[];
+/** The objects are in apply order. */
+export interface RenderContent extends RenderFacts {
   /** The digest of the job that produced the objects. */
   inputs?: string | undefined;
-  /** Secret data that the objects contain outside of Secrets. Set, even if empty, when a chart has looked up a Secret. */
-  lookedUpSecrets?: readonly string[] | undefined;
 }
 
 export interface ResolvedRender extends RenderContent {

@@ -8,6 +8,7 @@ import {
   renderJob,
   type RenderSettings,
 } from "./mod.ts";
+import { createRedactor } from "../../masking/mod.ts";
 
 const source = (texts: Record<string, string>) =>
   new ListedFiles(
@@ -72,7 +73,7 @@ Deno.test("Helm values", async (t) => {
         await assert.rejects(render({}, { values: [at(path, "x")] }), /entry: the targetPath .* is invalid/, path);
       }
       const { secrets } = await prepare({}, { values: [at("a", "'top # secret'")] });
-      assert.equal(secrets.mask("is top # secret"), "is [redacted]");
+      assert.equal(createRedactor({ hasSecretInputs: false, secrets })("is top # secret"), "is [redacted]");
     });
 
     await t.step("$values/ reads the values repository, and only missing files can be ignored", async () => {

@@ -186,7 +186,7 @@ Deno.test("the Release page explains a failure, and each action previews its cha
     const response = page.waitForResponse(/\/diff\?/);
     await page.goto(new URL("/ui/releases/default/db?tab=diff", page.url()).href);
     await see(page, "Values are hidden");
-    await see(page, /url: .\*\*\* \(after\)/);
+    await see(page, /url: .?b:\*\*\*/);
     assert.doesNotMatch(await (await response).text(), /s3cr3t/);
   });
 });

@@ -162,15 +162,15 @@ Deno.test("logs, tree and diff need no access to the target", async (t) => {
     assert.match(diff.err, /^error: .*cannot get resource "releases\/diff"[^\n]*$/);
   });
 
-  await t.step("the Cluster's credentials show the values that the hub hides", async () => {
+  await t.step("the Cluster's credentials show no value that the hub hides", async () => {
     await target.patch(CONFIG_MAPS, { ...shared, name: "login" }, { type: "merge", body: { data: { url: "other" } } });
     const direct = await admin("diff login");
-    assert.match(direct.out, new RegExp(`^- {2}url: ${PASSWORD}$`, "m"));
+    assert.match(direct.out, /^- {2}url: '\*\*\* \(before\)'$/m);
     assert.match(direct.out, /^ {3}copy: '\*\*\*'$/m);
     const { code, out, err } = await developer("diff login");
     assert.deepEqual([code, out.includes(PASSWORD)], [1, false]);
     assert.match(out, /^\+ {2}url: /m);
-    assert.match(err, /the hub hides values.*To see them/);
+    assert.deepEqual([out, err], [direct.out, ""]);
   });
 
   await t.step("a dry run reads the cluster through the hub, unless the request changes the manifests", async () => {

@@ -183,7 +183,7 @@ Deno.test("live objects with inputs that are missing, unreadable or changing", a
     let rollout: Promise<void> | undefined;
     const delay: Intercept = (read) => (rollout ??= addSecretInput()).then(read);
     const { live } = await read({ cluster: delay }, "objects", SETTINGS);
-    assert.deepEqual(live?.["data"], { level: "***", url: "***", "***": "***" });
+    assert.deepEqual(live?.["data"], { level: "info", url: "db://***@db", "***-key": "x" });
   });
 
   await t.step("with a Secret input, a diff shows the public images of an earlier Render", async () => {
@@ -198,7 +198,7 @@ Deno.test("live objects with inputs that are missing, unreadable or changing", a
       await system.client.raw<ReleaseDiff>({ method: "GET", path: `${path}?from=applied&to=previous&mask=strict` }),
     ];
     for (const { objects } of diffs) {
-      assert.deepEqual(objects.flatMap(({ fields = [] }) => fields.map(({ to }) => to)), ["api:1", "*** (after)"]);
+      assert.deepEqual(objects.flatMap(({ fields = [] }) => fields.map(({ to }) => to)), ["api:1", "db:***-1"]);
     }
   });
   abort.abort();

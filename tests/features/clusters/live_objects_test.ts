@@ -388,7 +388,7 @@ Deno.test("Secret values stay masked in live objects, also after their Render is
     await edit(DEPLOYMENTS, { spec: { replicas: 3 } });
     assert.doesNotMatch(await readEverything(), LEAK);
     const { difference, events, live, valuesHidden } = await reads.object("Deployment.apps", "apps", "web");
-    assert.match(JSON.stringify(live), /\{"name":"DB_URL","value":"\*\*\*"\}/);
+    assert.match(JSON.stringify(live), /\{"name":"DB_URL","value":"db:\/\/\*\*\*@db"\}/);
     assert.deepEqual([difference?.fields, valuesHidden], [[{ path: "/spec/replicas", from: 1, to: 3 }], true]);
     assert.deepEqual((await reads.tree()).objects[0]!.images, ["img:1"]);
     assert.equal(events[0]!.message, "cannot connect to [redacted]");

@@ -1,6 +1,6 @@
 /** Compares what `convoy diff`, `mutate` and `rollback` predict with what the rollout then does to the cluster. */
 import assert from "node:assert/strict";
-import { API_VERSION, RELEASE_SETS, type ReleaseSet, SECRETS } from "../../../shared/api/mod.ts";
+import { API_VERSION, type Release, RELEASE_SETS, type ReleaseSet, SECRETS } from "../../../shared/api/mod.ts";
 import { toYaml } from "../../../shared/base/yaml/mod.ts";
 import { compareObjects, type ReleaseDiff, toReportEntries } from "../../../shared/cluster/diff/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -9,6 +9,7 @@ import { deployment, namespace } from "../../harness/manifests.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, NS, type System, targetResource } from "../../harness/system.ts";
 import { startVirtualSystem } from "../../harness/virtual_system.ts";
+import { Mask } from "../../../shared/masking/mod.ts";
 
 const JOBS = targetResource("batch", "v1", "jobs", "Job");
 const NAMESPACES = targetResource("", "v1", "namespaces", "Namespace", false);
@@ -85,7 +86,8 @@ async function checkPrediction(system: System, files: Record<string, string | nu
     return objects.some((object) => removed.some(({ name }) => name === object.metadata.name)) ? undefined : objects;
   }, { timeout: 60_000, on: "the predicted deletions" });
   const isHook = ({ name }: { name: string }): boolean => predicted.hooks?.some((hook) => hook.name === name) === true;
-  const actual = [...toReportEntries(compareObjects(before, after))].filter((entry) => !isHook(entry));
+  const mask = new Mask({ metadata: {}, spec: {} } as Release, []);
+  const actual = [...toReportEntries(compareObjects(before, after, mask))].filter((entry) => !isHook(entry));
   assert.deepEqual(summarize(predicted.objects), summarize(actual));
   const isReplaced = ({ kind, metadata: { name, uid } }: Unstructured): boolean =>
     before.some((old) => old.kind === kind && old.metadata.name === name && old.metadata.uid !== uid);

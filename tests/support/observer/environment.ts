@@ -163,8 +163,7 @@ export class ObserverEnvironment {
       release,
       "main@1",
       objects as Unstructured[],
-      undefined,
-      this.lookedUpSecrets,
+      { lookedUpSecrets: this.lookedUpSecrets },
     );
     await this.status(name, (status) => {
       status.renders = [...(status.renders ?? []).filter((r) => r.renderRef !== renderRef), {

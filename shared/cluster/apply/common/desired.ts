@@ -4,8 +4,8 @@ import { cloneJson, isObject, type JsonObject, setKey } from "../../../base/json
 import { parseApiVersion, type Resource, type Unstructured } from "../../../kube/client/mod.ts";
 import { withOwnerLabel } from "../../target/mod.ts";
 import { SERVER_METADATA } from "../../drift/mod.ts";
-import { isSecret } from "./errors.ts";
 import { removeHubFields } from "./hub_fields.ts";
+import { isSecret } from "../../../masking/mod.ts";
 
 /** Returns the object's namespace, defaulting to `spec.render.targetNamespace`, or "" if it is cluster-scoped. */
 export function resolveObjectNamespace(

@@ -12,6 +12,7 @@ import {
   StatusError,
   type Unstructured,
 } from "../../../kube/client/mod.ts";
+import { isSecret } from "../../../masking/mod.ts";
 
 /** Longer messages are truncated in the middle, because a server may quote an entire pod template. */
 const MAX_MESSAGE_LENGTH = 500;
@@ -19,10 +20,6 @@ const REDACTED = "(the message is redacted because it may contain Secret data)";
 
 /** An error whose message was written by Convoy and needs no redaction. */
 export class SafeStatusError extends StatusError {}
-
-export function isSecret({ apiVersion, kind }: Pick<Unstructured, "apiVersion" | "kind">): boolean {
-  return kind === "Secret" && apiVersion === "v1";
-}
 
 /** Returns the error with a message and causes that are safe to show. */
 export function explainRejection(error: StatusError, object: Unstructured): StatusError {

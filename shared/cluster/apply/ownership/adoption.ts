@@ -6,7 +6,7 @@ import { BEFORE_FIRST_APPLY, FieldSet } from "../../../kube/ssa/mod.ts";
 import { getOwner } from "../../target/mod.ts";
 import { sharesObject } from "../common/annotations.ts";
 import { FALLBACK_MANAGER, isOwnEntry, parseEntryFields } from "../common/manager.ts";
-import { isSecret } from "../common/errors.ts";
+import { isSecret } from "../../../masking/mod.ts";
 
 export interface Adoption {
   /** Returns the entry's fields that become Convoy's, so that an apply removes those that the manifest lacks. */

@@ -17,6 +17,7 @@ import { mergeVariables, substituteValues, type Variable } from "../substitute/m
 import { type ChartValues, SecretTexts } from "../secrets/secret_texts.ts";
 import { overrideValue, resolveTargetPaths } from "../helm/target_path.ts";
 import { withoutValuesRepository } from "../helm/values_files.ts";
+import { createRedactor } from "../../../masking/mod.ts";
 
 export type RenderSettings = Partial<ReleaseSpec["render"]>;
 
@@ -80,6 +81,8 @@ export type RenderJob =
     notes: readonly RenderProblem[];
     /** The values from Secrets and encrypted files, which must be redacted from messages. */
     secrets: SecretTexts;
+    /** The files, values and variables, without anything that was decrypted or read from a Secret. */
+    plainInputs: readonly (EngineFile | string)[];
     /** The problems of variables whose values are not text, by name. */
     unreadable: ReadonlyMap<string, string | undefined>;
   }
@@ -117,7 +120,8 @@ export async function prepareRender(
     // Callers handle the subclasses by their type.
     if (!(error instanceof RenderError) || error.constructor !== RenderError) throw error;
     // No template has run yet, so a search finds every value.
-    const problems = error.problems.map((problem) => ({ ...problem, message: secrets.mask(problem.message) }));
+    const redact = createRedactor({ hasSecretInputs: false, secrets });
+    const problems = error.problems.map((problem) => ({ ...problem, message: redact(problem.message) }));
     throw new RenderError(problems, { cause: error.cause });
   }
 }
@@ -150,21 +154,15 @@ async function createJob(
   const collected = await collectFiles(files, path, settings, { ...context, decryption });
   const { type } = collected;
   const notes = [...findIgnoredSettings(settings, collected), ...type === "Manifests" ? collected.notes : []];
+  const { plainInputs } = decryption;
+  for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
+  const base = { ...common, secrets, plainInputs, unreadable, notes };
   if (type === "Manifests") {
     const read = [...collected.files, ...collected.jsonnet?.files ?? [], ...collected.postRender?.files ?? []];
     const digest = computeDigest(type, common, read, collected.jsonnet?.paths);
-    return { ...collected, digest, ...common, secrets, unreadable, notes };
+    return { ...collected, digest, ...base };
   }
-  if (type === "Kustomize") {
-    return {
-      ...collected,
-      digest: computeDigest(type, common, collected.job.files),
-      ...common,
-      secrets,
-      unreadable,
-      notes,
-    };
-  }
+  if (type === "Kustomize") return { ...collected, digest: computeDigest(type, common, collected.job.files), ...base };
   const { postRender } = collected;
   const helm = resolved && isForValues ? substituteValues(settings, resolved, unreadable) : settings.helm;
   const job = await createHelmJob(collected.chart, { ...settings, helm }, namespace, {
@@ -185,18 +183,7 @@ async function createJob(
   // `tpl` can run any file, and a template can pass `.Release` on as a whole.
   const isPerRollout = usesRevision(job) ||
     job.files.some(({ data }) => /\.Release\b(?!\.(Name|Service))/.test(new TextDecoder().decode(data)));
-  const chart = {
-    type,
-    digest: "",
-    ...common,
-    secrets,
-    unreadable,
-    notes,
-    job,
-    isPerRollout,
-    sourceDigest,
-    postRender,
-  };
+  const chart = { type, digest: "", ...base, job, isPerRollout, sourceDigest, postRender };
   return atRevision(chart, context.rollout ?? 1, context.isUpgrade);
 }
 
@@ -224,7 +211,11 @@ function resolveVariables(
   { variables = [], images }: RenderContext,
   secrets: SecretTexts,
 ): ReadonlyMap<string, string> {
-  for (const { value, isSecret } of variables) if (isSecret) secrets.add([value, value.replaceAll("\n", "")]);
+  for (const { value } of variables.filter(({ isSecret }) => isSecret)) {
+    secrets.add([value, value.replaceAll("\n", "")]);
+    // A substituted value is parsed as YAML, which removes its quotes.
+    secrets.addYaml(value);
+  }
   return mergeVariables([
     ...variables,
     ...Object.entries(inline).map(([name, value]) => ({ name, value })),

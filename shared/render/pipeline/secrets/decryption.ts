@@ -24,20 +24,24 @@ const ANNOTATIONS_PATH = "metadata\0annotations\0";
 export type { DecryptionKeys };
 
 export class Decryptor {
+  /** The files and values as they were before their decryption, except the values from Secrets. */
+  readonly plainInputs: (EngineFile | string)[] = [];
   #keyring: Keyring | undefined;
 
   /** @param secrets collects the decrypted values so that they can be redacted */
   constructor(private readonly keys: DecryptionKeys, private readonly secrets: SecretTexts) {}
 
   /** Decrypts the encrypted files, preserving order. @throws RenderError listing each file that cannot be decrypted */
-  async decryptFiles(
-    files: readonly EngineFile[],
-    getMode: (path: string) => DecryptionMode = () => "Decrypt",
-  ): Promise<EngineFile[]> {
+  decryptFiles(files: readonly EngineFile[], getMode?: (path: string) => DecryptionMode): Promise<EngineFile[]> {
+    for (const file of files) this.plainInputs.push(file);
+    return this.#decryptAll(files, getMode);
+  }
+
+  async #decryptAll(files: readonly EngineFile[], getMode?: (path: string) => DecryptionMode): Promise<EngineFile[]> {
     const problems: RenderProblem[] = [];
     const out: EngineFile[] = [];
     for (const file of files) {
-      const mode = getMode(file.path);
+      const mode = getMode?.(file.path) ?? "Decrypt";
       try {
         out.push(mode === "Keep" ? file : { path: file.path, data: await this.#decrypt(file.path, file.data) });
       } catch (error) {
@@ -54,9 +58,10 @@ export class Decryptor {
 
   /** Decrypts values that are supplied from outside the chart. @throws RenderError */
   async decryptValues(values: readonly ChartValues[]): Promise<ChartValues[]> {
+    for (const { text, isSecret } of values) if (!isSecret) this.plainInputs.push(text);
     const files = values.map(({ text }, i) => ({ path: `${i}.yaml`, data: new TextEncoder().encode(text) }));
     try {
-      const decrypted = await this.decryptFiles(files);
+      const decrypted = await this.#decryptAll(files);
       return values.map((v, i) =>
         decrypted[i] === files[i] ? v : { ...v, text: new TextDecoder().decode(decrypted[i]!.data) }
       );

@@ -10,6 +10,7 @@ import {
   renderJob,
   type RenderSettings,
 } from "../mod.ts";
+import { createRedactor } from "../../../masking/mod.ts";
 
 const fixture = (name: string) => Deno.readTextFileSync(new URL(`../../sops/testdata/${name}`, import.meta.url));
 const ageKey = fixture("ours.agekey");
@@ -49,7 +50,10 @@ Deno.test("SOPS-encrypted files", async (t) => {
       assert.deepEqual(objects["Secret/login"]!.stringData, { user: "admin", password: "correct horse" });
       assert.equal(objects["Secret/login"]!.sops, undefined);
       assert.equal((await render({ "a/s.yaml": fixture("secret.yaml.plain") }, "a")).job.digest, job.digest);
-      assert.equal(job.secrets.mask("it is correct horse"), "it is [redacted]");
+      assert.equal(
+        createRedactor({ hasSecretInputs: false, secrets: job.secrets })("it is correct horse"),
+        "it is [redacted]",
+      );
     });
 
     await t.step("are decrypted in Kustomize resources, patches and secretGenerator inputs", async () => {

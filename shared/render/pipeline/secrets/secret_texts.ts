@@ -1,10 +1,10 @@
 import { isObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
 import { formatNumber } from "../../../base/format/mod.ts";
-import { createRedactor, type Redact } from "../../../masking/mod.ts";
 import type { HelmValues } from "../engine/contract.ts";
 import { createFileError } from "../common/error.ts";
 import { parseSetValue } from "../common/set_value.ts";
+import { MIN_SECRET_LENGTH } from "../../../masking/mod.ts";
 
 export interface ChartValues extends HelmValues {
   /** Whether the values came from a Secret. @default false */
@@ -13,20 +13,12 @@ export interface ChartValues extends HelmValues {
   targetPath?: string | undefined;
 }
 
-/** Shorter strings are not redacted, because they occur in ordinary text. */
-const MIN_SECRET_LENGTH = 4;
 const MAX_TEXTS = 1_000_000;
 
 /** A set of strings that must not appear in messages. */
 export class SecretTexts {
   readonly #texts = new Set<string>();
   readonly #shortTexts = new Set<string>();
-
-  static of(texts: Iterable<string> = []): SecretTexts {
-    const secrets = new SecretTexts();
-    for (const text of texts) secrets.#texts.add(text).add(JSON.stringify(text).slice(1, -1));
-    return secrets;
-  }
 
   [Symbol.iterator](): Iterator<string> {
     return this.#texts.values();
@@ -79,7 +71,4 @@ export class SecretTexts {
       else this.addYaml(text);
     }
   }
-
-  /** Replaces the forms of each secret that a search can find with `[redacted]`. */
-  readonly mask: Redact = (text) => createRedactor({ hasSecretInputs: false, secrets: this })(text);
 }

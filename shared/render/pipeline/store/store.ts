@@ -17,6 +17,7 @@ import {
   type OwnerReference,
   type Unstructured,
 } from "../../../kube/client/mod.ts";
+import type { RenderFacts } from "../../../masking/mod.ts";
 
 /** The maximum data length of a chunk. It keeps the object's JSON under 1 MiB, within etcd's 1.5 MiB limit. */
 export const CHUNK_CHARACTERS = 700 * 1024;
@@ -24,18 +25,15 @@ export const CHUNK_CHARACTERS = 700 * 1024;
 const MAX_BYTES = 256 * 2 ** 20;
 /** The maximum uncompressed size of the parsed Renders that are cached per client. */
 const CACHE_BYTES = 32 * 2 ** 20;
+/** The annotation of chunk 0 that holds the result of `recordHiddenSpans`. */
+const HIDDEN_SPANS = "convoy.kumodo.io/hidden-spans";
 
 /** A stored render. The objects are shared and frozen. */
-export interface StoredRender {
-  objects: readonly Unstructured[];
+export interface StoredRender extends RenderFacts {
   release: string;
   revision: string;
   /** The digest of the job that produced the Render, if it was recorded. */
-  inputs?: string;
-  /** Secret data that the objects contain outside of Secrets. Set, even if empty, when a chart has looked up a Secret. */
-  lookedUpSecrets?: readonly string[];
-  /** Whether the inputs included Secrets or encrypted files, if that was recorded. */
-  secretInputs?: boolean;
+  inputs?: string | undefined;
 }
 
 /** A Render cannot be read, because it is missing or incomplete (`NotFound`) or corrupt (`Damaged`). */
@@ -62,7 +60,6 @@ function computeRefFromJson(release: { namespace: string; name: string }, text: 
 
 /**
  * Stores a Render that the Release, or an object of another `kind`, owns. An existing Render is not written again.
- * @param inputs the digest of the job that produced the objects
  * @returns the Render's name, its uncompressed size in bytes and its number of objects
  */
 export async function putRender(
@@ -70,8 +67,7 @@ export async function putRender(
   release: Pick<Release, "metadata"> & Partial<Pick<Release, "kind" | "spec" | "status">>,
   revision: string,
   objects: readonly Unstructured[],
-  inputs?: string,
-  lookedUpSecrets?: readonly string[],
+  { inputs, lookedUpSecrets, hiddenSpans }: Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans"> = {},
 ): Promise<{ renderRef: string; size: number; objects: number }> {
   const namespace = release.metadata.namespace ?? "";
   const text = canonicalJson(objects);
@@ -96,6 +92,7 @@ export async function putRender(
     return result;
   }
   if (lookedUpSecrets) renders[0]!.spec.masked = locateTexts(text, lookedUpSecrets);
+  if (hiddenSpans !== undefined) renders[0]!.metadata.annotations = { [HIDDEN_SPANS]: hiddenSpans };
   for (const render of renders.toReversed()) await createOrAdopt(client, render, owner);
   return result;
 }
@@ -292,7 +289,9 @@ async function readRender(
   const objects = deepFreeze(parseJson(text)) as unknown as Unstructured[];
   const { release, revision, inputs, size, masked, secretInputs } = first.spec;
   const secrets = masked === undefined ? {} : { lookedUpSecrets: extractTexts(text, masked) };
+  const hiddenSpans = first.metadata.annotations?.[HIDDEN_SPANS];
   const recorded = {
+    ...(hiddenSpans === undefined ? {} : { hiddenSpans }),
     ...(inputs === undefined ? {} : { inputs }),
     ...(secretInputs === undefined ? {} : { secretInputs }),
   };

@@ -95,7 +95,7 @@ function Changes({ diff: { objects, valuesHidden, remarks } }: { diff: Diff }): 
       </p>
       {valuesHidden && (
         <Banner tone="unknown">
-          Values are hidden, because these Renders may contain data from Secrets or encrypted files.
+          Values are hidden where they may come from a Secret or an encrypted file.
         </Banner>
       )}
       {remarks.length > 0 && (

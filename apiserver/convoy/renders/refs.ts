@@ -1,1 +1,0 @@
-export { findRender, readRender, type RetainedRender } from "../../../shared/release/diff/mod.ts";
