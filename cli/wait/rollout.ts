@@ -7,11 +7,22 @@ import {
   parseCommit,
   type Release,
   RELEASE_INVENTORIES,
+  RELEASE_SETS,
   type ReleaseInventory,
   RELEASES,
+  type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { followsSource, listFileInputs, listInputs, readReleaseState } from "../../shared/api/state/mod.ts";
-import { equalJson } from "../../shared/base/json/mod.ts";
+import {
+  DesignedWaits,
+  followsSource,
+  getRolloutCondition,
+  isAtRest,
+  listFileInputs,
+  listInputs,
+  type Neighbors,
+  readReleaseState,
+} from "../../shared/api/state/mod.ts";
+import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
@@ -20,6 +31,8 @@ import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts"
 import { areTwins, readSources, type Sources } from "./sources.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
+import { ignoreForbidden } from "../common/forbidden.ts";
+import { isIgnored } from "../../shared/cluster/health/mod.ts";
 
 /** The time that the health loop gets to notice that a sync has undone manual changes, which starts no rollout. */
 const REASSESS_MS = 2_000;
@@ -60,8 +73,11 @@ export function waitForRollout(
     const result = replaced ??
       evaluateRollout(release, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
     if (!("done" in result)) return result;
-    const children = replaced ? [] : await checkChildren(client, release, sources, revision, signal);
-    if (!Array.isArray(children)) return children;
+    const family = replaced
+      ? { children: [], waits: [] }
+      : await checkChildren(client, release, sources, revision, signal);
+    if (!("children" in family)) return family;
+    const { children, waits } = family;
 
     const unhealthy = [release, ...children].map(checkHealth).find(Boolean);
     rolledOutAt ??= options.clock.monotonic();
@@ -70,31 +86,52 @@ export function waitForRollout(
     }
     if (unhealthy) return unhealthy;
     const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
-    for (const text of [sources.pauseWarning, ...stale, ...readWarnings(release, children)]) {
+    for (const text of [sources.pauseWarning, ...stale, ...waits, ...readWarnings(release, children)]) {
       if (text) options.report?.(`warning: ${subject}${text}`);
     }
     return result;
   }, options);
 }
 
-/** Returns the Releases below `root` that read its source through any input, once all of them are rolled out. */
+/**
+ * Returns the Releases below `root` that read its source through any input, once all of them are rolled out.
+ * `waits` describes the children that wait as designed instead.
+ */
 async function checkChildren(
   client: KubeClient,
   root: Release,
   { states }: Sources,
   expected: string | undefined,
   signal: AbortSignal,
-): Promise<Release[] | Progress<never>> {
+): Promise<{ children: Release[]; waits: string[] } | Progress<never>> {
   const { label, selected } = listFileInputs(root)[0]!;
   const shared = states.get(label);
   // The source's revision is the same for all children only in Git.
   const revision = root.spec.source.git && matchesRevision(selected, expected ?? "") ? expected : undefined;
   const family = new Map([[keyOf(root), root]]);
   const cache = new Map<string, GitRepository | undefined>();
+  const waits: string[] = [];
   let pending: Progress<never> | undefined;
   for (const parent of family.values()) {
-    for (const child of await listChildren(client, parent, signal)) {
+    const { releases, sets, waiting } = await listChildren(client, parent, signal);
+    for (const set of sets) {
+      const { status, message = "not reconciled yet" } = getRolloutCondition(set) ?? {};
+      const title = `ReleaseSet ${keyOf(set)}`;
+      if (!set.spec.suspend && isBehind(set, root, shared?.revision)) {
+        pending ??= { pending: `${title} has not read ${shared!.revision}` };
+      } else if (waiting.has(set)) waits.push(`${title} still waits: ${message}`);
+      else if (status === "False") {
+        pending = { pending: `${title}: ${message}`, failsIfLasting: `${title} failed: ${message}` };
+      } else if (status !== "True") pending ??= { pending: `${title}: ${message}` };
+    }
+    for (const child of releases) {
       if (family.has(keyOf(child))) continue;
+      const state = readReleaseState(child);
+      const applied = state.conditions.Applied.current;
+      const isHeld = waiting.has(child) && applied?.status === "Unknown";
+      if (isHeld) waits.push(`Release ${keyOf(child)} still waits: ${applied.message}`);
+      else if (child.status?.pin && child.status.next) waits.push(`Release ${keyOf(child)} still waits: it is pinned`);
+      if (isHeld || !followsSource(state)) continue;
       const sources = await readSources(client, child, signal, cache);
       const twins = [...sources.states.values()].filter((own) => areTwins(own, shared) && !own.object.spec.suspend);
       const refs = listInputs(child, sources.generators).map(({ use }) => getSourceRef(use));
@@ -108,19 +145,45 @@ async function checkChildren(
       if ("pending" in progress) pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
     }
   }
-  return pending ?? [...family.values()].slice(1);
+  return pending ?? { children: [...family.values()].slice(1), waits };
 }
 
-/** Returns the Releases that `parent` applies to the hub and that no user holds back. */
-async function listChildren(client: KubeClient, { metadata, spec }: Release, signal: AbortSignal): Promise<Release[]> {
-  if (!spec.hub) return [];
-  const inventory = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata, { signal }));
-  const entries = managedEntries(inventory).filter(({ group, kind }) => group === GROUP && kind === RELEASES.kind);
-  const keys = new Set(entries.map((metadata) => keyOf({ metadata })));
-  const children: Release[] = [];
-  for (const namespace of new Set(entries.map((entry) => entry.namespace))) {
-    const { items } = await client.list<Release>(RELEASES, { namespace, signal });
-    children.push(...items.filter((child) => keys.has(keyOf(child)) && followsSource(readReleaseState(child))));
+/** Whether the set follows the GitRepository of `root`, and has not seen this revision of it. */
+function isBehind({ metadata, status }: ReleaseSet, root: Release, fetched: string | undefined): boolean {
+  const ref = getSourceRef(root);
+  const followed = status?.sources?.find(({ kind, namespace = metadata.namespace, name }) =>
+    kind === "GitRepository" && kind === ref.resource.kind && namespace === ref.namespace && name === ref.name
+  );
+  return followed !== undefined && fetched !== undefined && followed.revision !== fetched;
+}
+
+/** Returns the objects that `parent` applies to the hub, except sets of pull requests, and those that wait as designed. */
+async function listChildren(
+  client: KubeClient,
+  { metadata, spec }: Release,
+  signal: AbortSignal,
+): Promise<Neighbors & { waiting: Set<object> }> {
+  const inventory = spec.hub &&
+    await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata, { signal }));
+  const entries = managedEntries(inventory).filter(({ group, kind, stale }) =>
+    group === GROUP && !stale && (kind === RELEASES.kind || kind === RELEASE_SETS.kind)
+  );
+  const children = { releases: [] as Release[], sets: [] as ReleaseSet[], waiting: new Set<object>() };
+  for (const [namespace, listed] of Map.groupBy(entries, (entry) => entry.namespace)) {
+    const sets = (await ignoreForbidden(client.list<ReleaseSet>(RELEASE_SETS, { namespace, signal })))?.items ?? [];
+    const { items: releases } = await client.list<Release>(RELEASES, { namespace, signal });
+    const names = new Set(listed.map(({ kind, name }) => `${kind}/${name}`));
+    const ownReleases = releases.filter(({ metadata, spec }) =>
+      names.has(`Release/${metadata.name}`) && spec.desiredState !== "Retired"
+    );
+    const ownSets = sets.filter(({ metadata, spec }) =>
+      names.has(`ReleaseSet/${metadata.name}`) && !spec.items?.pullRequests &&
+      !isIgnored({ metadata } as unknown as JsonObject)
+    );
+    const waits = new DesignedWaits(() => ({ releases, sets }));
+    for (const child of [...ownReleases, ...ownSets]) if (isAtRest(waits.find(child))) children.waiting.add(child);
+    children.releases.push(...ownReleases);
+    children.sets.push(...ownSets);
   }
   return children;
 }

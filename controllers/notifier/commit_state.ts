@@ -90,6 +90,9 @@ export async function planCommitStatus(
     if (!parents.every((parent) => hasApplied(parent, listRead(parent), commit))) {
       return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
     }
+    if (releases.some(({ status }) => status?.healthSummary?.undeployed)) {
+      return { state: "Pending", description: "Waiting for the children of a parent Release" };
+    }
     const existing = all.filter(({ metadata }) => !metadata.deletionTimestamp);
     const sets = await findIncompleteSets(repository, new Map(existing.map((one) => [one.metadata.name, isUser(one)])));
     return sets.length > 0 ? summarizeIncomplete(sets) : undefined;

@@ -13,9 +13,10 @@ import {
 } from "../live/mod.ts";
 import { formatList } from "../../shared/base/format/mod.ts";
 import { omitBuiltInRule } from "../../shared/api/state/mod.ts";
+import type { Assessment } from "../../shared/cluster/health/mod.ts";
 
 /** An inventory entry and its health. `state` is undefined if the object has never been assessed. */
-export interface EntryHealth {
+export interface EntryHealth extends Pick<Assessment, "isPromoting" | "isUndeployed"> {
   entry: ManagedEntry;
   state: HealthState | undefined;
   message: string;
@@ -25,12 +26,20 @@ export interface EntryHealth {
   isUnverified?: boolean | undefined;
 }
 
+const OPTIONAL_COUNTS = [["unverified", "isUnverified"], ["promoting", "isPromoting"], [
+  "undeployed",
+  "isUndeployed",
+]] as const;
+
 /** Counts the entries in each state. Entries that have never been assessed count as unknown. Unverified ones are also healthy. */
 export function summarizeHealth(entries: readonly EntryHealth[]): HealthSummary {
-  const summary = { healthy: 0, progressing: 0, degraded: 0, suspended: 0, missing: 0, unknown: 0 };
+  const summary: HealthSummary = { healthy: 0, progressing: 0, degraded: 0, suspended: 0, missing: 0, unknown: 0 };
   for (const { state } of entries) summary[(state ?? "Unknown").toLowerCase() as Lowercase<HealthState>]++;
-  const unverified = entries.filter((health) => health.isUnverified).length;
-  return unverified > 0 ? { ...summary, unverified } : summary;
+  for (const [field, flag] of OPTIONAL_COUNTS) {
+    const count = entries.filter((health) => health[flag]).length;
+    if (count > 0) summary[field] = count;
+  }
+  return summary;
 }
 
 /** Returns the `Healthy` condition. Suspended and unverified objects do not make a Release unhealthy. */

@@ -33,6 +33,7 @@ import { createHealthRedactor, redactResults } from "./redact_results.ts";
 import { StorageClasses } from "./storage_classes.ts";
 import { computeHealthyCondition, findAssessedRender, summarizeHealth } from "./condition.ts";
 import { endWithRule } from "../../shared/api/state/mod.ts";
+import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 
 type HealthDeps = ObserverDeps & { healthRules: Informer<HealthRuleObject>; sets: Informer<ReleaseSet> };
 type HealthResults = InventoryHealth & { hooks: HookHealth[]; target?: Target };
@@ -102,7 +103,7 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
       writeInventory: async (inventory, unmonitored) => {
         const reset = unmonitored.filter((entry) => entry.state === "Healthy")
           .map((entry) => toUnknownResult(entry, "not monitored, because the object awaits deletion"));
-        const entries = toInventoryEntries([...results.entries, ...reset]);
+        const entries = toInventoryEntries([...results.entries, ...reset], clock.now());
         const result = await healthWriter.run({ writer, inventory, entries, hooks: results.hooks });
         if (result === "written") this.causes.emitEvent(release, inventory, results);
         return result;
@@ -125,7 +126,8 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     const { writer, clock } = this.#deps;
     const results = entries.map((entry) => toUnknownResult(entry, condition.message));
     return {
-      writeInventory: (inventory) => healthWriter.run({ writer, inventory, entries: toInventoryEntries(results) }),
+      writeInventory: (inventory) =>
+        healthWriter.run({ writer, inventory, entries: toInventoryEntries(results, clock.now()) }),
       writeCondition: () => writeHealth(writer, release, condition, summarizeHealth(results), clock.now()),
     };
   }
@@ -184,7 +186,7 @@ function evictReplacedRender(client: KubeClient, { metadata, status }: Release, 
 }
 
 /** Converts results to inventory entries, omitting objects that have never been assessed. */
-function toInventoryEntries(entries: InventoryHealth["entries"]): AssessedEntry[] {
+function toInventoryEntries(entries: InventoryHealth["entries"], now: number): AssessedEntry[] {
   return entries.flatMap((assessed) => {
     const { entry, assessedRenderRef, cause, hasOutdatedPods, pods, recovery, lastHealthy = entry.lastHealthy } =
       assessed;
@@ -199,6 +201,8 @@ function toInventoryEntries(entries: InventoryHealth["entries"]): AssessedEntry[
       cause,
       lastHealthy,
       hasOutdatedPods,
+      isPromoting: assessed.isPromoting || undefined,
+      promotedAt: entry.isPromoting && !assessed.isPromoting ? rfc3339(now) : entry.promotedAt,
       pods,
       recovery,
       assessedRenderRef,

@@ -64,7 +64,11 @@ export function inventoryOwners(path: string): string[] | undefined {
     if (/^\.(version|renderRef|observedRenderRef|wave|unchanged|stale)$/.test(field)) {
       return ["convoy-release-inventory"];
     }
-    if (/^\.(state|message|cause|hasOutdatedPods|lastHealthy(\.\w+)?|assessedRenderRef)$/.test(field)) {
+    if (
+      /^\.(state|message|cause|hasOutdatedPods|isPromoting|promotedAt|lastHealthy(\.\w+)?|assessedRenderRef)$/.test(
+        field,
+      )
+    ) {
       return ["convoy-health"];
     }
     if (/^\.drift\b/.test(field)) return ["convoy-drift"];

@@ -276,7 +276,7 @@ const STATES: Record<string, [Changes, string, string]> = {
   "rolled out, with results for the previous Render": [
     { conditions: { InSync: "False Drifted" }, status: resultsFor("r0") },
     "Waiting",
-    "Applied Progressing+ Pending done Healthy",
+    "Applied Progressing+ Pending done Progressing",
   ],
   "observed and differing": [
     { conditions: { ...OBSERVED, InSync: "False Drifted" }, spec: { observeOnly: true } },

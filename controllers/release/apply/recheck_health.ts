@@ -53,8 +53,9 @@ export async function recheckHealth(
     const live = await getLive(target, resource, toObjectKey(item), signal);
     // Only the health loop knows whether a deleted Job had completed.
     if (!live && runsToCompletion(item)) return true;
-    const { state, hasOutdatedPods } = await assessOnTarget(target, live, health);
+    const { state, hasOutdatedPods, isPromoting } = await assessOnTarget(target, live, health);
     if (hasOutdatedPods) return assessed.some((entry) => entry.hasOutdatedPods && entryId(entry) === id);
+    if (isPromoting) return assessed.some((entry) => entry.isPromoting && entryId(entry) === id);
     if (state === "Progressing") return recorded.get(id) === "Progressing";
     // A degraded or missing object needs a recorded result that says so. If there is none yet, a healthy result from
     // before the apply could still arrive.

@@ -17,7 +17,7 @@ import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 export type Wave = NonNullable<ReleaseStatus["waves"]>[number];
 
 /** An object of the active Render, with its health. */
-export interface RolloutEntry extends EntryKey {
+export interface RolloutEntry extends EntryKey, Pick<InventoryEntry, "isPromoting"> {
   wave: number;
   applied: boolean;
   /** The object's health. Set only if it was assessed for the active Render. */
@@ -38,10 +38,7 @@ export interface RolloutEntry extends EntryKey {
 
 export function addHealthStates(
   entries: readonly (EntryKey & { wave: number; applied: boolean; degradedBeforeRollout?: boolean })[],
-  states: readonly Pick<
-    InventoryEntry,
-    keyof EntryKey | "state" | "message" | "cause" | "hasOutdatedPods" | "pods" | "drift" | "assessedRenderRef"
-  >[],
+  states: readonly InventoryEntry[],
   renderRef: string,
 ): RolloutEntry[] {
   const byId = new Map(states.filter((s) => s.assessedRenderRef === renderRef).map((s) => [entryId(s), s]));
@@ -57,6 +54,7 @@ export function addHealthStates(
       ...(s?.message === undefined ? {} : { message: s.message }),
       ...(s?.cause === undefined ? {} : { cause: s.cause }),
       ...(s?.hasOutdatedPods ? { hasOutdatedPods: true } : {}),
+      ...(s?.isPromoting ? { isPromoting: true } : {}),
     };
   });
 }
@@ -85,7 +83,8 @@ export function computeWaves(
   let isDue = true;
   for (const wave of sorted) {
     const before = previous.find((w) => w.wave === wave.wave);
-    const done = wave.applied === wave.objects && wave.healthy === wave.objects;
+    const holdsNext = wave !== sorted.at(-1) && entries.some((entry) => entry.wave === wave.wave && entry.isPromoting);
+    const done = wave.applied === wave.objects && wave.healthy === wave.objects && !holdsNext;
     if (before?.startedAt) wave.startedAt = before.startedAt;
     else if (done || isDue && (wave.applied > 0 || hasStarted(wave.wave))) wave.startedAt = rfc3339(now);
     if (before?.finishedAt) wave.finishedAt = before.finishedAt;

@@ -19,6 +19,7 @@ import { prune, type StaleObjects } from "../prune/prune.ts";
 import { nextStep, type ObjectState, type RolloutState, type Step } from "./plan.ts";
 import { findUnusableHealth } from "./usable_health.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
+import { omitBuiltInRule } from "../../../shared/api/state/mod.ts";
 
 /** A rollout yields after this many objects or this time, so that it reports progress and a newer commit can supersede it. */
 const MAX_OBJECTS_PER_RECONCILE = 250;
@@ -117,7 +118,11 @@ function describeObjects(
       wave: item.wave,
       sent: !result ? "unsent" : result.state === "accepted" ? "accepted" : isRejected(result) ? "rejected" : "waiting",
       isHealthy: isAssessed && isHealthyOrSuspended(entry.state),
-      cause: isAssessed ? entry.cause : undefined,
+      ...isAssessed &&
+        {
+          isPromoting: entry.isPromoting,
+          cause: entry.isPromoting ? omitBuiltInRule(entry.message ?? "") : entry.cause,
+        },
     };
   });
   return {

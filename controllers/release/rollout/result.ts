@@ -1,6 +1,6 @@
 /** Combines apply results and health into the result of a rollout. @module */
 import { durationMs, type InventoryEntry, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
-import { entryId, type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
+import { entryId, type EntryKey, entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { hasSucceeded, rolloutStatus } from "../../../shared/release/common/queries.ts";
 import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
 import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
@@ -80,8 +80,12 @@ export function toRolloutResult(
   const hasStarted = (wave: number) => entries.some((entry) => entry.wave === wave && results.has(entryId(entry)));
   const waves = computeWaves(entries, status.waves ?? [], now, hasStarted);
   const isRunning = rolloutStatus(status) === "Unknown";
-  // Timeouts start again after an outage of the health loop, during which the rollout could not advance.
-  const recoveredAt = isRunning ? ctx.healthRecoveredAt : 0;
+  // Timeouts start again after an outage of the health loop, and after a child's promotion, which has its own timeouts.
+  const promotedAt = managedEntries(ctx.inventory()).filter(({ stale }) => !stale).reduce(
+    (latest, entry) => Math.max(latest, entry.isPromoting ? now : Date.parse(entry.promotedAt ?? "") || 0),
+    0,
+  );
+  const recoveredAt = isRunning ? Math.max(ctx.healthRecoveredAt, promotedAt) : 0;
   const notBefore = Math.max(getHooksEndTime(ctx.inventory(), ctx), recoveredAt);
   const isTolerated = isTransient && rolloutStatus(status) === "Unknown";
   const verdict = evaluateRollout({

@@ -54,7 +54,7 @@ export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory
   return (inventory.inventory ?? []).some((entry) => {
     const previous = before.get(entryId(entry));
     return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef ||
-      previous.hasOutdatedPods !== entry.hasOutdatedPods ||
+      previous.hasOutdatedPods !== entry.hasOutdatedPods || previous.isPromoting !== entry.isPromoting ||
       describeRepair(previous) !== describeRepair(entry) ||
       (entry.state === "Degraded" &&
         (previous.pods?.fault !== entry.pods?.fault || previous.pods?.isRoutine !== entry.pods?.isRoutine));

@@ -57,6 +57,8 @@ const entry = z.object({
   hasOutdatedPods: z.boolean().optional().describe(
     "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
   ),
+  isPromoting: z.boolean().optional().describe("Whether a child holds later waves while a ReleaseSet runs its steps."),
+  promotedAt: time().optional().describe("When isPromoting last ended. The rollout's timeouts count from then."),
   lastHealthy: z.object({
     uid: z.string().describe("UID of the object."),
     generation: z.number().describe("Generation of the object."),

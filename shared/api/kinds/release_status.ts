@@ -68,6 +68,8 @@ const healthSummary = z.object({
   missing: count("that do not exist on the cluster"),
   unknown: count("that cannot be assessed"),
   unverified: count("among the healthy ones whose status no health rule recognizes").optional(),
+  promoting: count("that are children and hold later waves while a ReleaseSet runs its steps").optional(),
+  undeployed: count("that are children and may not have deployed their spec to every cluster").optional(),
 }).describe("Object counts by health state.");
 
 /** Each status field has exactly one writer. See docs/development/status-ownership.md. */

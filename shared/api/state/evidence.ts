@@ -134,9 +134,9 @@ function readRecovery(entry: InventoryEntry): NonNullable<Evidence["recovery"]>[
   return recovery ? [{ time: Date.parse(recovery.time), cause: `${formatEntry(entry)}: ${recovery.cause}` }] : [];
 }
 
-function describeUnknown({ pods, state, message }: InventoryEntry): string | undefined {
+function describeUnknown({ kind, pods, state, message, isPromoting }: InventoryEntry): string | undefined {
   if (pods?.unknown) return pods.unknown;
-  if (state === "Missing") return message ?? state;
+  if (state === "Missing" || isPromoting || (kind === "ReleaseSet" && state === "Suspended")) return message ?? state;
   if (pods?.phase === "Untested" && pods.replicas > 0) return "the Pods of its template are not ready yet";
   return isHealthy({ state }) || pods?.isRoutine ? undefined : message ?? state;
 }

@@ -49,6 +49,7 @@ export function describeNotReady(state: ReleaseState, until: Milestone = "Health
     if (state.holds.includes("Stopped")) return `it is stopped; convoy resume ${metadata.name} starts its workloads`;
     const unhealthy = describeUnhealthy(state);
     if (unhealthy) return unhealthy;
+    if (state.release.status?.healthSummary?.promoting) return "a ReleaseSet that it manages is still promoting";
   }
   const needsSuccess = until === "RolledOut" || (until === "Healthy" && spec.remediation);
   const isUnfinished = needsSuccess ? rollout?.status !== "True" : spec.remediation && rollout?.status === "False";

@@ -27,12 +27,13 @@ import {
 import { type Assessment, HEALTH_ANNOTATION, type HealthContext, type KindRule, MAX_MESSAGE_LENGTH } from "./types.ts";
 import { assessDaemonSet, assessDeployment, assessReplicaSet, assessStatefulSet } from "./workloads.ts";
 import { formatRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
+import { assessRelease, assessReleaseSet } from "./children.ts";
 
 /** The API groups of Kubernetes itself. The group of a custom kind always contains a dot. */
 const BUILT_IN_GROUP =
   /^[^.]*$|^(admissionregistration|certificates|coordination|discovery|events|(flowcontrol|internal)\.apiserver|networking|node|rbac\.authorization|resource|scheduling|storage)\.k8s\.io$/;
 
-/** The rules for Kubernetes' own kinds, keyed by `group/Kind`. */
+/** The rules for Kubernetes' own kinds and for the children of a Release, keyed by `group/Kind`. */
 const BUILT_IN_RULES: ReadonlyMap<string, KindRule> = new Map<string, KindRule>([
   ["apps/Deployment", assessDeployment],
   ["apps/ReplicaSet", assessReplicaSet],
@@ -55,6 +56,8 @@ const BUILT_IN_RULES: ReadonlyMap<string, KindRule> = new Map<string, KindRule>(
   ["storage.k8s.io/VolumeAttachment", assessVolumeAttachment],
   ["certificates.k8s.io/CertificateSigningRequest", assessCertificateSigningRequest],
   ["flowcontrol.apiserver.k8s.io/FlowSchema", assessFlowSchema],
+  ["convoy.kumodo.io/Release", assessRelease],
+  ["convoy.kumodo.io/ReleaseSet", assessReleaseSet],
 ]);
 
 /**

@@ -309,13 +309,6 @@ const PROJECTS: [
     "Ready=False",
   ],
   [
-    "Convoy",
-    "convoy.kumodo.io/Release",
-    "RolloutSucceeded=True Healthy=True InSync=False",
-    "RolloutSucceeded=Unknown Healthy=True",
-    "RolloutSucceeded=True Healthy=False",
-  ],
-  [
     "Operator Lifecycle Manager",
     "operators.coreos.com/Subscription",
     { installedCSV: "v1", ...conditions("InstallPlanPending=True:RequiresApproval") },

@@ -80,8 +80,8 @@ testHealth("progress counters", [
   ]),
   [
     "a project's own condition",
-    manifest("convoy.kumodo.io/v1alpha1", "ReleaseSet", {
-      status: { conditions: [trueCondition("RolloutSucceeded")], summary: { total: 3, succeeded: 2, held: 1 } },
+    manifest("gateway.networking.k8s.io/v1", "GatewayClass", {
+      status: { conditions: [trueCondition("Accepted")], summary: { total: 3, succeeded: 2, held: 1 } },
     }),
     "Healthy",
   ],

@@ -9,11 +9,13 @@ import { getNumber } from "./helpers.ts";
 import { comparePods } from "./outdated_pods.ts";
 import { formatSelector, PODS } from "./pod_selector.ts";
 import type { Assessment, HealthContext } from "./types.ts";
-import { formatRuleSuffix } from "../../api/state/mod.ts";
+import { formatRuleSuffix, type Neighbors, NO_NEIGHBORS } from "../../api/state/mod.ts";
+import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../api/mod.ts";
 
 const CRDS_PATH = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const CACHE_TTL_MS = 30_000;
 const POD_POLL_MS = 15_000;
+const NEIGHBOR_POLL_MS = 10_000;
 
 interface Lookup {
   startedAt: number;
@@ -22,10 +24,11 @@ interface Lookup {
 }
 
 const lookups = new WeakMap<Target, LRUCache<string, Lookup>>();
+const neighborLists = new WeakMap<Target, { key: string; neighbors: Promise<Neighbors> }>();
 const updatedWorkloads = new WeakMap<Target, LRUCache<string, true>>();
 
 /**
- * Like {@link assess}, but reads the CRD or the Pods if the result depends on them. An object whose CRD lookup fails is Progressing.
+ * Like {@link assess}, but reads the CRD, the Pods or the neighbors of a child if the result depends on them. An object whose CRD lookup fails is Progressing.
  * @param wasJustApplied rejects lookups from before `ctx.now`, because the same rollout may have changed the CRD
  * @throws TargetError if the cluster is unreachable
  */
@@ -37,6 +40,7 @@ export async function assessOnTarget(
 ): Promise<Assessment> {
   let isPartial: boolean | undefined;
   let needsPods = false;
+  let needsNeighbors = false;
   // Grace periods and deadlines count from timestamps that the target has written.
   const now = unconfined(target).serverTime?.() ?? ctx.now;
   const waiting = assess(live, {
@@ -47,7 +51,15 @@ export async function assessOnTarget(
       return true;
     },
     onPodsNeeded: () => needsPods = true,
+    listNeighbors() {
+      needsNeighbors = true;
+      return NO_NEIGHBORS;
+    },
   });
+  if (needsNeighbors) {
+    const neighbors = await listNeighbors(target, live!.metadata.namespace!, ctx.now);
+    return { ...assess(live, { ...ctx, now, listNeighbors: () => neighbors }), after: NEIGHBOR_POLL_MS };
+  }
   if (needsPods) return await assessPods(target, live as Unstructured & JsonObject, waiting);
   if (!live || isPartial === undefined) return waiting;
   const result = await lookUpKind(unconfined(target), live, isPartial, ctx.now, wasJustApplied);
@@ -56,6 +68,20 @@ export async function assessOnTarget(
     ? waiting.message
     : `cannot determine whether the kind ${live.kind} gets a status: ${result}${formatRuleSuffix("generic")}`;
   return { ...waiting, message, after: Math.min(waiting.after ?? Infinity, CACHE_TTL_MS) };
+}
+
+/** Children share the lists of one polling interval. If they cannot be read, no other object explains a child's wait. */
+function listNeighbors(target: Target, namespace: string, now: number): Promise<Neighbors> {
+  const shared = target.grant ? target : unconfined(target);
+  const key = `${namespace}/${Math.floor(now / NEIGHBOR_POLL_MS)}`;
+  const cached = neighborLists.get(shared);
+  if (cached?.key === key) return cached.neighbors;
+  const neighbors = Promise.all([
+    target.client.list<Release>(RELEASES, { namespace }),
+    target.client.list<ReleaseSet>(RELEASE_SETS, { namespace }),
+  ]).then(([releases, sets]) => ({ releases: releases.items, sets: sets.items }), () => NO_NEIGHBORS);
+  neighborLists.set(shared, { key, neighbors });
+  return neighbors;
 }
 
 /** Lists the Pods until they all run the template of this generation. Any later Pod is created from that template. */

@@ -367,52 +367,7 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
     waitsWhile: [{ field: "status.replicas", differsFrom: "status.availableReplicas" }],
   },
 
-  // docs/development/status-ownership.md
-  {
-    name: "Convoy",
-    kinds: ["convoy.kumodo.io/Release"],
-    checks: [
-      {
-        field: "status.assessedRenderRef",
-        differsFrom: "status.next.renderRef",
-        when: { field: "spec.observeOnly", is: /true/ },
-        state: "Progressing",
-      },
-      { condition: "Healthy=False", state: "Degraded", graceMs: 0 },
-      { condition: "RolloutSucceeded=False", state: "Degraded", graceMs: 0 },
-      { condition: "Applied=False", state: "Degraded" },
-      { field: "spec.desiredState", is: /Retired/, state: "Suspended" },
-      { condition: "Applied=Unknown", reason: /^WaitingForSync$/, state: "Suspended" },
-      { condition: "Healthy=True", when: { field: "spec.observeOnly", is: /true/ }, state: "Healthy" },
-      { condition: "Healthy=Unknown", when: { field: "status.waves.*.objects" }, state: "Progressing" },
-      { condition: "Applied=Unknown", reason: /^Suspended$/, state: "Suspended" },
-      // The other conditions describe the previous Render.
-      { condition: "Applied=Unknown", state: "Progressing" },
-      { condition: "RolloutSucceeded=Unknown", state: "Progressing" },
-      { field: "spec.desiredState", is: /Suspended/, state: "Suspended" },
-      // A Release without objects has no health to assess.
-      {
-        condition: "RolloutSucceeded=True",
-        when: { field: "status.waves.*.objects", isUnset: true },
-        state: "Healthy",
-      },
-    ],
-    requires: ["Healthy"],
-    waitsWhile: [
-      { field: "status.waves.*.healthy", differsFrom: "status.waves.*.objects" },
-      { annotation: "convoy.kumodo.io/restored" },
-    ],
-  },
-  {
-    name: "Convoy",
-    kinds: ["convoy.kumodo.io/ReleaseSet"],
-    checks: [
-      // An unmerged pull request must not delay the parent's waves and pruning.
-      { field: "spec.items.pullRequests.repository", when: { field: "status.revision" }, state: "Healthy" },
-      { condition: "RolloutSucceeded=False", state: "Degraded", graceMs: 0 },
-    ],
-    requires: ["RolloutSucceeded"],
-  },
+  // Releases and ReleaseSets have built-in rules.
   {
     name: "Convoy",
     kinds: ["convoy.kumodo.io/*"],

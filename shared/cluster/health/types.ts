@@ -1,5 +1,6 @@
 import type { HealthState } from "../../api/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
+import type { Neighbors } from "../../api/state/mod.ts";
 
 export interface Assessment {
   state: HealthState;
@@ -11,6 +12,10 @@ export interface Assessment {
   isUnverified?: true;
   /** Set if a Healthy or Suspended workload has Pods that keep an earlier template until a user acts. */
   hasOutdatedPods?: true;
+  /** Whether a child is on its way through the steps of a ReleaseSet, or waits for one that is. */
+  isPromoting?: boolean | undefined;
+  /** Whether a child may not have deployed its spec to all of its clusters, even if it counts as healthy. */
+  isUndeployed?: boolean | undefined;
 }
 
 export interface CompiledHealthRules {
@@ -41,6 +46,8 @@ export interface HealthContext {
   healthyGeneration?: number;
   /** Called if the built-in rule reports Healthy, but only the workload's Pods show which template they run. */
   onPodsNeeded?(): void;
+  /** Returns the Releases and ReleaseSets in the namespace of a child. */
+  listNeighbors?(): Neighbors;
   /** Returns the result of `crdExpectsStatus` for a custom object, or undefined if its CRD is unknown. */
   expectsStatus?(object: JsonObject, isPartial: boolean): boolean | undefined;
 }

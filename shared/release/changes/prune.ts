@@ -10,6 +10,7 @@ import { isSyncHook } from "../../render/pipeline/mod.ts";
 import { type ChangeSet, type ObjectChange, selectEntries } from "./change_set.ts";
 import { isPruneFrozen } from "../common/queries.ts";
 import { decideHandovers, type HandoverInputs } from "./handover.ts";
+import { waitForUnfinishedSets } from "./unfinished_sets.ts";
 
 /** Keeps a source that renders nothing by mistake from deleting the application. */
 export function checkAllowEmpty(
@@ -39,12 +40,15 @@ export function findPruneObstacle(
 
 /** Decides from the hub alone. {@link checkPruneLimit} and the deletion guard can still stop a deletion. */
 export async function decidePrune(
-  ctx: HandoverInputs & Uses<"status">,
+  ctx: HandoverInputs & Uses<"status" | "inventory">,
   stale: readonly ManagedEntry[],
 ): Promise<ChangeSet> {
   const obstacle = findPruneObstacle(ctx);
   if (obstacle) return new Map(stale.map((entry) => [entry, obstacle]));
-  const handovers = await decideHandovers(ctx, stale);
+  const handovers: ChangeSet = new Map([
+    ...await waitForUnfinishedSets(ctx, stale),
+    ...await decideHandovers(ctx, stale),
+  ]);
   const waiting = selectEntries(handovers, "Wait");
   // A Namespace or a CRD waits with its contents.
   const decide = (entry: ManagedEntry): ObjectChange | undefined =>

@@ -1,7 +1,7 @@
 /**
  * The only writer of the inventory's health fields: `state`, `message` and `cause`, an entry's `lastHealthy`,
- * `hasOutdatedPods`, `pods`, `recovery` and `assessedRenderRef`, and a hook's `assessedRun` and `finishedAt`.
- * The health loop calls it.
+ * `hasOutdatedPods`, `isPromoting`, `promotedAt`, `pods`, `recovery` and `assessedRenderRef`, and a hook's `assessedRun`
+ * and `finishedAt`. The health loop calls it.
  * @module
  */
 import {
@@ -22,6 +22,8 @@ const ENTRY_FIELDS = [
   "cause",
   "lastHealthy",
   "hasOutdatedPods",
+  "isPromoting",
+  "promotedAt",
   "pods",
   "recovery",
   "assessedRenderRef",

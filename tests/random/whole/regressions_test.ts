@@ -122,6 +122,8 @@ const SCRIPTS = {
     "app a set; promote a; pin a-c1 applied; commit a:own; sleep 8; kill manager 5; drop a-c1; sleep 18",
   "a canary whose Release a user has edited promotes nothing":
     "app a set; promote a; edit a-c1; commit a:own; sleep 18",
+  "a root succeeds and names its set that waits for approval":
+    "app a approval child; app b child; sleep 30; rootdone; waitroot; promote a; commit a:own; sleep 8; rootdone; waitroot",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

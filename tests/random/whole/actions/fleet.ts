@@ -3,6 +3,7 @@ import { API_VERSION, GRANTS, RELEASES } from "../../../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "../checks/claims.ts";
 import { buildOwner, SOURCE, TARGET_NAMESPACE, TWIN } from "../model/fixtures.ts";
 import { readAppliedReason } from "../reporters.ts";
+import type { World } from "../world.ts";
 import { type Action, allowDeletion, listExisting, maybeWait, onApp, onRelease } from "./action.ts";
 import { changeSettings } from "./changes.ts";
 
@@ -128,15 +129,35 @@ export const FLEET: Record<string, Action> = {
     weight: 4,
     choose: (world) => world.hasRoot ? [] : undefined,
     async run(world) {
-      const children = world.releases.filter(({ app }) => app.has("child") && !app.has("set"));
+      const children = world.releases.filter(({ app }) => app.has("child"));
       const revision = children[0]?.app.head.id;
       if (!revision) return;
+      const gated = world.apps.filter((app) => awaitsApproval(world, app));
       const startedAt = world.now;
-      const { code } = await world.run(["wait", "root", "--revision", revision, "--timeout", "25"]);
+      const { code, err } = await world.run(["wait", "root", "--revision", revision, "--timeout", "25"]);
       await world.runUntil(() => false, world.platform.lagMs);
-      const claims = children.filter(({ app, isHeld }) => !isHeld && !app.currentSettings.isManual)
+      // A set has its own reporter, and a child that is named as waiting is not claimed to have the commit.
+      const unnamed = children.filter(({ app }) => !err.includes(`/${app.name} still waits: `));
+      for (const { app } of code === 0 ? unnamed : []) {
+        if (!(gated.includes(app) && awaitsApproval(world, app))) continue;
+        world.report({
+          rule: "root/unnamed",
+          message: `convoy wait root did not say that ${app.name} awaits approval`,
+        });
+      }
+      const claims = unnamed.filter(({ app, isHeld }) => !app.has("set") && !isHeld && !app.currentSettings.isManual)
         .map((release): Claim => ({ reporter: "wait root", release, revision, says: ["applied", "rolledOut"] }));
       if (code === 0) checkClaims(world, claims, startedAt);
+    },
+  },
+
+  /** For scripts without faults: the root must succeed, whatever its children wait for. */
+  rootdone: {
+    weight: 0,
+    choose: () => undefined,
+    async run(world) {
+      const { code, err } = await world.run(["sync", "root", "--wait", "--timeout", "60"]);
+      if (code !== 0) world.report({ rule: "root/waits", message: err });
     },
   },
 
@@ -154,3 +175,8 @@ export const FLEET: Record<string, Action> = {
     finish: (world) => world.revokedStep === undefined ? [] : [["grant"]],
   },
 };
+
+function awaitsApproval(world: World, app: { name: string }): boolean {
+  const conditions = world.readSet(app)?.status?.conditions ?? [];
+  return conditions.some(({ reason }) => reason === "WaitingForApproval");
+}

@@ -1,0 +1,66 @@
+/** Assesses the Releases and ReleaseSets that a parent applies. The message is the child's own cause. @module */
+import type { Release, ReleaseSet } from "../../api/mod.ts";
+import type { JsonObject } from "../../base/json/mod.ts";
+import { degradeAfterRetries, degraded, healthy, matchCondition, progressing, suspended } from "./helpers.ts";
+import type { Assessment, HealthContext } from "./types.ts";
+import {
+  describeUnhealthy,
+  type DesignedWait,
+  DesignedWaits,
+  getRolloutCondition,
+  hasRolledOut,
+  isAtRest,
+  isCurrent,
+  isPromotion,
+  readReleaseState,
+  type ReleaseState,
+} from "../../api/state/mod.ts";
+
+const NOT_RECONCILED = "its spec is not reconciled yet";
+
+export function assessReleaseSet(object: JsonObject, ctx: HealthContext): Assessment {
+  const set = object as unknown as ReleaseSet;
+  // An unmerged pull request must not delay the parent's waves and pruning.
+  if (set.spec.items?.pullRequests && set.status?.revision) return healthy("its pull requests are listed");
+  const rollout = getRolloutCondition(set);
+  if (!rollout || !isCurrent(rollout, set)) return { ...progressing(NOT_RECONCILED), isUndeployed: true };
+  if (rollout.status === "False") return { ...degraded(rollout.message), isUndeployed: true };
+  if (rollout.status === "True") return healthy(rollout.message);
+  const wait = new DesignedWaits(ctx.listNeighbors).find(set);
+  return { ...assessWait(wait, rollout.message), isPromoting: isPromotion(wait), isUndeployed: true };
+}
+
+export function assessRelease(object: JsonObject, ctx: HealthContext): Assessment {
+  const state = readReleaseState(object as unknown as Release);
+  const { Applied, Healthy, RolloutSucceeded } = state.conditions;
+  const failure = [Healthy.current, RolloutSucceeded.current].find((condition) => condition?.status === "False");
+  if (failure) return degraded(failure.message);
+  if (!Applied.current) return progressing(NOT_RECONCILED);
+  const rejection = matchCondition(object, "Applied", "False");
+  if (rejection) return degradeAfterRetries(rejection.message, rejection, object, ctx);
+
+  const { metadata, status = {} } = state.release;
+  const wait = new DesignedWaits(ctx.listNeighbors).find(state.release);
+  const lacksSpec = wait !== undefined && status.next !== undefined && status.appliedGeneration !== metadata.generation;
+  const isUndeployed = lacksSpec || Boolean(status.healthSummary?.undeployed);
+  return { ...assessProgress(state, wait), isPromoting: isPromotion(wait), isUndeployed };
+}
+
+function assessProgress(state: ReleaseState, wait: DesignedWait | undefined): Assessment {
+  const { release: { status }, mode, conditions: { Applied, Healthy, RolloutSucceeded } } = state;
+  const applied = Applied.current!;
+  if (mode === "Retire" || applied.reason === "WaitingForSync") return suspended(applied.message);
+  if (Healthy.current?.status === "Unknown" && status?.waves?.length) return progressing(Healthy.current.message);
+  if (mode !== "Observe") {
+    // The other conditions describe the previous Render.
+    if (applied.status !== "True") return assessWait(wait, applied.message);
+    if (!hasRolledOut(state)) return progressing(RolloutSucceeded.current?.message ?? NOT_RECONCILED);
+    if (state.holds.includes("Stopped")) return suspended("its workloads are scaled to zero");
+  }
+  const unhealthy = describeUnhealthy(state);
+  return unhealthy ? progressing(unhealthy) : healthy(Healthy.current?.message ?? "");
+}
+
+function assessWait(wait: DesignedWait | undefined, message: string): Assessment {
+  return isAtRest(wait) ? suspended(message) : progressing(message);
+}

@@ -1,0 +1,197 @@
+/** A child that waits as designed neither fails its parent nor delays other applications. */
+import assert from "node:assert/strict";
+import { API_VERSION, NOTIFICATIONS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { ignoreNotFound, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { configMap, deployment } from "../../harness/manifests.ts";
+import { runConvoy } from "../../harness/run_convoy.ts";
+import { CONFIG_MAPS, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem, type VirtualSystemOptions } from "../../harness/virtual_system.ts";
+import { eventually } from "../../support/base/mod.ts";
+import { Receiver } from "../../support/notifier/receiver.ts";
+
+const WAIT = { timeout: 300_000, every: 1_000 };
+
+function manifest(kind: string, name: string, spec: object, wave = 0): Record<string, string> {
+  const metadata = { name, annotations: { "convoy.kumodo.io/wave": `${wave}` } };
+  return { [`hub/${name}.yaml`]: JSON.stringify({ apiVersion: API_VERSION, kind, metadata, spec }) };
+}
+
+const app = (path: string, version: string, repository = "apps") => ({
+  source: { git: { repository, path } },
+  render: { substitute: { variables: { VERSION: version } } },
+});
+
+const release = (name: string, version: string, spec: object = {}, wave = 0) =>
+  manifest("Release", name, { cluster: { name: "prod" }, ...app(name, version), ...spec }, wave);
+
+function set(name: string, version: string, { staging = {}, prod = {}, strategy = {}, spec = {}, template = {} } = {}) {
+  const steps = [{ clusters: { names: ["staging"] }, ...staging }, { clusters: { names: ["prod"] }, ...prod }];
+  return manifest("ReleaseSet", name, {
+    clusters: { names: ["staging", "prod"] },
+    template: { spec: { ...app(name, version), ...template } },
+    strategy: { steps, ...strategy },
+    ...spec,
+  });
+}
+
+/** An application in a later wave of the root. */
+const other = (version: string) => release("other", version, { cluster: { name: "staging" } }, 1);
+const APPROVAL = { prod: { approval: "Required" } };
+
+async function convoy(system: System, line: string, expected = 0): Promise<string> {
+  const { code, out, err } = await runConvoy(system.ready.kubeconfig!, ...line.split(" "));
+  assert.equal(code, expected, out + err);
+  return `${out}\n${err}`;
+}
+
+/** The root times out after 40 seconds. */
+async function start(files: Record<string, string>, options: VirtualSystemOptions = {}): Promise<System> {
+  await using stack = new AsyncDisposableStack();
+  const system = stack.use(await startVirtualSystem({ clusters: ["staging", "prod"], ...options }));
+  const maps = ["web", "db", "other"].map((name) => [`${name}/map.yaml`, configMap(name, { v: "${VERSION}" }, NS)]);
+  const commit = await system.repository.commit({ ...Object.fromEntries(maps), ...other("v1"), ...files });
+  await system.addRepository({ interval: "5s" });
+  await system.addRepository({ interval: "1h", ref: { commit } }, "fixed");
+  await convoy(system, `bootstrap --git ${system.repository.url} --branch main --path hub -n ${NS}`);
+  const body = { spec: { timeout: "40s", hub: { maxDelete: 5 } } };
+  await system.client.patch(RELEASES, { namespace: NS, name: "fleet" }, { type: "merge", body });
+  stack.move();
+  return system;
+}
+
+async function readVersion(system: System, cluster: string, name: string): Promise<string | undefined> {
+  const client = await system.cluster(cluster).client();
+  const live = await ignoreNotFound(client.get<Unstructured>(CONFIG_MAPS, { namespace: NS, name }));
+  client.close();
+  return Object(live?.data).v;
+}
+
+const dependent = (name: string) => ({ dependsOn: [{ name }] });
+const FREEZE = "pause cluster/prod --freeze --for 2h --reason sale";
+
+/** The children before and after the commit, and a command that runs in between. */
+const HOLDS: Record<string, [Record<string, string>, Record<string, string>, string?]> = {
+  "an approval": [set("web", "v1"), set("web", "v2", APPROVAL)],
+  "a window": [
+    set("web", "v1"),
+    set("web", "v2", { strategy: { windows: [{ schedule: "0 3 29 2 *", duration: "1m" }] } }),
+  ],
+  "the freeze of a set's cluster": [set("web", "v1"), set("web", "v2"), FREEZE],
+  "the freeze of a Release's cluster": [release("web", "v1"), release("web", "v2"), FREEZE],
+  "a pin": [set("web", "v1"), set("web", "v2"), "pin releaseset/web --step 2 --reason test"],
+  "a pause": [set("web", "v1"), set("web", "v2", { spec: { suspend: true } })],
+  "a manual sync in a set": [set("web", "v1"), set("web", "v2", { template: { syncPolicy: "Manual" } })],
+  "a dependency that waits for a sync": [
+    { ...release("db", "v1"), ...release("web", "v1", dependent("db")) },
+    { ...release("db", "v2", { syncPolicy: "Manual" }), ...release("web", "v2", dependent("db")) },
+  ],
+  "a dependency whose first approval is missing": [
+    set("web", "v1"),
+    { ...set("db", "v2", APPROVAL), ...set("web", "v2", { template: dependent("db-prod") }) },
+  ],
+  "a lower cluster wave that waits for an approval": [
+    release("web", "v1"),
+    { ...set("db", "v2", APPROVAL), ...release("web", "v2", { clusterWave: 1 }, 1) },
+  ],
+};
+
+for (const [name, [before, after, command]] of Object.entries(HOLDS)) {
+  Deno.test(`a root succeeds and names the child that is held by ${name}`, async () => {
+    await using system = await start(before);
+    if (command) await convoy(system, command);
+    await system.repository.commit({ ...after, ...other("v2") });
+    assert.match(await convoy(system, "sync fleet --wait"), /Release(Set)? default\/web still waits: /);
+    assert.equal(await readVersion(system, "staging", "other"), "v2");
+    assert.equal(await readVersion(system, "prod", "web"), "v1");
+    assert.match(await convoy(system, "status fleet"), /State: +Ready\n/);
+  });
+}
+
+Deno.test("a later wave waits for a set that soaks for longer than the root's timeout", async () => {
+  await using system = await start(set("web", "v1"));
+  await system.repository.commit({ ...set("web", "v2", { staging: { soak: "100s" } }), ...other("v2") });
+  assert.match(await convoy(system, "sync fleet --wait --timeout 30", 1), /ReleaseSet\S* default\/web: Soaking until/);
+  await eventually(async () => await readVersion(system, "staging", "other") === "v2", WAIT);
+  assert.equal(await readVersion(system, "prod", "web"), "v2");
+  assert.doesNotMatch(await convoy(system, "wait fleet"), /still waits/);
+  assert.doesNotMatch(await convoy(system, "events fleet"), /Timed ?out/i);
+});
+
+Deno.test("a set whose steps together take longer than the root's timeout does not fail it", async () => {
+  await using system = await start(set("web", "v1"), { delays: { ready: 50_000 } });
+  const slow = { "web/app.yaml": deployment("web", { namespace: NS }) };
+  await system.repository.commit({ ...slow, ...set("web", "v2"), ...other("v2") });
+  assert.doesNotMatch(await convoy(system, "sync fleet --wait --timeout 400"), /still waits/);
+  assert.equal(await readVersion(system, "prod", "web"), "v2");
+});
+
+Deno.test("a soak in the last wave delays neither the root nor the removal of another child", async () => {
+  await using system = await start(set("web", "v1"));
+  await system.repository.commit({ ...set("web", "v2", { staging: { soak: "1h" } }), "hub/other.yaml": null });
+  assert.match(await convoy(system, "sync fleet --wait"), /ReleaseSet default\/web still waits: Soaking until/);
+  assert.equal(await readVersion(system, "staging", "other"), undefined);
+});
+
+Deno.test("a Release is not uninstalled while the set that replaces it waits for an approval", async () => {
+  await using system = await start(release("old", "v1", app("web", "v1")));
+  await system.repository.commit({ ...set("web", "v2", APPROVAL), "hub/old.yaml": null });
+  assert.match(await convoy(system, "sync fleet --wait --timeout 100"), /ReleaseSet default\/web still waits/);
+  assert.equal(await readVersion(system, "prod", "web"), "v1");
+  await convoy(system, "approve web");
+  await eventually(async () => await readVersion(system, "prod", "web") === "v2", WAIT);
+});
+
+Deno.test("a waiting approval keeps only the removed Release whose objects move to the set", async () => {
+  await using system = await start({ ...set("web", "v1"), ...release("db", "v1"), ...release("other", "v1") });
+  // The uninstall waits for up to two minutes until the other Releases on its cluster have rendered the commit.
+  const body = { spec: { timeout: "5m" } };
+  await system.client.patch(RELEASES, { namespace: NS, name: "fleet" }, { type: "merge", body });
+  const moved = { "web/db.yaml": configMap("db", { v: "${VERSION}" }, NS), "hub/db.yaml": null };
+  await system.repository.commit({ ...set("web", "v2", APPROVAL), ...moved, "hub/other.yaml": null });
+  assert.match(await convoy(system, "sync fleet --wait"), /default\/db.* waits for ReleaseSet default\/web to finish/);
+  await eventually(async () => await readVersion(system, "prod", "other") === undefined, WAIT);
+  assert.equal(await readVersion(system, "prod", "db"), "v1");
+});
+
+for (const child of [release("web", "v2", dependent("typo")), set("web", "v2", { template: dependent("typo") })]) {
+  const { kind } = JSON.parse(child["hub/web.yaml"]!);
+  Deno.test(`a ${kind} whose dependency does not exist times its parent out`, async () => {
+    await using system = await start({});
+    await system.repository.commit({ ...child, ...other("v2") });
+    assert.match(await convoy(system, "sync fleet --wait", 1), /TimedOut/);
+    assert.equal(await readVersion(system, "staging", "other"), "v1");
+  });
+}
+
+Deno.test("a failed child fails its parent, and its cause is reported once", async () => {
+  await using system = await start(release("web", "v1"));
+  const broken = { "web/app.yaml": deployment("web", { image: "img:broken", namespace: NS }) };
+  await system.repository.commit({ ...broken, ...release("web", "v2", { timeout: "10s" }), ...other("v2") });
+  const failure = await convoy(system, "sync fleet --wait", 1);
+  assert.match(failure, /Release\S* default\/web \(Degraded: Timed out after 10s: /);
+  assert.doesNotMatch(failure, /RolloutSucceeded=|rule: /);
+  assert.equal(await readVersion(system, "staging", "other"), "v1");
+  const status = await convoy(system, "status");
+  assert.equal(status.match(/img:broken/g)?.length, 1, status);
+  assert.match(status, /Failing: Release fleet .*\n +It manages 1 failing object of this list\n/);
+});
+
+Deno.test("a commit that edits a set of another source succeeds only once production has it", async () => {
+  await using receiver = new Receiver();
+  const web = (version: string, gates = {}) =>
+    set("web", version, { template: app("web", version, "fixed"), ...gates });
+  await using system = await start(web("v1"), { flags: { notificationHosts: receiver.url } });
+  const metadata = { namespace: NS, name: "github" };
+  await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData: { token: "dummy" } });
+  const commitStatus = { source: { name: "apps" }, repository: "team/apps", apiURL: receiver.url };
+  const spec = { type: "GitHub", commitStatus, secretRef: { name: "github" } };
+  await system.apply(NOTIFICATIONS, { apiVersion: API_VERSION, kind: "Notification", metadata, spec });
+  const sha = await system.repository.commit(web("v2", APPROVAL));
+  const readStates = () => receiver.requests.filter(({ path }) => path.endsWith(sha)).map(({ body }) => body.state);
+  await convoy(system, "sync fleet --wait");
+  await convoy(system, "wait releaseset/web --timeout 60", 1);
+  assert.deepEqual(readStates(), ["pending"]);
+  await convoy(system, "approve web");
+  await eventually(() => readStates().includes("success"), WAIT);
+  assert.equal(await readVersion(system, "prod", "web"), "v2");
+});
