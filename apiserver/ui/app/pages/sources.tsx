@@ -4,13 +4,12 @@ import { useMemo } from "preact/hooks";
 import type { GitRepository, HelmRegistry, RegistryStatus, Release } from "../../../../shared/api/mod.ts";
 import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../shared/api/browser/mod.ts";
 import { useList, useObject } from "../api/hooks.ts";
-import { GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES, type Resource } from "../api/resources.ts";
+import { GIT_REPOSITORIES, GROUP, HELM_REGISTRIES, OCI_REGISTRIES, type Resource } from "../api/resources.ts";
 import { Badge } from "../components/badge.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { useNamespace } from "../namespace.ts";
-import { ActionBar } from "./actions/action_bar.tsx";
-import { sourceActions } from "./actions/source_actions.ts";
+import { type Action, ActionBar } from "./actions/action_bar.tsx";
 import { ConditionBadge, Conditions, findCondition } from "./common/conditions.tsx";
 import { Events } from "./common/events.tsx";
 import { formatCount, formatRevision } from "./common/format.ts";
@@ -19,8 +18,7 @@ import { getSourceRef } from "./common/links.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
 import { Time } from "./common/time.tsx";
-import { planAction } from "./plan/plan_action.tsx";
-import { PullRequests, RepositoryPlans } from "./plan/repository_plans.tsx";
+import { planAction, PullRequests, RepositoryPlans } from "./plan/repository_plans.tsx";
 
 /** Has the fields of all source kinds. Those of the other kinds are unset. */
 type Source = GitRepository & HelmRegistry;
@@ -187,4 +185,28 @@ function Overview({ source }: { source: Source }): JSX.Element {
       {table("Dependencies", dependencies)}
     </>
   );
+}
+
+/** A paused source fetches nothing, so it has no action. */
+export function sourceActions(resource: Resource, { metadata, spec, status }: GitRepository & HelmRegistry): Action[] {
+  if (spec.suspend || metadata.deletionTimestamp) return [];
+  const { namespace, name, generation } = metadata;
+  const current = status?.artifact ? ` It is at ${formatRevision(status.artifact.revision)}.` : "";
+  const items = (status?.artifacts ?? []).map(({ name, reference, version }) =>
+    `${name} ${reference}${version && version !== reference ? `, now ${version}` : ""}`
+  );
+  return [{
+    id: "fetch",
+    label: "Fetch",
+    style: "primary",
+    access: { verb: "patch", resource, namespace, name },
+    basis: generation,
+    preview: () => ({
+      summary: `Fetches the source now, instead of at its next interval.${current}`,
+      warning:
+        "A newer revision rolls out without a preview, to every Release that follows this source and is not held.",
+      list: { title: "Artifacts", items },
+    }),
+    body: () => ({ metadata: { annotations: { [`${GROUP}/fetch-requested-at`]: new Date().toISOString() } } }),
+  }];
 }

@@ -1,21 +1,25 @@
 /** Shows the verdict, the consequences and the diffs of a finished plan. @module */
-import type { JSX } from "preact";
-import { useMemo } from "preact/hooks";
+import type { ComponentChildren, JSX } from "preact";
+import { useMemo, useState } from "preact/hooks";
 import {
   groupByScope,
   type PlanReport,
   type PlanResult,
+  type PlanSubject,
   type SectionType,
   summarizePlan,
+  type SummaryDiff,
   type SummaryEntry,
   type SummarySection,
 } from "../../../../../shared/api/plan/mod.ts";
 import type { Tone } from "../../components/badge.tsx";
 import { Icon, type IconName } from "../../components/icon.tsx";
-import { DiffGroup } from "./diff_group.tsx";
-import { Paged } from "./paged.tsx";
 import { RESULT_STYLES } from "./plan_state.tsx";
-import { SubjectLinks } from "./subject_links.tsx";
+import { type Diff, DiffView, parseDiff } from "../common/diff.tsx";
+import { formatObject } from "../common/format.ts";
+import { Banner } from "../common/layout.tsx";
+import { CLUSTERS, GIT_REPOSITORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
+import { objectHref } from "../../router.ts";
 
 const EXPLANATIONS: Record<PlanResult, string> = {
   Unchanged: "The plan is complete. Merging this change deploys nothing.",
@@ -103,5 +107,88 @@ function Entries({ entries }: { entries: SummaryEntry[] }): JSX.Element {
         </Paged>
       </div>
     </div>
+  );
+}
+
+/** Shows the diff that some Releases share. If its text omits anything, all changed objects are listed as well. */
+export function DiffGroup({ group: { scope, subjects, releases, counts, diff } }: { group: SummaryDiff }): JSX.Element {
+  const parsed = useMemo(() => parseCompleteObjects(diff.text), [diff]);
+  return (
+    <div class="card section" role="group" aria-label={`Diff of ${scope}`}>
+      <div class="split">
+        <h3 class="message">{scope}</h3>
+        <SubjectLinks subjects={subjects} releases={releases} />
+      </div>
+      {(diff.truncated || !parsed || parsed.objects.length < diff.objects.length) && (
+        <>
+          <Banner tone="warn">This diff is not shown in full. These objects change ({counts}):</Banner>
+          <Paged items={diff.objects} size={20} label="objects">
+            {(shown) => (
+              <ul class="affected mono">
+                {shown.map((object, i) => <li key={i}>{object.change}: {formatObject(object)}</li>)}
+              </ul>
+            )}
+          </Paged>
+        </>
+      )}
+      {!!parsed?.objects.length && <DiffView diff={parsed} />}
+    </div>
+  );
+}
+
+/** A truncated text can end inside a hunk, which the parser rejects. */
+function parseCompleteObjects(text: string): Diff | undefined {
+  for (const end of [text.length, text.lastIndexOf("\n--- ") + 1]) {
+    try {
+      return parseDiff(text.slice(0, end));
+    } catch {
+      continue;
+    }
+  }
+  return undefined;
+}
+
+const LINKED = [RELEASES, RELEASE_SETS, CLUSTERS, GIT_REPOSITORIES];
+
+/** Links to the Releases or other objects of an entry or a diff. A Release that the change creates has no page yet. */
+export function SubjectLinks({ subjects, releases }: Pick<SummaryEntry, "subjects" | "releases">): JSX.Element {
+  const added = new Set(releases.filter(({ action }) => action === "Install").map(formatObject));
+  function showSubject(subject: PlanSubject, key: number): JSX.Element {
+    const { kind, namespace, name } = subject;
+    const resource = LINKED.find((linked) => linked.kind === kind);
+    if (added.has(formatObject({ namespace, name }))) return <span key={key} class="muted">{name} (new)</span>;
+    if (!resource) return <span key={key} class="muted">{name}</span>;
+    return <a key={key} href={objectHref(resource, namespace, name)} title={formatObject(subject)}>{name}</a>;
+  }
+  return (
+    <div class="subject-links small">
+      <Paged items={subjects} size={4} label={subjects[0]?.kind === RELEASES.kind ? "Releases" : "objects"}>
+        {(shown) => shown.map(showSubject)}
+      </Paged>
+    </div>
+  );
+}
+
+interface PagedProps<T> {
+  items: readonly T[];
+  /** The number of items that are shown at first. */
+  size: number;
+  /** The plural name of the items. */
+  label: string;
+  children(shown: T[]): ComponentChildren;
+}
+
+/** Renders the first items of a list, and a button that adds more. */
+export function Paged<T>({ items, size, label, children }: PagedProps<T>): JSX.Element {
+  const [limit, setLimit] = useState(size);
+  return (
+    <>
+      {children(items.slice(0, limit))}
+      {limit < items.length && (
+        <button type="button" class="link-button show-more" onClick={() => setLimit(limit * 5)}>
+          Show more {label} ({(items.length - limit).toLocaleString("en")} left)
+        </button>
+      )}
+    </>
   );
 }

@@ -1,16 +1,28 @@
 /** The first tab of a ReleaseSet: its pipeline, revisions, problems and strategy. @module */
 import type { JSX } from "preact";
-import type { ReleaseSet, ReleaseSetStatus } from "../../../../../shared/api/mod.ts";
-import { Badge } from "../../components/badge.tsx";
+import type {
+  Cluster,
+  ReleaseSet,
+  ReleaseSetStatus,
+  SetRevisionStatus,
+  StepStatus,
+} from "../../../../../shared/api/mod.ts";
+import { Badge, type Tone } from "../../components/badge.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { Conditions } from "../common/conditions.tsx";
 import { formatRevision } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
 import { CLUSTER_STATES, ClusterBar } from "./cluster_bar.tsx";
-import { Pipeline } from "./pipeline.tsx";
-import { RevisionStrip } from "./revision_strip.tsx";
 import type { SetAction } from "./set_action.ts";
+import { getRevision, listShownSteps } from "../../../../../shared/api/state/mod.ts";
+import { useList } from "../../api/hooks.ts";
+import { CLUSTERS } from "../../api/resources.ts";
+import { Icon } from "../../components/icon.tsx";
+import { getSourceRef, ObjectLink } from "../common/links.tsx";
+import { Revision } from "./revision.tsx";
+import { getStepTone, StepCard } from "./step_card.tsx";
+import { formatStepName } from "./steps.ts";
 
 type Problem = NonNullable<ReleaseSetStatus["problems"]>[number];
 
@@ -93,4 +105,92 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
       </div>
     </>
   );
+}
+
+export function Pipeline({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): JSX.Element {
+  // Without access to the Clusters, a freeze shows only in the message of a step that waits for it.
+  const { data = [] } = useList<Cluster>(CLUSTERS, {
+    namespace: set.spec.clusters.namespace ?? set.metadata.namespace,
+  });
+  const withFreeze = data.filter(({ spec }) => spec.freeze);
+  return (
+    <ol class="pipeline" aria-label="Pipeline">
+      <li>
+        <SourceCard set={set} />
+      </li>
+      {listShownSteps(set).map((step) => (
+        <li key={step.step}>
+          <StepCard set={set} step={step} actions={actions} clusters={withFreeze} />
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function SourceCard({ set }: { set: ReleaseSet }): JSX.Element {
+  const { git, chart } = set.spec.template.spec.source;
+  const source = getSourceRef(set.spec.template.spec.source, set.metadata.namespace!);
+  const hasExpression = `${source.namespace}/${source.name}`.includes("${{");
+  const newest = getRevision(set, set.status?.revision);
+  return (
+    <div class="step-card source tone-unknown" role="group" aria-label="source">
+      <div class="step-title">
+        <h2>
+          <Icon name="Sources" /> Source
+        </h2>
+      </div>
+      {newest ? <Revision set={set} id={newest.revision} /> : <p class="muted">No revision yet</p>}
+      <Fields
+        values={{
+          Created: newest && <Time at={newest.createdAt} />,
+          "Changed by": newest?.change?.by,
+          Reason: newest?.change?.reason,
+          [source.resource.kind]: hasExpression ? <code>{source.name}</code> : <ObjectLink {...source} />,
+          Path: git?.path,
+          Chart: chart?.name,
+        }}
+      />
+    </div>
+  );
+}
+
+/** An older revision is shown only while a step has it. */
+const RECENT = 4;
+
+export function RevisionStrip({ set }: { set: ReleaseSet }): JSX.Element | null {
+  const steps = listShownSteps(set);
+  const shown = (set.status?.revisions ?? []).map((revision) => ({
+    revision,
+    positions: steps.flatMap((step) => locate(set, revision, step)),
+  })).filter(({ positions }, index) => index < RECENT || positions.length > 0);
+  if (shown.length === 0) return null;
+  return (
+    <Section title="Revisions">
+      <ol class="revision-strip">
+        {shown.map(({ revision, positions }) => (
+          <li key={revision.revision} class={positions.length === 0 ? "unused" : undefined}>
+            <Revision set={set} id={revision.revision} />
+            <div class="positions">
+              {positions.map(([tone, text], i) => <Badge key={i} tone={tone}>{text}</Badge>)}
+            </div>
+            <div class="muted small">
+              <Time at={revision.createdAt} /> · passed {Math.min(revision.passedSteps, steps.length)} of {steps.length}
+            </div>
+          </li>
+        ))}
+      </ol>
+    </Section>
+  );
+}
+
+function locate(set: ReleaseSet, { revision }: SetRevisionStatus, step: StepStatus): [Tone, string][] {
+  const name = formatStepName(set, step);
+  if (revision === step.nextRevision) return [[getStepTone(step), `Waits for ${name}`]];
+  if (revision !== step.revision) return revision === step.failedRevision ? [["bad", `Failed in ${name}`]] : [];
+  if (step.trigger === "Pin") return [[getStepTone(step), `Pinned in ${name}`]];
+  const result = set.status?.history?.findLast((entry) => entry.step === step.step && entry.revision === revision)
+    ?.result;
+  if (result === "Skipped") return [["warn", `Skipped ${name}`]];
+  if (result === "Failed") return [["bad", `Failed in ${name}`]];
+  return [[step.passed || result === "Deployed" ? "ok" : "progress", `In ${name}`]];
 }

@@ -1,8 +1,17 @@
 /** Shows an approver the commits, the images and the diffs of one revision. @module */
 import { createContext, type JSX } from "preact";
-import { useContext, useEffect } from "preact/hooks";
-import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
-import type { DiffGroup, RevisionDiff } from "../../../../../shared/api/preview/mod.ts";
+import { useContext, useEffect, useState } from "preact/hooks";
+import type { Release, ReleaseSet } from "../../../../../shared/api/mod.ts";
+import {
+  collectSetDiff,
+  type DiffGroup,
+  type DiffReader,
+  type DiffRequest,
+  listApprovedSteps,
+  readAwaitedRevision,
+  type RevisionDiff,
+  type SetDiff,
+} from "../../../../../shared/api/preview/mod.ts";
 import { describeRevision, listSteps } from "../../../../../shared/api/state/mod.ts";
 import { Loading } from "../../components/states.tsx";
 import { DiffView, parseDiff } from "../common/diff.tsx";
@@ -10,7 +19,9 @@ import { formatCount, formatRevision } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
 import { Revision } from "./revision.tsx";
 import { formatClusterNames } from "./steps.ts";
-import { useSetDiff } from "./use_set_diff.ts";
+import { request, requestJson, toApiError } from "../../api/client.ts";
+import { type Loaded, useList } from "../../api/hooks.ts";
+import { apiPath, GROUP, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 
 /** The ReleaseSet of the page. The action of an open dialog has only the state at the time of opening. */
 export const CurrentSet = createContext<ReleaseSet | undefined>(undefined);
@@ -129,4 +140,41 @@ function Values({ title, rows }: { title: string; rows: ChangedValue[] }): JSX.E
       </ul>
     </div>
   );
+}
+
+/** Loads again as previews arrive. A complete result is final, so a newer revision cannot replace what is reviewed. */
+export function useSetDiff(set: ReleaseSet, step: number, revision: string): Loaded<SetDiff> {
+  const [diff, setDiff] = useState<Loaded<SetDiff>>({});
+  const isFinal = diff.data !== undefined && diff.data.result !== "Unknown";
+  const { namespace, name, generation } = set.metadata;
+  const list = useList<Release>(RELEASES, { namespace, labelSelector: `${GROUP}/release-set=${name}`, skip: isFinal });
+  const releases = list.isPartial ? undefined : list.data;
+  const inputs = JSON.stringify([
+    generation,
+    set.status?.observedGeneration,
+    listSteps(set).map(({ pending }) => pending),
+    releases?.map(readAwaitedRevision),
+  ]);
+  useEffect(() => {
+    if (isFinal || !releases) return;
+    const abort = new AbortController();
+    const options = { steps: listApprovedSteps(set, step), revisions: [revision] };
+    collectSetDiff(set, releases, createReader(namespace, abort.signal), options)
+      .then((data) => ({ data }), (error) => ({ error: toApiError(error) }))
+      .then((result) => abort.signal.aborted || setDiff(result));
+    return () => abort.abort();
+  }, [inputs, isFinal]);
+  return { data: diff.data, error: diff.error ?? list.error };
+}
+
+/** The server masks Secret data, so it never reaches the browser. */
+function createReader(namespace: string | undefined, signal: AbortSignal): DiffReader {
+  const getPath = ({ resource, name, query }: DiffRequest): string => {
+    const path = apiPath(resource === "releases" ? RELEASES : RELEASE_SETS, namespace, name, "diff");
+    return `${path}?${new URLSearchParams({ ...query, mask: "strict" })}`;
+  };
+  return {
+    json: (diff) => requestJson(getPath(diff), { signal }),
+    text: async (diff) => await (await request(`${getPath(diff)}&output=text`, { signal })).text(),
+  };
 }

@@ -1,6 +1,6 @@
 /** Shows one step of a ReleaseSet: its revision, what it waits for, and its actions. @module */
 import type { JSX } from "preact";
-import type { Cluster, ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import type { CheckStatus, Cluster, ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
   describeRevision,
   describeStep,
@@ -11,12 +11,12 @@ import {
   parseStepNotes,
   readFreeze,
   type StepPin,
+  summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
 import { Badge, conditionTone, type Tone } from "../../components/badge.tsx";
 import { ActionButtons } from "../actions/action_bar.tsx";
 import { Bar, Fields } from "../common/layout.tsx";
 import { formatDuration, Time, useNow } from "../common/time.tsx";
-import { Checks } from "./checks.tsx";
 import { Revision } from "./revision.tsx";
 import { selectActions, type SetAction } from "./set_action.ts";
 import { describeSelection, formatClusterNames, formatStepName } from "./steps.ts";
@@ -177,5 +177,56 @@ function FreezeNote({ clusters }: { clusters: Cluster[] }): JSX.Element {
         );
       })}
     </>
+  );
+}
+
+const TONES: Record<CheckStatus["state"], Tone> = {
+  Pending: "progress",
+  Passed: "ok",
+  Failed: "bad",
+  NoData: "warn",
+  Error: "warn",
+  Waived: "paused",
+};
+
+export function Checks(
+  { set, step, actions }: { set: ReleaseSet; step: StepStatus; actions: SetAction[] },
+): JSX.Element | null {
+  const checks = set.spec.strategy.steps?.[step.step - 1]?.checks;
+  if (!checks?.length) return null;
+  return (
+    <ul class="checks" aria-label="Checks">
+      {checks.map(({ name, when, pass, prometheus }) => {
+        const result = step.checks?.find((check) => check.name === name);
+        const query = result?.query ?? prometheus?.query;
+        const other = result && result.revision !== step.revision ? result.revision : undefined;
+        return (
+          <li key={name}>
+            <details open={["Failed", "NoData", "Error"].includes(result?.state ?? "")}>
+              <summary>
+                <strong>{name}</strong>{" "}
+                <Badge tone={result ? TONES[result.state] : "unknown"}>{result?.state ?? "Not run"}</Badge>
+                {other && <span class="muted">{` for ${summarizeRevision(set, other).version || other}`}</span>}
+                {result?.worstValue && (
+                  <span class="worst">
+                    Worst value <strong>{result.worstValue}</strong>
+                  </span>
+                )}
+              </summary>
+              {result?.message && <p class="message">{result.message}</p>}
+              <Fields
+                values={{
+                  "Passes if": <code>{pass}</code>,
+                  Cluster: result?.cluster,
+                  Runs: when === "Before" && "Before the step",
+                }}
+              />
+              {query && <code class="query">{query}</code>}
+              <ActionButtons actions={selectActions(actions, `check/${step.step}/${name}`)} />
+            </details>
+          </li>
+        );
+      })}
+    </ul>
   );
 }
