@@ -212,6 +212,8 @@ class ClusterState {
       this.report("object", `${kind} ${name} is shown as ${JSON.stringify(select(live))}`);
     }
     if (desired) this.#checkDifference(difference, object);
+    const own = (desired as Manifest | undefined)?.data?.own;
+    if (own?.includes("***")) this.report("object", `the plain value of ${name} is shown as ${own}`);
   }
 
   async checkLog(text: string, { metadata: { namespace, name }, spec }: Manifest): Promise<void> {
@@ -239,7 +241,7 @@ class ClusterState {
     }
     const desired = entry?.fields?.find(({ path }) => path === "/data/own")?.from;
     const { own } = getFolder(release.app.findRevision(revision)!.value, release.cluster);
-    if (desired !== undefined && !this.#matches(desired, own)) {
+    if (desired !== undefined && desired !== own) {
       this.report("diff", `the diff from ${revision} has the desired value ${desired}, not ${own}`);
     }
     if (entries.length === 0) checkClaims(world, [{ reporter: "live diff", release, revision, says: ["applied"] }]);
