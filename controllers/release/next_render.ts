@@ -105,12 +105,12 @@ export async function replaceNext(
   const previous = status.next;
   let next: ReleaseStatus["next"];
   if (rendered) {
-    const { renderRef, revision, images } = rendered;
+    const { renderRef, revision, images, action } = rendered;
     // A commit that changes no object produces the same Render, so only the revisions are updated.
     const { size, objects, time } = previous?.renderRef === renderRef
       ? previous
       : { ...await storeRender(client, release, rendered), time: rfc3339(now) };
-    next = { renderRef, size, objects, time, revision, ...images && { images } };
+    next = { renderRef, size, objects, time, revision, ...images && { images }, ...action && { action } };
   }
   await onStored?.();
   await deleteUnreferenced({ release, status, client }, { next });

@@ -25,6 +25,7 @@ import { haveSameTemplateInputs } from "./placeholders/template_inputs.ts";
 import { countActions, explainHiddenEffect, hasMatchingPatch } from "./placeholders/uses.ts";
 import { catchFailures, findSideSource, RenderFailure, type SharedInputs, SideRenderer } from "./side_renderer.ts";
 import { isTemplateSyntaxError } from "../../../shared/render/pipeline/engine/mod.ts";
+import { loadStoredObjects } from "../../../shared/hub/mod.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -246,7 +247,9 @@ async function resolveMerged(
     stored.add(render.objects);
     return render;
   };
-  const options = { release: standIn?.release ?? release, load };
+  const active = activeRender(release.status);
+  const deployed = active && await loadStoredObjects(active.renderRef, release, ctx.client);
+  const options = { release: standIn?.release ?? release, load, deployed };
   const { objects, rollout, action } = await renderer.render(job, keepsValues ? "Fixed" : "Fresh", options);
   if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action };
   // A stored Render may have real generated values.

@@ -14,7 +14,6 @@ import {
   isSyncRequested,
 } from "../../../shared/release/common/queries.ts";
 import type { ConnectedCluster } from "../../../shared/release/common/access.ts";
-import { rolloutAction } from "./action.ts";
 import { appliedCandidate, type CandidateContext, fallbackCandidate, preferredCandidate } from "./candidates.ts";
 import {
   applyOverrides,
@@ -31,6 +30,7 @@ import { planApply } from "../../../shared/release/desired/plan_apply.ts";
 import { checkRolledBack, withoutMovedObjects } from "./rollback.ts";
 import type { Selection } from "./selection.ts";
 import type { Uses } from "../context.ts";
+import { decideRolloutKind } from "../../../shared/release/diff/mod.ts";
 
 type SelectContext = CandidateContext & SettledContext;
 
@@ -133,10 +133,12 @@ async function prepare(
     : rendered.isFallback && !plan.rollout
     ? withoutHandedOver(items, ctx.inventory())
     : items;
-  const action = rolloutAction(status, rendered, cluster.change);
+  // Only a pinned Render has no artifact digest.
+  const origin = { isPinned: rendered.digest === undefined, isClusterReplaced: cluster.change === "Replaced" };
+  const kind = decideRolloutKind(status, ctx.inventory(), { ...rendered, ...origin });
   // A mutation's message can quote map keys of a manifest, which may come from a Secret.
   const mutations = overridden.mutations.map((m) => m.message ? { ...m, message: rendered.mask(m.message) } : m);
-  return { ...overridden, mutations, inputs, source, cluster, isFallback, rendered, items: owned, plan, action };
+  return { ...overridden, mutations, inputs, source, cluster, isFallback, rendered, items: owned, plan, ...kind };
 }
 
 /** Drops objects that were handed over during a cluster wave wait, so that the active Render cannot reclaim them. */

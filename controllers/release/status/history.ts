@@ -44,6 +44,7 @@ export function appendRollout(
     ...(row.retries ? { retries: row.retries } : {}),
     ...(row.rollbackOf ? { rollbackOf: row.rollbackOf } : {}),
     ...(row.completesInstall ? { completesInstall: true } : {}),
+    ...(row.moved ? { moved: true } : {}),
     ...(row.clusterReplaced ? { clusterReplaced: true } : {}),
   };
   return dropOldEntries([...before, next]);

@@ -196,8 +196,8 @@ function reportRollback(builder: StatusBuilder, { rollout }: Outcome): void {
 function recordLastSuccess({ release, status }: StatusBuilder): void {
   const { history = [], lastSuccessfulRenderRef: recorded } = status;
   const last = history.at(-1);
-  // What succeeded before the latest installation is not on this cluster.
-  const installedAt = history.findLastIndex((row) => row.action === "Install" || row.clusterReplaced);
+  // What succeeded before the latest installation is not on this cluster, unless the chart has only moved.
+  const installedAt = history.findLastIndex((row) => (row.action === "Install" && !row.moved) || row.clusterReplaced);
   const isValid = last?.result !== "Succeeded" && (installedAt < history.length - 1 || recorded === last?.renderRef);
   const renderRef = (isValid ? recorded : undefined) ??
     history.slice(Math.max(0, installedAt)).findLast((row) => row.result === "Succeeded")?.renderRef;

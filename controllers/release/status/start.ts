@@ -3,7 +3,6 @@ import type { Cause, HistoryEntry } from "../../../shared/api/history/mod.ts";
 import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { pickRevisions } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { isPostInstallPending } from "../../../shared/release/diff/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { hasSucceeded } from "../../../shared/release/common/queries.ts";
 import type { Uses } from "../context.ts";
@@ -112,28 +111,27 @@ function continueRollout({ status, now }: StatusBuilder, cause: Cause | undefine
 
 /** Returns the fields that a further entry for the same rollout repeats. */
 function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "result"> {
-  const { commit, renderRef, action, rollbackOf, completesInstall, clusterReplaced } = entry;
-  return { ...pickRevisions(entry), commit, renderRef, action, rollbackOf, completesInstall, clusterReplaced };
+  const { commit, renderRef, action, rollbackOf, completesInstall, moved, clusterReplaced } = entry;
+  return { ...pickRevisions(entry), commit, renderRef, action, rollbackOf, completesInstall, moved, clusterReplaced };
 }
 
 function openRollout(
   { release, now, inventory, repositories }: Uses<"release" | "now" | "inventory" | "repositories">,
   builder: StatusBuilder,
-  { plan, rendered, items, action, cluster }: DesiredState,
+  { plan, rendered, items, action, completesInstall, moved, cluster }: DesiredState,
   cause: Cause | undefined,
 ): void {
   const { status } = builder;
   const { revision, renderRef } = rendered;
   const clusterReplaced = cluster.change === "Replaced";
   const reopened = plan.rollout === "Reevaluate" ? status.history?.at(-1) : undefined;
-  const completesInstall = action !== "Install" && isPostInstallPending(status, renderRef, inventory());
   const artifact = release.spec.source.git && repositories.get(sourceObjectKey(release))?.status?.artifact;
   const commit = artifact?.revision === revision ? artifact.commit : undefined;
   const { remediation } = status;
   const remedy = remediation?.rollback ? { rollbackOf: remediation.revision } : { retries: remediation?.retries };
   const row = reopened
     ? inheritRollout(reopened)
-    : { ...pickRevisions(rendered), commit, renderRef, action, clusterReplaced, completesInstall, ...remedy };
+    : { ...pickRevisions(rendered), commit, renderRef, action, clusterReplaced, completesInstall, moved, ...remedy };
   const isAutomaticRetry = plan.rollout === "Retry" && status.interruptedBy === "Remediation" && !cause;
   status.history = appendRollout(status.history, { ...row, ...cause }, now, isAutomaticRetry);
   if (!reopened) status.waves = computeWaves(items.map((item) => ({ ...item, applied: false })), [], now);

@@ -13,7 +13,7 @@ import {
 import { freezeStatus, recordedOverrides } from "./freeze.ts";
 import { imageRevisions } from "./release_images.ts";
 import { duration } from "../schema/rules.ts";
-import { setPreview } from "./set_preview.ts";
+import { pendingAction, setPreview } from "./set_preview.ts";
 import { TRIGGERS } from "../triggers.ts";
 
 /** The fields of `spec.retentionPolicy` and `status.resolvedRetentionPolicy`. */
@@ -158,13 +158,14 @@ export const releaseStatus = z.object({
       commit: commit(),
       renderRef: z.string().describe("Name of the Render that was rolled out."),
       action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(
-        "Determines which Helm hooks run. Install means that no Render was fully applied before. Rollback means that a pin or spec.remediation selected an earlier Render.",
+        "Determines which Helm hooks run. Install means that no Render was fully applied before, or that the chart has moved. Rollback means that a pin or spec.remediation selected an earlier Render.",
       ),
       retries: int(1).optional().describe("Number of times that spec.remediation retried the rollout."),
       rollbackOf: z.string().optional().describe("For an automatic rollback, the revision that failed."),
       completesInstall: z.boolean().optional().describe(
         "Whether the rollout also runs the post-install hooks that the install did not reach.",
       ),
+      moved: z.boolean().optional().describe("Whether the install replaces an earlier installation of this Release."),
       clusterReplaced: z.boolean().optional().describe(
         "Whether the rollout started because the target cluster was replaced.",
       ),
@@ -243,6 +244,7 @@ export const releaseStatus = z.object({
       inputs: z.object({
         job: z.string().describe("Digest of all inputs."),
         source: z.string().describe("Digest of the chart, its values and the render settings."),
+        release: z.string().optional().describe("Namespace and name of the Helm release."),
         offline: z.string().optional().describe("Digest of the chart's output without lookups and generated values."),
         upgrade: z.string().optional().describe("For an install: the same digest for the output of an upgrade."),
         pure: z.boolean().optional().describe("Whether the chart produced it without lookups and generated values."),
@@ -260,7 +262,7 @@ export const releaseStatus = z.object({
     }),
     "renderRef",
   ).optional().describe("The retained Renders. A pin can select any of them."),
-  next: z.object({ ...retainedRender, images: imageRevisions }).optional().describe(
+  next: z.object({ ...retainedRender, images: imageRevisions, action: pendingAction }).optional().describe(
     "The Render that is pending while the Release is suspended, pinned, observe-only or waiting.",
   ),
   setPreview,

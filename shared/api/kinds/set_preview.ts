@@ -3,6 +3,10 @@ import * as z from "zod";
 import { atomicList, int } from "../schema/common_schemas.ts";
 import { imageRevisions } from "./release_images.ts";
 
+export const pendingAction = z.enum(["Install", "Upgrade"]).optional().describe(
+  "The action of its rollout, if that depends on whether the application already exists on the cluster.",
+);
+
 export const setPreview = z.object({
   setRevision: z.string().describe("The revision of the ReleaseSet."),
   generation: int(0).describe("Generation of the Release that the preview was made for."),
@@ -11,6 +15,7 @@ export const setPreview = z.object({
   revision: z.string().optional().describe("Source revision of the Render."),
   valuesRevision: z.string().optional().describe("Revision of spec.render.helm.valuesRepository."),
   images: imageRevisions,
+  action: pendingAction,
   size: int(0).optional().describe("Uncompressed size in bytes."),
   error: z.string().optional().describe("Why there is no Render."),
   complete: z.boolean().describe("Whether the revision fixes the inputs of the Render."),

@@ -4,11 +4,11 @@ import { Blocked } from "../common/blocked.ts";
 import type { ClusterChange, ConnectedCluster } from "../common/access.ts";
 import type { Rendered } from "../render/renderer.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import type { RolloutAction } from "../../render/pipeline/mod.ts";
 import type { ApplyItem } from "./items.ts";
 import { applyOverridesToAll, MutationError } from "../../cluster/apply/mod.ts";
 import type { ApplyPlan } from "./plan_apply.ts";
 import type { Revisions } from "../../api/state/mod.ts";
+import type { RolloutKind } from "../diff/mod.ts";
 
 /** A Render that can be loaded on demand. */
 export interface Candidate {
@@ -25,7 +25,7 @@ interface SelectedRender extends Pick<Candidate, "source"> {
 }
 
 /** A Render that is ready to be applied. */
-export interface DesiredState extends SelectedRender, Pick<Candidate, "inputs"> {
+export interface DesiredState extends SelectedRender, RolloutKind, Pick<Candidate, "inputs"> {
   rendered: Rendered;
   /** The rendered objects, including hooks, with overrides applied. */
   objects: readonly Unstructured[];
@@ -33,7 +33,6 @@ export interface DesiredState extends SelectedRender, Pick<Candidate, "inputs"> 
   /** The objects that are not hooks. */
   items: readonly ApplyItem[];
   plan: ApplyPlan;
-  action: RolloutAction;
 }
 
 /** The part of the desired state that a gate reads. A preview can build it without the target cluster. */

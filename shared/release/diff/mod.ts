@@ -2,11 +2,11 @@
 export { type RenderHook, selectHooks } from "./select_hooks.ts";
 export {
   areHooksDisabled,
+  decideRolloutKind,
   HOOKS_ANNOTATION,
-  isPostInstallPending,
   previewHooks,
+  type RolloutKind,
   rolloutPhases,
-  selectAction,
   selectRolloutHooks,
 } from "./rollout_hooks.ts";
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";

@@ -7,6 +7,7 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import { type HookPhase, installState, isHook, type RolloutAction } from "../../render/pipeline/mod.ts";
 import { recordedHooks } from "../../status/inventory/mod.ts";
 import { type RenderHook, selectHooks } from "./select_hooks.ts";
+import type { HistoryEntry } from "../../api/history/mod.ts";
 
 /** The Release annotation that skips all hooks when it is set to `Disabled`. */
 export const HOOKS_ANNOTATION = "convoy.kumodo.io/hooks";
@@ -27,35 +28,52 @@ interface RolloutTarget {
   renderRef: string;
   /** Whether a pin or a rollback selects the Render, instead of the source. */
   isPinned: boolean;
-  /** The action that the render assumed for an application that is not installed. */
+  isClusterReplaced?: boolean;
+  /** Set if the render has checked whether the application exists on the cluster. */
   action?: RolloutAction | undefined;
 }
 
 type PreviewTarget = Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined };
 
-/** Returns the action, which selects the chart's hooks. It agrees with the chart's `.Release.IsInstall`. */
-export function selectAction(
+/** What selects the hooks of a rollout. Its entry in `status.history` records it. */
+export interface RolloutKind extends Pick<HistoryEntry, "completesInstall" | "moved"> {
+  action: RolloutAction;
+}
+
+/** The action agrees with the chart's `.Release.IsInstall`. */
+export function decideRolloutKind(
   status: ReleaseStatus,
-  { renderRef, isPinned, action }: RolloutTarget,
-  isClusterReplaced = false,
-): RolloutAction {
-  const state = installState(status, isClusterReplaced);
+  inventory: ReleaseInventory | undefined,
+  target: RolloutTarget,
+): RolloutKind {
+  const state = installState(status, target.isClusterReplaced);
   const last = status.history?.at(-1);
-  if (state !== "Installed" && state !== "Installing") return action ?? "Install";
-  if (last?.action && last.renderRef === renderRef) return last.action;
-  if (isPinned) return "Rollback";
-  return state === "Installing" ? "Install" : "Upgrade";
+  const decide = (action: RolloutAction, moved?: boolean): RolloutKind =>
+    action === "Install"
+      ? { action, moved }
+      : { action, completesInstall: isPostInstallPending(status, target, inventory) };
+  if (state !== "Installed" && state !== "Installing") return decide(target.action ?? "Install");
+  if (last?.action && last.renderRef === target.renderRef) return decide(last.action, last.moved);
+  if (target.isPinned) return decide("Rollback");
+  if (state === "Installing") return decide(target.action ?? "Install", last?.moved);
+  return decide(target.action ?? "Upgrade", true);
 }
 
 /** Whether the install was superseded before its PostApply hooks started, for example because it never became healthy. */
-export function isPostInstallPending(
-  { history, renders }: ReleaseStatus,
-  renderRef: string,
+function isPostInstallPending(
+  { history = [], renders }: ReleaseStatus,
+  { renderRef, isPinned, action }: RolloutTarget,
   inventory: ReleaseInventory | undefined,
 ): boolean {
-  const last = history?.at(-1);
+  const last = history.at(-1);
   if (last?.action !== "Install" && !last?.completesInstall) return false;
   if (last.renderRef === renderRef) return true;
+  // The installation from before a move has had its hooks.
+  const installedAt = history.findLastIndex((entry) => entry.action === "Install");
+  const returns = isPinned
+    ? history.findLastIndex((entry) => entry.renderRef === renderRef) < installedAt
+    : action === "Upgrade";
+  if (history[installedAt]?.moved && returns) return false;
   if (last.result === "Succeeded" || renders?.find((row) => row.renderRef === last.renderRef)?.hooksCompleted) {
     return false;
   }
@@ -91,9 +109,10 @@ export function selectRolloutHooks(
   const row = status.renders?.find((row) => row.renderRef === renderRef);
   const pin = activePin(release, now);
   const isSelected = row && (pin?.renderRef === renderRef || pin?.revision === row.revision);
-  const isPinned = target.isPinned ?? (isSelected || (row !== undefined && renderRef !== status.next?.renderRef));
-  const action = selectAction(status, { ...target, isPinned });
-  const completesInstall = action !== "Install" && isPostInstallPending(status, renderRef, inventory);
+  const pending = [status.next, status.setPreview].find((one) => one?.renderRef === renderRef);
+  const isPinned = target.isPinned ?? (isSelected || (row !== undefined && !pending));
+  const checked = isPinned ? undefined : target.action ?? pending?.action;
+  const { action, completesInstall } = decideRolloutKind(status, inventory, { renderRef, isPinned, action: checked });
   let hooks = objects.filter(isHook);
   try {
     hooks = hooks.map((hook) => applyOverrides(hook, release, now));

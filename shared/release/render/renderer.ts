@@ -69,7 +69,7 @@ interface RendererOptions extends Pick<RenderOptions, "isClusterReplaced" | "isR
 interface CachedRender {
   /** The key that {@link renderInputs} returned for this render. */
   inputs: string;
-  /** The part of the status that the render depended on. */
+  /** The rest of the Release that the render depended on. */
   basis: string;
   reads: ReadLog;
   outcome: Blocked | Omit<ResolvedRender, "objects" | "lookedUpSecrets"> & VersionInputs & { renderRef: string };
@@ -198,7 +198,9 @@ export class Renderer {
     const { status = {}, metadata: { namespace = "", name, uid = "" } } = release;
     const inputs = renderInputs(release, source, values);
     const state = installState(status, isClusterReplaced);
-    const basis = canonicalJson([state, activeRender(status)?.renderRef ?? "", nextRevision(status)]);
+    const active = activeRender(status)?.renderRef ?? "";
+    const isRetried = status.remediation?.attemptRequested ?? false;
+    const basis = canonicalJson([state, active, nextRevision(status), isRetried, release.spec.images ?? []]);
     const cached = this.#latest.get(uid);
     if (cached?.inputs === inputs) {
       const { outcome } = cached;

@@ -100,8 +100,10 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
     return { ...rendered, objects, sample, notes: [...rendered.notes, ...problems] };
   };
   const { objects, sample, notes, isDeterministic, outputs } = await render();
-  const preserved = earlier && !isDeterministic && await keepGenerated(sample, (await render()).sample, earlier);
-  for (const field of preserved ? preserved.frozen : []) {
+  const preserved = earlier && !isDeterministic
+    ? await keepGenerated(sample, (await render()).sample, earlier)
+    : undefined;
+  for (const field of preserved?.frozen ?? []) {
     const cause = "its generated part cannot be separated from its other changes";
     const message = `${field} was not updated, because ${cause}: supply the generated value in the chart's values`;
     notes.push(createProblem("", 0, message));
@@ -111,7 +113,7 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
     notes: maskAll(job, tools, notes),
     isDeterministic,
     looksUpSecrets: outputs.some(({ lookups }) => lookups.some(({ kind }) => kind === "Secret")),
-    dependsOnTarget: Boolean(preserved || (job.type === "Helm" && outputs[0]?.lookups.length)),
+    dependsOnTarget: Boolean(preserved?.hasEarlier || (job.type === "Helm" && outputs[0]?.lookups.length)),
   };
 }
 

@@ -11,7 +11,7 @@ import { activeRender, getRestoreState, type Release, type ReleaseStatus, type R
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { findInstalledRevision } from "./helm/application.ts";
+import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import { EngineFailure, type Engines } from "./engine/mod.ts";
 import { describeProblem, RenderError } from "./common/error.ts";
@@ -25,6 +25,7 @@ import { secretData, withLiveValues } from "./secrets/secret_data.ts";
 import { requireRead, type TargetReader } from "./helm/target_reader.ts";
 import { sha256 } from "../artifact/mod.ts";
 import { isSecret, type RenderFacts } from "../../masking/mod.ts";
+import { readChartVersion } from "./versions/chart_version.ts";
 
 /** The objects are in apply order. */
 export interface RenderContent extends RenderFacts {
@@ -56,6 +57,8 @@ export interface ResolveContext {
   artifactDigest?: string;
   /** Whether the active Render is about to be applied again, because of a sync request or a spec change. */
   isReapplied?: boolean;
+  /** The objects of the active Render, if `load` withholds it. Only their namespaces affect the result. */
+  deployed?: readonly Unstructured[] | undefined;
   /** Loads a stored Render. Returns undefined if it no longer exists. */
   load(renderRef: string): Promise<RenderContent | undefined>;
 }
@@ -81,7 +84,7 @@ interface ActiveRender extends RenderContent {
 class Resolver {
   readonly #status: ReleaseStatus;
   readonly #isPerRollout: boolean;
-  readonly #state: InstallState;
+  #state: InstallState;
   #isRenamed = false;
   readonly #renders = new Map<number, Promise<RenderedRelease>>();
   readonly #offline = new Map<number, Promise<string>>();
@@ -96,10 +99,14 @@ class Resolver {
     const state = this.#state;
     const next = nextRevision(this.#status);
     const installRevision = this.#isPerRollout ? 1 : next;
-    if (state === "Installed") {
-      return await this.#reuseActive() ?? await this.#findRolledBack() ?? await this.resolveChanged(next);
+    if (state === "Installed" || state === "Installing") {
+      const known = await this.#reuseActive() ?? await this.#findRolledBack();
+      if (known) return known;
+      const revision = state === "Installed" ? next : installRevision;
+      if (!await this.#hasMoved(revision)) return await this.resolveChanged(revision);
+      this.#state = "Moved";
+      this.#renders.clear();
     }
-    if (state === "Installing") return await this.#reuseActive() ?? await this.resolveChanged(installRevision);
     const installed = await this.#findInstalled();
     if (installed === undefined) return { ...await this.resolveChanged(installRevision), action: "Install" };
     const restored = state === "ClusterReplaced" ? await this.#reuseActive() : undefined;
@@ -109,6 +116,20 @@ class Resolver {
       this.#renders.clear();
     }
     return { ...restored ?? await this.resolveChanged(revision), action: "Upgrade" };
+  }
+
+  /** Whether the job is for another Helm release, another chart or other namespaces than the active Render. */
+  async #hasMoved(revision: number): Promise<boolean> {
+    const { job, context: { deployed = this.active?.objects ?? [] } } = this;
+    if (job.type === "Helm") {
+      const { inputs, chart } = activeRender(this.#status) ?? {};
+      // Only charts have inputs, but a version that recorded no triggers may not have recorded those either.
+      if (!inputs && this.#status.history?.at(-1)?.trigger) return true;
+      if (inputs?.release && inputs.release !== formatHelmRelease(job)) return true;
+      if (chart && chart.name !== (readChartVersion(job) ?? chart).name) return true;
+    }
+    const { objects } = await this.#render(revision);
+    return (job.type === "Helm" || hasHelmHooks(objects)) && haveOtherNamespaces(deployed, objects);
   }
 
   /** Whether the chart generates values, and an earlier Release applied one of its Secrets. */
@@ -130,12 +151,11 @@ class Resolver {
     const { job, context: { reader, release } } = this;
     // A chart may reject an install because it finds its own objects.
     const objects = async () => (await this.#tryRender(1) ?? await this.#tryRender(2) ?? await this.#render(1)).objects;
-    const hasHelmHooks = async () => (await objects()).some(({ metadata }) => metadata.annotations?.["helm.sh/hook"]);
-    if (job.type !== "Helm" && !await hasHelmHooks()) return undefined;
+    if (job.type !== "Helm" && !hasHelmHooks(await objects())) return undefined;
     return await findInstalledRevision(reader, {
       releaseName: job.type === "Helm" ? job.job.releaseName : release.metadata.name,
       namespace: job.namespace,
-      countsOwnObjects: this.#state === "ClusterReplaced",
+      state: this.#state,
       objects,
     });
   }
@@ -266,7 +286,12 @@ class Resolver {
     const notes = rendered?.notes.map(describeProblem);
     const result = { objects, lookedUpSecrets, rollout, inputs: job.digest, notes };
     if (job.type !== "Helm") return result;
-    const digests = { ...recorded, job: shorten(job.digest), source: shorten(job.sourceDigest) };
+    const digests = {
+      ...recorded,
+      job: shorten(job.digest),
+      source: shorten(job.sourceDigest),
+      release: formatHelmRelease(job),
+    };
     if (recorded) return { ...result, digests };
     if (rendered && isPure(rendered) && haveSameObjects(rendered, { objects })) digests.pure = true;
     // A pure chart can simply be rendered again when the capabilities change.
@@ -318,7 +343,7 @@ class Resolver {
     const stored = createCounterpartFinder(this.active?.objects ?? []);
     const live: EarlierObject = (object) => this.#readLive(object);
     // After a restore, the cluster may already have the values that a lost Render generated.
-    if (state === "Retired" || state === "ClusterReplaced" || getRestoreState(this.context.release)) {
+    if (["Retired", "ClusterReplaced", "Moved"].includes(state) || getRestoreState(this.context.release)) {
       return async (object) => await live(object) ?? stored(object);
     }
     if (!this.job.settings.helm?.keepGenerated) return state === "Installing" || this.#isRenamed ? live : undefined;
@@ -328,6 +353,14 @@ class Resolver {
       return isSecret(object) ? withLiveValues(previous, await live(object)) : previous;
     };
   }
+}
+
+function formatHelmRelease({ namespace, job }: ChartJob): string {
+  return `${namespace}/${job.releaseName}`;
+}
+
+function hasHelmHooks(objects: readonly Unstructured[]): boolean {
+  return objects.some(({ metadata }) => metadata.annotations?.["helm.sh/hook"]);
 }
 
 function isPure({ isDeterministic, dependsOnTarget }: RenderedRelease): boolean {

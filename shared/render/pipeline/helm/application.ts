@@ -4,6 +4,7 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 import { readHelmRecord } from "./helm_record.ts";
 import { isHook, selectManagedObjects } from "../annotations/hooks.ts";
 import { requireRead, type TargetReader } from "./target_reader.ts";
+import type { InstallState } from "./install_state.ts";
 
 /** Limits the requests of a first rollout. Workloads are checked first. */
 const MAX_PROBES = 12;
@@ -19,8 +20,7 @@ const PERSISTENT_KINDS: ReadonlySet<string> = new Set([
 interface ApplicationQuery {
   releaseName: string;
   namespace: string;
-  /** Whether objects with this Release's own owner label count. They do not if an interrupted install may have left them. */
-  countsOwnObjects: boolean;
+  state: InstallState;
   /** Renders the application's objects. Not called if Helm's release record is sufficient. */
   objects(): Promise<readonly Unstructured[]>;
 }
@@ -35,15 +35,19 @@ export async function findInstalledRevision(
   reader: TargetReader,
   query: ApplicationQuery,
 ): Promise<number | undefined> {
-  const { releaseName, namespace } = query;
+  const { releaseName, namespace, state } = query;
+  const select = (objects: readonly Unstructured[]) =>
+    (state === "Moved" ? selectMovingProbes(objects, namespace) : selectProbes(objects)).slice(0, MAX_PROBES);
   const record = await readHelmRecord(reader, namespace, releaseName);
-  if (record?.deployed && (await readExisting(reader, selectProbes(record.deployed))).length > 0) {
+  if (record?.deployed && (await readExisting(reader, select(record.deployed))).length > 0) {
     return record.revision;
   }
-  const probes = selectProbes(await query.objects());
+  const probes = select(await query.objects());
   const existing = await readExisting(reader, probes);
   if (record?.deployed && (probes.length === 0 || existing.length > 0)) return record.revision;
-  const live = existing.filter((object) => query.countsOwnObjects || checkOwnership(object, reader.release) !== "own");
+  // In the other states, an interrupted install may have left the Release's own objects.
+  const countsOwnObjects = state === "ClusterReplaced" || state === "Moved";
+  const live = existing.filter((object) => countsOwnObjects || checkOwnership(object, reader.release) !== "own");
   const provesInstallation = (object: Unstructured): boolean => {
     const owner = checkOwnership(object, reader.release);
     if (isWorkload(object)) return true;
@@ -62,7 +66,24 @@ function selectProbes(objects: readonly Unstructured[]): Unstructured[] {
   const id = ({ kind, metadata }: Unstructured) => `${kind}/${metadata.name}`;
   const hooks = new Set(objects.filter(isHook).map(id));
   const probes = selectManagedObjects(objects).filter((object) => !survivesUninstall(object) && !hooks.has(id(object)));
-  return probes.sort((a, b) => Number(isWorkload(b)) - Number(isWorkload(a))).slice(0, MAX_PROBES);
+  return probes.sort((a, b) => Number(isWorkload(b)) - Number(isWorkload(a)));
+}
+
+/** Omits what an installation may share with the one that it replaces, such as a ClusterRole or a Role in kube-system. */
+function selectMovingProbes(objects: readonly Unstructured[], namespace: string): Unstructured[] {
+  const probes = selectProbes(objects);
+  const main = probes.some(isWorkload) ? probes.filter(isWorkload) : probes;
+  const namespaced = main.filter(({ metadata }) => metadata.namespace);
+  const local = main.filter(({ metadata }) => metadata.namespace === namespace);
+  return [local, namespaced].find(({ length }) => length > 0) ?? main;
+}
+
+/** Whether both Renders have namespaced objects, but none in the same namespace. */
+export function haveOtherNamespaces(a: readonly Unstructured[], b: readonly Unstructured[]): boolean {
+  const [from, to] = [a, b].map((all) =>
+    new Set(selectProbes(all).flatMap(({ metadata }) => metadata.namespace ?? []))
+  );
+  return from!.size > 0 && to!.size > 0 && from!.isDisjointFrom(to!);
 }
 
 async function readExisting(reader: TargetReader, probes: readonly Unstructured[]): Promise<Unstructured[]> {

@@ -2,10 +2,11 @@ import { groupByRender } from "../../../api/history/mod.ts";
 import type { ReleaseStatus, RenderRow } from "../../../api/mod.ts";
 
 /**
- * `Installing`: an install started but was never fully applied. In the states `New`, `Retired` and `ClusterReplaced`, only
- * the target cluster shows whether the application exists.
+ * `Installing`: an install started but was never fully applied. In the states `New`, `Retired`, `ClusterReplaced` and
+ * `Moved`, only the target cluster shows whether the application exists. `Moved` depends on the new Render, so only
+ * `resolveRender` finds it.
  */
-export type InstallState = "New" | "Installing" | "Installed" | "Retired" | "ClusterReplaced";
+export type InstallState = "New" | "Installing" | "Installed" | "Retired" | "ClusterReplaced" | "Moved";
 
 export function installState(status: ReleaseStatus = {}, isClusterReplaced = false): InstallState {
   const { renderRef, renders = [], interruptedBy } = status;
@@ -15,7 +16,7 @@ export function installState(status: ReleaseStatus = {}, isClusterReplaced = fal
   if (isClusterReplaced) return "ClusterReplaced";
   // renderRef is also unset while an object is being recreated.
   const isFinished = last?.result === "Succeeded" || last?.result === "Suspended";
-  return renderRef === undefined && last?.action === "Install" && !isFinished ? "Installing" : "Installed";
+  return last?.action === "Install" && renderRef !== last.renderRef && !isFinished ? "Installing" : "Installed";
 }
 
 /** Returns the Render with the highest revision. It is not the last one in the list after a rollback. */

@@ -38,7 +38,7 @@ export async function keepGenerated(
   first: Sample,
   second: Sample,
   findEarlier: EarlierObject,
-): Promise<{ objects: Unstructured[]; frozen: string[] }> {
+): Promise<{ objects: Unstructured[]; frozen: string[]; hasEarlier: boolean }> {
   const objects = structuredClone(first.objects) as Unstructured[];
   const findSecond = createCounterpartFinder(second.objects);
   const earlier = new Map<Unstructured, Unstructured | undefined>();
@@ -60,7 +60,7 @@ export async function keepGenerated(
   const candidates = [...earlier.keys()].filter(({ kind }) => kind === "Secret" || kind === "ConfigMap");
   const findCovered = createCoverageFinder(candidates);
   for (const field of fields) updateChecksum(field, findInput, findCovered, earlier);
-  return { objects, frozen };
+  return { objects, frozen, hasEarlier: earlier.values().some(Boolean) };
 }
 
 /** Returns a function that finds the object with the same identity. Hooks with one name are matched by their phases. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { ReleaseStatus } from "../../../shared/api/mod.ts";
-import { rolloutAction } from "./action.ts";
+import type { ReleaseStatus } from "../../api/mod.ts";
+import { decideRolloutKind } from "./rollout_hooks.ts";
 
 type Row = [renderRef: string, action: "Install" | "Upgrade" | "Rollback", result: string];
 
@@ -23,10 +23,10 @@ function action(
     ...(options.applied ? { renderRef: options.applied } : {}),
   } as unknown as ReleaseStatus;
   if (options.retired) status.interruptedBy = "Retirement";
-  return rolloutAction(status, { renderRef, ...(options.pinned ? {} : { digest: "d" }) });
+  return decideRolloutKind(status, undefined, { renderRef, isPinned: options.pinned ?? false }).action;
 }
 
-Deno.test("rolloutAction() returns Install until a Render has been fully applied, and again after a retirement", () => {
+Deno.test("decideRolloutKind() returns Install until a Render has been fully applied, and again after a retirement", () => {
   assert.equal(action([], "a"), "Install");
   assert.equal(action([["a", "Install", "HookFailed"]], "b"), "Install");
   assert.equal(action([["a", "Install", "Failed"]], "b", { applied: "a" }), "Upgrade");
@@ -36,7 +36,7 @@ Deno.test("rolloutAction() returns Install until a Render has been fully applied
   assert.equal(action([["a", "Upgrade", "Succeeded"]], "a", { retired: true }), "Install");
 });
 
-Deno.test("rolloutAction() returns Rollback for a pin, and keeps the action when a failed rollout is retried", () => {
+Deno.test("decideRolloutKind() returns Rollback for a pin, and keeps the action when a failed rollout is retried", () => {
   assert.equal(action([["a", "Install", "Succeeded"]], "b", { applied: "a", pinned: true }), "Rollback");
   assert.equal(action([["a", "Install", "HookFailed"]], "a", { applied: "a" }), "Install");
   assert.equal(action([["b", "Rollback", "Failed"]], "b", { applied: "b", pinned: true }), "Rollback");
