@@ -73,7 +73,7 @@ export async function renderObjects(job: RenderJob, tools: RenderTools): Promise
     const substitute = (located: LocatedObject[]) =>
       variables ? substituteObjects(located, variables, settings.substitute?.strict ?? true, job.unreadable) : located;
     const substituted = substitute(objects);
-    const replaced = replaceImages([...substituted, ...substitute(hooks)], job.images);
+    const replaced = replaceImages([...substituted, ...substitute(hooks)], job.images, job.imagePolicies);
     return {
       ...rest,
       objects: replaced.objects.slice(0, substituted.length),

@@ -545,3 +545,28 @@ Deno.test("invalid entries of spec.images are rejected", async () => {
     await assert.rejects(system.addRelease("web", { spec: { images: [{ ...WEB, ...fields }] } }), message);
   }
 });
+
+Deno.test("variants of one image each get the selection of their own entry, or nothing is applied", async () => {
+  await using f = await Fixture.start();
+  const agent = f.push("agent-2");
+  const client = f.push("client-2");
+  const createFiles = (...tags: string[]) => ({
+    "web/web.yaml": tags.map((tag, i) => f.manifest(`web-${i}`, `${f.image}:${tag}`)).join("---\n"),
+  });
+  const images = ["agent", "client"]
+    .map((name) => ({ ...WEB, name, semver: undefined, pattern: `^${name}-`, order: "Alphabetical" }));
+  await f.system.repository.commit(createFiles("agent-1", "client-1"));
+  await f.system.addRelease("web", { spec: { images } });
+  await f.convoy("sync web --wait");
+  await f.expectRunning(agent, "web-0");
+  await f.expectRunning(client, "web-1");
+  assert.deepEqual((await f.system.release("web")).status!.warnings ?? [], []);
+
+  const swapped = await planChange(f.system, createFiles("client-1", "client-1"));
+  assert.match(JSON.stringify(swapped.releases), /agent-2\S+ -> \S+client-2[^}]+"web-0"/);
+  const ambiguous = await planChange(f.system, createFiles("agent-1", "debug"));
+  assert.match(JSON.stringify(ambiguous.releases), /debug.*replaces","type":"Reject"/);
+  await mergeChange(f.system);
+  assert.match(await f.convoy("sync web --wait", 1), /debug.*replaces/);
+  await f.expectRunning(client, "web-1");
+});

@@ -1,48 +1,120 @@
 /** Writes the selections of followed images to the containers of rendered objects. @module */
+import { RE2JS } from "re2js";
 import type { SelectedImage } from "../../../api/state/mod.ts";
 import { isObject, type JsonValue, stringifyJson } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import type { LocatedObject } from "../common/documents.ts";
-import { createProblem, type RenderProblem } from "../common/error.ts";
+import { createFileError, createProblem, RenderError, type RenderProblem } from "../common/error.ts";
 import { normalizeImageName } from "./image_name.ts";
+import type { FollowedImage } from "../../../api/mod.ts";
+import { findHighestVersion } from "../../../base/semver/mod.ts";
+import { formatNames } from "../../../base/format/mod.ts";
 
 const REFERENCE = /^([^@\s]+?)(?::([\w.-]+))?(?:@(\w+:\w+))?$/;
 /** The `image` fields of a schema or of another Release's values describe no workload of this Release. */
 const WITHOUT_WORKLOADS = /^(apiextensions\.k8s|convoy\.kumodo)\.io\//;
 
-/** Returns the objects with the selected images, and a warning for each entry that has no effect. */
+interface Reference {
+  /** The name as the manifest spells it. */
+  written: string;
+  name: string;
+  tag: string | undefined;
+  digest: string | undefined;
+}
+
+/**
+ * Returns the objects with the selected images, and a warning for each entry that has no effect.
+ * @param policies the entries of `spec.images`
+ * @throws RenderError if it is ambiguous which entry replaces an image
+ */
 export function replaceImages(
   rendered: readonly LocatedObject[],
   images: readonly SelectedImage[] = [],
+  policies: readonly FollowedImage[] = [],
 ): { objects: readonly LocatedObject[]; notes: RenderProblem[] } {
   if (images.length === 0) return { objects: rendered, notes: [] };
-  const used = new Set<SelectedImage>();
-  const replace = (text: string, needsVersion: boolean): string => {
+  const references = new Map<string, Reference>();
+  mapReferences(rendered, (reference) => void references.set(getVariant(reference), reference));
+  const replacements = decideReplacements([...references.values()], images, policies);
+  const objects = mapReferences(rendered, (reference) => {
+    const selected = replacements.get(getVariant(reference));
+    return selected && formatSelection(selected, reference);
+  });
+  const used = new Set(replacements.values());
+  const unused = images.filter((image) => !used.has(image) && !isAssigned(image, objects));
+  return { objects, notes: unused.map((image) => createNote(image, [...used])) };
+}
+
+/** Returns the entry that replaces each variant. No entry replaces two, because they may be different programs. */
+function decideReplacements(
+  references: readonly Reference[],
+  images: readonly SelectedImage[],
+  policies: readonly FollowedImage[],
+): Map<string, SelectedImage> {
+  const replacements = new Map<string, SelectedImage>();
+  for (const reference of references) {
+    const assigned = images.find((image) => hasAssigned(image, reference));
+    if (assigned) replacements.set(getVariant(reference), assigned);
+  }
+  const open = references.filter((reference) => !replacements.has(getVariant(reference)));
+  for (const [name, variants] of Map.groupBy(open, ({ name }) => name)) {
+    const entries = images.filter((image) => getReplacedName(image) === name);
+    if (entries.length === 0) continue;
+    const free = new Set(entries);
+    for (const reference of variants) {
+      // The tag that a single entry replaces may be a placeholder.
+      const [entry, other] = entries.length === 1
+        ? entries
+        : entries.filter((one) => allowsTag(policies.find(({ name }) => name === one.name), reference));
+      if (!entry || other || !free.delete(entry)) throw createAmbiguityError(variants, entries);
+      replacements.set(getVariant(reference), entry);
+    }
+  }
+  return replacements;
+}
+
+function getVariant({ name, tag, digest }: Reference): string {
+  return digest && !tag ? `${name}@${digest}` : `${name}:${tag ?? "latest"}`;
+}
+
+function hasAssigned({ assign = [], image, tag }: SelectedImage, reference: Reference): boolean {
+  return assign.length > 0 && normalizeImageName(image) === reference.name && tag === reference.tag;
+}
+
+function allowsTag(
+  { tag: fixed, pattern, extract, semver }: Partial<FollowedImage> = {},
+  { tag = "latest" }: Reference,
+): boolean {
+  if (fixed !== undefined) return tag === fixed;
+  if (pattern !== undefined && !RE2JS.compile(pattern).matcher(tag).find()) return false;
+  return semver === undefined || extract !== undefined || findHighestVersion([tag], semver) !== undefined;
+}
+
+function formatSelection(selected: SelectedImage, reference: Reference): string {
+  const { image, tag, digest, useDigest = true } = selected;
+  // Any other digest would take precedence over the tag, so it is never preserved.
+  const hasDigest = useDigest || (hasAssigned(selected, reference) && reference.digest === digest);
+  const name = normalizeImageName(image);
+  // Another spelling of the same name would restart the Pods.
+  return `${name === reference.name ? reference.written : name}:${tag}${hasDigest ? `@${digest}` : ""}`;
+}
+
+/** @param map returns undefined to leave the image as it is */
+function mapReferences(
+  objects: readonly LocatedObject[],
+  map: (reference: Reference) => string | undefined,
+): LocatedObject[] {
+  const mapText = (text: string, needsVersion: boolean): string => {
     const [, written, tag, digest] = REFERENCE.exec(text) ?? [];
     if (!written || (needsVersion && !tag && !digest)) return text;
-    const name = normalizeImageName(written);
-    const assigned = images.find((one) =>
-      one.assign?.length && normalizeImageName(one.image) === name && one.tag === tag
-    );
-    const selected = assigned ?? images.find((one) => getReplacedName(one) === name);
-    if (!selected) return text;
-    used.add(selected);
-    // Any other digest would take precedence over the tag, so it is never preserved.
-    const hasDigest = selected.useDigest !== false || (assigned && digest === selected.digest);
-    const followed = normalizeImageName(selected.image);
-    // Another spelling of the same name would restart the Pods.
-    return `${followed === name ? written : followed}:${selected.tag}${hasDigest ? `@${selected.digest}` : ""}`;
+    return map({ written, name: normalizeImageName(written), tag, digest }) ?? text;
   };
-  const objects = rendered.map((located) => {
+  return objects.map((located) => {
     const { apiVersion, spec } = located.object;
     if (!spec || WITHOUT_WORKLOADS.test(apiVersion)) return located;
-    return {
-      ...located,
-      object: { ...located.object, spec: mapImages(spec as JsonValue, "", replace) } as Unstructured,
-    };
+    const object = { ...located.object, spec: mapImages(spec as JsonValue, "", mapText) } as Unstructured;
+    return { ...located, object };
   });
-  const notes = images.filter((image) => !used.has(image) && !isAssigned(image, objects)).map(createNote);
-  return { objects, notes };
 }
 
 function getReplacedName(
@@ -74,9 +146,20 @@ function isAssigned({ assign, tag, digest }: SelectedImage, objects: readonly Lo
   return objects.map(({ object }) => stringifyJson(object)).some((text) => text.includes(tag) || text.includes(digest));
 }
 
-function createNote(image: SelectedImage): RenderProblem {
-  const cause = image.assign?.length
-    ? "no object contains the selected tag or digest: correct its assign"
-    : `no container has the image "${image.replaces ?? image.image}": set its replaces`;
+function createAmbiguityError(variants: readonly Reference[], entries: readonly SelectedImage[]): RenderError {
+  const names = entries.map(({ name }) => name).join(", ");
+  const problem = `cannot match ${formatNames(variants.map(getVariant), 5)} to the entries of spec.images (${names})`;
+  const fix = "give each tag its own entry whose policy alone allows it, use one tag in all containers, " +
+    "or rename the image in the containers that follow an entry and set its replaces";
+  return createFileError("", `${problem}: ${fix}`);
+}
+
+function createNote(image: SelectedImage, used: readonly SelectedImage[]): RenderProblem {
+  const replaced = image.replaces ?? image.image;
+  let cause = `no container has the image "${replaced}": set its replaces`;
+  if (image.assign?.length) cause = "no object contains the selected tag or digest: correct its assign";
+  else if (used.some((other) => normalizeImageName(other.replaces ?? other.image) === getReplacedName(image))) {
+    cause = `every container with the image "${replaced}" has the tag of another entry: correct the tags`;
+  }
   return createProblem("", 0, `spec.images[name=${image.name}] has no effect, because ${cause}, or remove it`);
 }

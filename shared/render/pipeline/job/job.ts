@@ -41,6 +41,8 @@ export interface RenderContext extends DecryptionKeys {
   variables?: readonly Variable[];
   /** The selections of `spec.images`. They take precedence over all values and variables. */
   images?: readonly SelectedImage[] | undefined;
+  /** The entries of `spec.images`. They match the selections to the tags in the manifests, and are in no digest. */
+  imagePolicies?: ReleaseSpec["images"];
   /** Loads the cluster's capabilities. Called only if the chart may use them. If unset, Helm's defaults apply. */
   capabilities?: () => Promise<Capabilities>;
   /** The rollout number, which determines `.Release.Revision`, `IsInstall` and `IsUpgrade`. @default 1 */
@@ -54,12 +56,13 @@ export interface RenderContext extends DecryptionKeys {
 /** Returns the part of the context that follows from the Release itself. */
 export function getRenderDefaults(
   release: Release,
-): Pick<RenderContext, "releaseName" | "namespace" | "ignoresOverlay"> {
+): Pick<RenderContext, "releaseName" | "namespace" | "ignoresOverlay" | "imagePolicies"> {
   const { name, namespace = "default" } = release.metadata;
   return {
     releaseName: name,
     namespace: isHubOnly(release) ? namespace : "default",
     ignoresOverlay: ignoresOverlay(release),
+    imagePolicies: release.spec.images,
   };
 }
 
@@ -75,6 +78,7 @@ interface CommonJob {
 /** The prepared inputs of a render. The digest covers all inputs except lookups and generated values. */
 export type RenderJob =
   & CommonJob
+  & Pick<RenderContext, "imagePolicies">
   & {
     digest: string;
     /** Warnings about files and settings that have no effect. */
@@ -156,7 +160,7 @@ async function createJob(
   const notes = [...findIgnoredSettings(settings, collected), ...type === "Manifests" ? collected.notes : []];
   const { plainInputs } = decryption;
   for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
-  const base = { ...common, secrets, plainInputs, unreadable, notes };
+  const base = { ...common, secrets, plainInputs, unreadable, notes, imagePolicies: context.imagePolicies };
   if (type === "Manifests") {
     const read = [...collected.files, ...collected.jsonnet?.files ?? [], ...collected.postRender?.files ?? []];
     const digest = computeDigest(type, common, read, collected.jsonnet?.paths);
