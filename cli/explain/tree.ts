@@ -32,18 +32,20 @@ export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads
     node.kind === "Pod" && !hookIds.has(entryId(node))
       ? node.images?.filter((image) => !deployed.has(image)) ?? []
       : [];
-  const children = (key: EntryKey): TreeNode[] =>
-    (workloads?.getChildren(key) ?? []).map(toNode)
+  const children = (key: EntryKey, root = key): TreeNode[] =>
+    (workloads?.getChildren(key) ?? []).map((node) => toNode(node, root))
       // A Deployment retains the empty ReplicaSets of earlier revisions.
       .filter((node) => node.kind !== "ReplicaSet" || node.children.length > 0);
-  const toNode = (node: LiveNode): TreeNode => ({
+  const toNode = (node: LiveNode, root: EntryKey): TreeNode => ({
     ...entryKey(node),
     status: node.kind === "Pod" && node.status || "",
     message: [
       ...node.restarts ? [formatCount(node.restarts, "restart")] : [],
       ...listOtherImages(node).map((image) => `image ${image}`),
+      // The message of a built-in workload already has the cause.
+      ...node.cause && root.group.includes(".") ? [node.cause] : [],
     ].join(", "),
-    children: children(node),
+    children: children(node, root),
   });
   const hookStages = (phases: string[]): ReleaseTree["stages"] =>
     phases.map((phase) => ({

@@ -6,7 +6,14 @@
  */
 import { goesToHub, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import type { LiveKey } from "../../api/live/mod.ts";
-import { hasReason, ignoreNotFound, parseApiVersion, type Resource, type Unstructured } from "../../kube/client/mod.ts";
+import {
+  DiscoveryError,
+  hasReason,
+  ignoreNotFound,
+  parseApiVersion,
+  type Resource,
+  type Unstructured,
+} from "../../kube/client/mod.ts";
 import {
   entryId,
   entryKey,
@@ -35,7 +42,7 @@ export interface OwnedObject {
   chain: Unstructured[];
 }
 
-/** The kinds that can be below a root. */
+/** The kinds below a root whose manifests users can read. */
 export const WORKLOADS: readonly Resource[] = [
   "/Pod",
   "/ReplicationController",
@@ -60,7 +67,8 @@ export function findWorkloadResource({ group, kind }: Pick<LiveKey, "group" | "k
 /** Whether an object is a built-in workload, or a custom resource whose operator may create Pods. */
 export function mayOwnPods({ group, kind, namespace }: LiveKey): boolean {
   if (namespace === "") return false;
-  return findWorkloadResource({ group, kind }) !== undefined || group.includes(".") && !group.endsWith(".k8s.io");
+  if (group.endsWith(".k8s.io")) return kind === "Gateway";
+  return group.includes(".") || findWorkloadResource({ group, kind }) !== undefined;
 }
 
 /** Returns the hooks and inventory entries by their `entryId`. */
@@ -88,12 +96,13 @@ export function findOwner(object: Unstructured, release: Release): LiveKey & { u
   // The annotation alone does not count, because a ReplicaSet keeps a copy of it after its Deployment is handed over.
   if (labels?.[OWNER_LABEL] && checkOwnership(object, release) === "other") return undefined;
   const owner = ownerReferences.length === 1 ? ownerReferences[0] : ownerReferences.find((r) => r.controller);
-  if (!owner?.uid) return undefined;
+  // Following an owner means reading it.
+  if (!owner?.uid || owner.kind === "Secret") return undefined;
   const { kind, name, uid } = owner;
   return { group: parseApiVersion(owner.apiVersion).group, kind, namespace, name, uid };
 }
 
-/** Resolves the kind of a root. Returns undefined if the cluster does not serve it. */
+/** Resolves the kind of a root or an owner. Returns undefined if the cluster does not serve it. */
 export async function findResource(target: ReadTarget, root: Omit<Root, "renderRef">): Promise<Resource | undefined> {
   const { group, kind, version } = root;
   return findWorkloadResource(root) ?? (version ? await target.resourceFor({ group, kind, version }) : undefined) ??
@@ -112,16 +121,16 @@ export async function findOwnedObject(
   signal: AbortSignal,
 ): Promise<OwnedObject | undefined> {
   const hasPodOwners = listPodOwners(release, roots).some(({ namespace }) => namespace === key.namespace);
+  if (!roots.has(entryId(key)) && !(hasPodOwners && findWorkloadResource(key))) return undefined;
   const chain: Unstructured[] = [];
   let next: LiveKey & { uid?: string } | undefined = key;
   while (next && chain.length <= MAX_DEPTH) {
     const root = roots.get(entryId(next));
     if (root && chain.length > 0 && !mayOwnPods(root) || !isPathSegment(next.name)) return undefined;
-    const resource: Resource | undefined = root
-      ? await findResource(target, root)
-      : hasPodOwners
-      ? findWorkloadResource(next)
-      : undefined;
+    const resource: Resource | undefined = await findResource(target, root ?? next).catch((error) => {
+      if (root || !(error instanceof DiscoveryError)) throw error;
+      return undefined;
+    });
     if (!resource || resource.namespaced !== (next.namespace !== "")) return undefined;
     const { namespace, name }: LiveKey = next;
     const object: Unstructured | undefined = await ignoreNotFound(
@@ -134,7 +143,8 @@ export async function findOwnedObject(
     if (!object || next.uid !== undefined && next.uid !== object.metadata.uid) return undefined;
     chain.push(object);
     if (root && isOwned(object, release)) return { root, chain };
-    next = findWorkloadResource(next) && findOwner(object, release);
+    // An object that is not a workload counts only as an owner.
+    next = findWorkloadResource(key) && findOwner(object, release);
   }
   return undefined;
 }

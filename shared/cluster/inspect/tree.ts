@@ -4,7 +4,6 @@ import type { LiveKey, LiveNode, LiveTree, Unreadable } from "../../api/live/mod
 import { DiscoveryError, type Resource, type Unstructured } from "../../kube/client/mod.ts";
 import { entryId, entryKey } from "../../status/inventory/mod.ts";
 import { checkOwnership } from "../apply/mod.ts";
-import { OWNER_LABEL } from "../target/mod.ts";
 import { listByNamespace } from "./list.ts";
 import { describeNode } from "./nodes.ts";
 import {
@@ -51,18 +50,24 @@ export async function readTree(
   const found = new Map<string, LiveNode>();
   const children = new Map<string, { node: LiveNode; ownerUid: string }[]>();
   const unreadable: Unreadable[] = [];
+  // In the namespaces of custom resources, `owners` collects one owner of each kind other than the workloads.
+  const operated = new Set(roots.filter((root) => !findWorkloadResource(root)).map(({ namespace }) => namespace));
+  const owners = new Map<string, LiveKey>();
 
   function add(resource: Resource, object: Unstructured): void {
     const id = entryId({ ...resource, ...object.metadata });
     const isAccepted = trustsNames ? checkOwnership(object, release) !== "other" : isOwned(object, release);
     if (rootIds.has(id) && isAccepted) return void found.set(id, describeNode(object, now));
-    const owner = WORKLOADS.includes(resource) && findOwner(object, release);
+    const owner = findOwner(object, release);
     if (!owner) return;
+    if (operated.has(owner.namespace) && !findWorkloadResource(owner)) {
+      owners.set(entryId({ ...owner, name: "" }), owner);
+    }
     const siblings = children.get(entryId(owner)) ?? [];
     children.set(entryId(owner), siblings);
     siblings.push({ node: describeNode(object, now), ownerUid: owner.uid });
   }
-  async function list(resource: Resource, members: readonly Root[], selector: string | undefined): Promise<void> {
+  async function list(resource: Resource, members: readonly LiveKey[], selector?: string): Promise<void> {
     const namespaces = new Set(members.map(({ namespace }) => namespace));
     const options = { ...(selector && { labelSelector: selector }), ...(signal && { signal }) };
     unreadable.push(...await listByNamespace(target.client, resource, namespaces, options, (o) => add(resource, o)));
@@ -73,17 +78,20 @@ export async function readTree(
     return list(resource, members, resource.kind === "Pod" ? labelSelector : undefined);
   }));
   // Most custom resources have no workloads, so only the kinds that an owner reference names are read.
-  const custom = roots.filter((root) => !findWorkloadResource(root) && children.has(entryId(root)));
-  await Promise.all([...Map.groupBy(custom, ({ group, kind }) => `${group}/${kind}`).values()].map(async (members) => {
-    const { group, kind } = members[0]!;
-    const resource = await findResource(target, members[0]!).catch((error) => {
-      if (!(error instanceof DiscoveryError)) throw error;
-      for (const namespace of new Set(members.map((root) => root.namespace))) {
-        unreadable.push({ group, kind, namespace, message: error.message });
-      }
-    });
-    if (resource) await list(resource, members, trustsNames ? undefined : `${OWNER_LABEL}=${release.metadata.uid}`);
-  }));
+  // Each list can add to `owners`, so the loop continues up to the roots.
+  for (let done = 0; done < owners.size;) {
+    const byKind = Map.groupBy([...owners.values()].slice(done), ({ group, kind }) => `${group}/${kind}`);
+    done = owners.size;
+    await Promise.all([...byKind.values()].map(async (members) => {
+      const resource = await findResource(target, members[0]!).catch((error) => {
+        if (!(error instanceof DiscoveryError)) throw error;
+        for (const { group, kind, namespace } of members) {
+          unreadable.push({ group, kind, namespace, message: error.message });
+        }
+      });
+      if (resource?.namespaced) await list(resource, members);
+    }));
+  }
 
   const objects: LiveNode[] = [];
   function visit(node: LiveNode, depth: number): void {

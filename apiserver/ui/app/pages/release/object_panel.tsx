@@ -51,6 +51,8 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
   const view = VIEWS.find((name) => name.toLowerCase() === query) ?? defaultView;
   const isRendered = node !== undefined && !node.parent;
   const offered: Partial<Record<View, boolean>> = { Logs: hasLogs, Difference: !!node?.entry, Desired: isRendered };
+  // Of the objects that an operator creates, only workloads can be read.
+  if (node?.parent && key.group.includes(".")) Object.assign(offered, { Events: false, Live: false });
   const needsObject = view !== "Logs" && view !== "Summary";
   const object = useLive<LiveObject>(needsObject ? { release, subresource: "objects", query: { ...key } } : undefined);
   // Only in a narrow window, where the panel replaces the tree.
