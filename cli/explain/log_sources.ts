@@ -6,6 +6,7 @@ import { UsageError } from "../common/output.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { isUnhealthy, type ReleaseDetails } from "./objects.ts";
 import type { Workloads } from "./workloads.ts";
+import { selectRelevantPods } from "../../shared/api/state/mod.ts";
 
 /** A hook or an object of the Release. */
 export interface PodOwner extends EntryKey {
@@ -70,8 +71,7 @@ export function selectPods(owners: readonly PodOwner[], workloads: Workloads): L
     workloads.getSubtree(owner).filter(({ kind }) => kind === "Pod").map((pod, rank) => ({ pod, rank }))
   );
   const pods = [...new Set(ranked.sort((a, b) => a.rank - b.rank).map(({ pod }) => pod))];
-  const failing = pods.filter(isFailingPod);
-  return failing.length > 0 && owners.some(({ message }) => message) ? failing : pods;
+  return selectRelevantPods(pods, owners.some(({ message }) => message));
 }
 
 /** Returns the containers of each Pod that has one to show. @throws UsageError if no Pod has the named container */
@@ -87,11 +87,6 @@ export function selectContainers(
   if (sources.length > 0) return sources;
   const names = [...new Set(pods.flatMap(listContainers))];
   throw new UsageError(`Cannot find the container "${container}": the Pods have ${formatNames(names, MAX_NAMES)}`);
-}
-
-/** Whether a Pod is neither ready nor completed. The ready Pod of a Job is not healthy until it completes. */
-function isFailingPod({ health, status, containers = [] }: LiveNode): boolean {
-  return health !== "Healthy" && (status === "NotReady" || containers.some(({ ready }) => !ready));
 }
 
 function listContainers({ containers = [] }: LiveNode): string[] {

@@ -6,6 +6,7 @@ import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { formatObjectRef, managedEntries, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { readInventory } from "../preview/compare.ts";
+import { readHookState } from "../../../shared/api/state/mod.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
 
@@ -56,7 +57,7 @@ function findBlockedWaves({ status }: Release, inventory: ReleaseInventory | und
   const waves = status?.waves ?? [];
   const waitsForHook = recordedHooks(inventory).some((hook) =>
     (hook.phase === "PreApply" || hook.phase === "Sync") && hook.renderRef === activeRender(status)?.renderRef &&
-    (hook.state !== "Succeeded" || hook.assessedRun !== hook.run)
+    readHookState(hook).state !== "Succeeded"
   );
   const unfinished = Math.min(...waves.filter((w) => !w.finishedAt).map((w) => w.wave));
   // A wave that has not started waits for something that precedes it, even if no hook is recorded yet.

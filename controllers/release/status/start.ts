@@ -1,7 +1,7 @@
 /** Records the start of an apply, so that a restarted controller continues it. @module */
 import type { Cause, HistoryEntry } from "../../../shared/api/history/mod.ts";
 import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
-import { pickRevisions } from "../../../shared/api/state/mod.ts";
+import { hasDrifted, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { hasSucceeded } from "../../../shared/release/common/queries.ts";
@@ -44,9 +44,7 @@ export function recordStart(
   }
   if (stored) addRender(status, rendered, stored, now);
   recordInputs(status, rendered);
-  const hasDrift = managedEntries(ctx.inventory()).some(({ drift }) =>
-    drift?.state === "Drifted" || drift?.state === "Missing"
-  );
+  const hasDrift = managedEntries(ctx.inventory()).some(hasDrifted);
   const causes = takeCauses(builder, ctx.status, desired, hasDrift);
   if (plan.rollout) openRollout(ctx, builder, desired, causes.shift());
   else if (changesUnfinishedRollout(builder)) continueRollout(builder, causes.shift());

@@ -12,6 +12,7 @@ export * from "./freeze.ts";
 export * from "./inputs.ts";
 export * from "./is_current.ts";
 export * from "./mode.ts";
+export * from "./objects.ts";
 export * from "./overview.ts";
 export * from "./progress.ts";
 export * from "./promotion.ts";

@@ -2,6 +2,7 @@
 import type { HookRecord, InventoryEntry, ReleaseInventory } from "../../api/mod.ts";
 
 export { isObserved, monitoredEntries, toRenderName } from "../../api/mod.ts";
+export { hookObject, isManifestAssessed } from "../../api/state/mod.ts";
 
 /** The list map keys of an inventory entry. `namespace` is empty for cluster-scoped objects. */
 export interface EntryKey {
@@ -46,11 +47,6 @@ export function hookId(hook: HookKey): string {
   return `${hook.phase}|${hook.name}`;
 }
 
-/** Returns the key of a hook's object. The record's name may have a prefix that ends in "/", which is removed. */
-export function hookObject({ name, group = "", kind = "", namespace = "" }: HookRecord): EntryKey {
-  return { group, kind, namespace, name: name.slice(name.lastIndexOf("/") + 1) };
-}
-
 /** Returns only the list map keys of an entry, which every writer must include in its patch. */
 export function entryKey(entry: { group?: string; kind: string; namespace?: string; name: string }): EntryKey {
   return { group: entry.group ?? "", kind: entry.kind, namespace: entry.namespace ?? "", name: entry.name };
@@ -64,11 +60,6 @@ export type ManagedEntry = InventoryEntry & { renderRef: string };
 
 export function managedEntries(inventory: ReleaseInventory | undefined): ManagedEntry[] {
   return (inventory?.inventory ?? []).filter((entry): entry is ManagedEntry => entry.renderRef !== undefined);
-}
-
-/** Reports whether the entry's health state applies to its current manifest. */
-export function isManifestAssessed({ renderRef, assessedRenderRef, unchanged }: InventoryEntry): boolean {
-  return assessedRenderRef === renderRef || unchanged === true;
 }
 
 /** Returns the hook records that the Release controller has not removed. */

@@ -6,7 +6,7 @@ import { findCondition } from "../common/conditions.tsx";
 import type { DiffRequest } from "../common/diff.tsx";
 import { formatObject, formatRevision } from "../common/format.ts";
 import { describeRender } from "../common/renders.ts";
-import { activePin, describeRollbackGap } from "../../../../../shared/api/state/mod.ts";
+import { activePin, describeRollbackGap, hasDrifted } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
 import { ExpirySelect, readExpiry } from "./expiry.tsx";
 import { withFreezeOverride } from "./freeze_override.tsx";
@@ -62,7 +62,7 @@ function hasUnhandledSync({ metadata, status }: Release): boolean {
 
 /** Adds the manual changes that reapplying reverts to the action's preview. */
 function withDrift(action: Action, entries: InventoryEntry[] | undefined): Action {
-  const drift = (entries ?? []).filter(({ drift }) => drift?.state === "Drifted" || drift?.state === "Missing")
+  const drift = (entries ?? []).filter(hasDrifted)
     .map((entry) => `${formatObject(entry)}: ${entry.drift!.fields?.join(", ") ?? "missing"}`);
   const note = !entries
     ? "The affected objects cannot be listed, because the inventory is not available."

@@ -6,8 +6,8 @@ import { Await, Empty } from "../../components/states.tsx";
 import { useQuery } from "../../router.ts";
 import { DiffView, useDiff } from "../common/diff.tsx";
 import { describeRender } from "../common/renders.ts";
-import { isDrifted } from "./entry_state.tsx";
 import { ReleaseDifference } from "./live_difference.tsx";
+import { hasDrifted } from "../../../../../shared/api/state/mod.ts";
 
 const LIVE = "live";
 
@@ -19,7 +19,7 @@ export function CompareRenders(
   const [fromQuery, setFrom] = useQuery("from");
   const [toQuery, setTo] = useQuery("to");
   const previous = all[1]?.renderRef ?? (next && "none");
-  const prefersLive = !fromQuery && (entries?.some(isDrifted) || !previous);
+  const prefersLive = !fromQuery && (entries?.some(hasDrifted) || !previous);
   const to = toQuery || (prefersLive ? LIVE : all[0]?.renderRef);
   const current = (observedSince ? next : activeRender(release.status)) ?? all[0];
   const from = fromQuery || (to === LIVE ? current?.renderRef : previous ?? current?.renderRef);

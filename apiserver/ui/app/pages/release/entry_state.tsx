@@ -1,63 +1,52 @@
-/** Shows the health and drift that the inventory records for an object, and the progress of the waves. @module */
+/** Shows the state of objects and hooks, and the progress of the waves. @module */
 import type { JSX } from "preact";
-import type { HealthState, InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
+import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { withQuery } from "../../router.ts";
 import { Bar } from "../common/layout.tsx";
-import { omitBuiltInRule } from "../../../../../shared/api/state/mod.ts";
+import {
+  listObjectProblems,
+  type ObjectResult,
+  readObjectDrift,
+  readObjectHealth,
+} from "../../../../../shared/api/state/mod.ts";
 
 interface EntryProps {
   entry: InventoryEntry;
   stale: StaleCauses;
 }
 
-export const HEALTH_TONES: Record<HealthState, Tone> = {
+export const STATE_TONES: Record<ObjectResult["state"], Tone> = {
   Healthy: "ok",
+  InSync: "ok",
+  Succeeded: "ok",
+  Pending: "progress",
   Progressing: "progress",
+  Running: "progress",
+  Drifted: "warn",
   Degraded: "bad",
-  Suspended: "paused",
+  Failed: "bad",
   Missing: "bad",
+  Suspended: "paused",
+  Stale: "stale",
   Unknown: "unknown",
 };
-const DRIFT_TONES = { InSync: "ok", Drifted: "warn", Missing: "warn", Unknown: "unknown" } as const;
 
-export const isDrifted = ({ drift }: InventoryEntry): boolean =>
-  drift?.state === "Drifted" || drift?.state === "Missing";
-
-/** Returns 0 for an object without problems, and a higher number for a worse problem. */
-export function severity(entry: InventoryEntry): number {
-  const { state, cause } = entry;
-  if (state === "Degraded" || cause) return 4;
-  if (state === "Missing") return 3;
-  if (isDrifted(entry)) return 2;
-  return state === "Unknown" ? 1 : 0;
+export function describeProblem(entry: InventoryEntry): string {
+  return listObjectProblems(entry).join("\n").replace(" (rule: built-in)", "");
 }
 
-export function describeProblem({ state, message, drift }: InventoryEntry): string {
-  const managers = drift?.changedBy?.map(({ manager }) => manager).join(", ");
-  return [
-    state !== "Healthy" && omitBuiltInRule(message ?? ""),
-    drift?.state === "Drifted" && `Changed${managers ? ` by ${managers}` : ""}: ${drift.fields?.join(", ") ?? ""}`,
-  ].filter(Boolean).join("\n");
+export function ResultBadge({ state, outdated }: ObjectResult): JSX.Element {
+  if (outdated) return <Badge tone="stale" title={outdated.cause}>{state}, was {outdated.state}</Badge>;
+  return <Badge tone={STATE_TONES[state]}>{state}</Badge>;
 }
 
 export function HealthBadge({ entry, stale }: EntryProps): JSX.Element {
-  const { state, assessedRenderRef, renderRef, unchanged } = entry;
-  if (!state) return <Badge tone="unknown">Not checked</Badge>;
-  const cause = stale.Healthy ?? (assessedRenderRef !== renderRef && !unchanged && "Assessed for an earlier Render");
-  if (cause) return <Badge tone="stale" title={cause}>Stale, was {state}</Badge>;
+  const health = readObjectHealth(entry, stale);
   // A workload in a crash loop is Progressing until its deadline.
-  const isStuck = state === "Progressing" && entry.cause;
-  return <Badge tone={isStuck ? "warn" : HEALTH_TONES[state]} title={entry.cause}>{state}</Badge>;
-}
-
-export function DriftBadge({ entry: { drift, renderRef }, stale }: EntryProps): JSX.Element {
-  if (!drift) return <Badge tone="unknown">Not checked</Badge>;
-  const cause = stale.InSync ?? (drift.checkedRenderRef !== renderRef && "Compared with an earlier Render");
-  return cause
-    ? <Badge tone="stale" title={cause}>Stale, was {drift.state}</Badge>
-    : <Badge tone={DRIFT_TONES[drift.state]}>{drift.state}</Badge>;
+  if (health.state === "Progressing" && entry.cause) return <Badge tone="warn" title={entry.cause}>Progressing</Badge>;
+  return <ResultBadge {...health} />;
 }
 
 /** Shows the health and the drift, but reports a missing object only once. */
@@ -66,7 +55,7 @@ export function EntryBadges({ entry, stale }: EntryProps): JSX.Element {
   return (
     <>
       <HealthBadge entry={entry} stale={stale} />
-      {!isMissing && <DriftBadge entry={entry} stale={stale} />}
+      {!isMissing && <ResultBadge {...readObjectDrift(entry, stale)} />}
     </>
   );
 }

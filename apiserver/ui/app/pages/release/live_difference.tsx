@@ -9,10 +9,10 @@ import { Empty, Loading } from "../../components/states.tsx";
 import { formatCount, formatObject } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
-import { isDrifted } from "./entry_state.tsx";
 import { useLive } from "./live_api.ts";
 import { LiveNotices } from "./live_notices.tsx";
 import { formatId, parseId, selectionHref } from "./tree_model.ts";
+import { hasDrifted } from "../../../../../shared/api/state/mod.ts";
 
 interface LiveDiff {
   objects: (LiveKey & LiveDifference)[];
@@ -25,7 +25,7 @@ const OBJECTS_PER_PAGE = 25;
 
 /** Returns the result of the last drift check, which has paths but no values. */
 export function recordedDifference(entry: InventoryEntry): LiveDifference | undefined {
-  if (!isDrifted(entry)) return undefined;
+  if (!hasDrifted(entry)) return undefined;
   const { state, fields = [] } = entry.drift!;
   return state === "Missing" ? { change: "Removed" } : { change: "Changed", fields: fields.map((path) => ({ path })) };
 }
@@ -131,7 +131,7 @@ export function ReleaseDifference(
   if (!diff.data && !diff.error) return <Loading />;
   const byId = new Map(entries.map((entry) => [formatId(entry), entry]));
   const objects = diff.data?.objects ??
-    entries.filter(isDrifted).map((entry) => ({ ...parseId(formatId(entry)), ...recordedDifference(entry)! }));
+    entries.filter(hasDrifted).map((entry) => ({ ...parseId(formatId(entry)), ...recordedDifference(entry)! }));
   const remarks = [
     ...diff.data?.addedFields?.map((added) => ({ ...added, message: describeAdded(added.paths) })) ?? [],
     ...diff.data?.notes ?? [],

@@ -3,22 +3,23 @@ import type { JSX } from "preact";
 import { activeRender, isObserved } from "../../../../../shared/api/browser/mod.ts";
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
-import { describeProblem, HEALTH_TONES, HealthBadge } from "./entry_state.tsx";
-import { HookBadge, hookState } from "./hook_state.tsx";
+import { describeProblem, HealthBadge, ResultBadge, STATE_TONES } from "./entry_state.tsx";
 import type { Live } from "./live_api.ts";
 import type { TreeNode } from "./tree_model.ts";
+import { readHookState, type Staleness } from "../../../../../shared/api/state/mod.ts";
 
 export interface TreeContext {
   release: Release;
-  stale: StaleCauses;
+  /** Why the results in the inventory are stale. */
+  stale: Staleness;
+  releaseStale: Staleness;
   live: Live<LiveTree>;
 }
 
 export function NodeHealth({ node, context }: { node: TreeNode; context: TreeContext }): JSX.Element | null {
   if (node.entry) return <HealthBadge entry={node.entry} stale={context.stale} />;
-  if (node.hook) return <HookBadge hook={node.hook} stale={context.stale.Healthy} />;
+  if (node.hook) return <ResultBadge {...readHookState(node.hook, context.stale)} />;
   const text = node.live?.status ?? node.live?.health;
   if (!text) return null;
   return context.live.isStale
@@ -30,7 +31,7 @@ export function NodeHealth({ node, context }: { node: TreeNode; context: TreeCon
 function selectLiveTone({ live, severity }: TreeNode): Tone {
   if (live?.health === "Progressing" && severity > 2) return "bad";
   if (live?.health === "Healthy" && live.cause) return "warn";
-  return HEALTH_TONES[live?.health ?? "Unknown"];
+  return STATE_TONES[live?.health ?? "Unknown"];
 }
 
 /** Returns the cause of an object's problem, or else what its badge does not show. */
@@ -39,7 +40,7 @@ export function describeNode({ entry, hook, live }: TreeNode, release: Release):
     const isCurrent = entry.renderRef === activeRender(release.status)?.renderRef || isObserved(entry);
     return entry.cause || describeProblem(entry) || (isCurrent ? entry.message ?? "" : "From an earlier Render");
   }
-  if (hook) return hookState(hook) === "Pending" ? "" : hook.message ?? "";
+  if (hook) return readHookState(hook).message;
   if (!live?.containers || live.status === "Succeeded") return live?.cause ?? "";
   const containers = live.containers.filter(({ init }) => !init);
   return live.cause ?? `${containers.filter(({ ready }) => ready).length}/${containers.length} ready`;

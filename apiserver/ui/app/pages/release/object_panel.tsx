@@ -6,8 +6,7 @@ import { Icon } from "../../components/icon.tsx";
 import { Empty, Loading } from "../../components/states.tsx";
 import { navigate, useQuery, withQuery } from "../../router.ts";
 import { Banner } from "../common/layout.tsx";
-import { EntryBadges, isDrifted, severity } from "./entry_state.tsx";
-import { isHookFailing } from "./hook_state.tsx";
+import { EntryBadges } from "./entry_state.tsx";
 import { useLive } from "./live_api.ts";
 import { FieldChanges, ObjectDifference, recordedDifference } from "./live_difference.tsx";
 import { LiveNotices } from "./live_notices.tsx";
@@ -17,6 +16,7 @@ import { ObjectEvents } from "./object_events.tsx";
 import { ObjectSummary } from "./object_summary.tsx";
 import { PodLogs } from "./pod_logs.tsx";
 import { canOwnPods, listPods, parseId, selectionHref, type TreeNode } from "./tree_model.ts";
+import { hasDrifted, isHookFailing, rankProblem } from "../../../../../shared/api/state/mod.ts";
 
 interface PanelProps {
   id: string;
@@ -29,12 +29,12 @@ const VIEWS = ["Summary", "Logs", "Difference", "Events", "Live", "Desired"] as 
 type View = typeof VIEWS[number];
 
 const isFailing = ({ entry, hook, live }: TreeNode): boolean =>
-  entry ? severity(entry) > 2 : hook ? isHookFailing(hook) : live?.cause !== undefined;
+  entry ? rankProblem(entry) > 2 : hook ? isHookFailing(hook) : live?.cause !== undefined;
 
 /** Selects the view that explains the object's problem. */
 function selectDefaultView(node: TreeNode | undefined, hasLogs: boolean): View {
   const { entry } = node ?? {};
-  if (entry && isDrifted(entry) && severity(entry) < 4) return "Difference";
+  if (entry && hasDrifted(entry) && rankProblem(entry) < 4) return "Difference";
   if (entry?.state === "Healthy" && node!.severity === 0 && node!.key.kind !== "Pod") return "Summary";
   return hasLogs ? "Logs" : "Summary";
 }

@@ -5,10 +5,11 @@ import { useViewport, visibleRange } from "../../components/virtual_list.tsx";
 import { navigate } from "../../router.ts";
 import { StateBadge } from "../common/state_badge.tsx";
 import { Time } from "../common/time.tsx";
-import { DriftBadge } from "./entry_state.tsx";
 import { KindIcon } from "./kind_icon.tsx";
 import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { selectionHref, type TreeRow } from "./tree_model.ts";
+import { ResultBadge } from "./entry_state.tsx";
+import { readObjectDrift } from "../../../../../shared/api/state/mod.ts";
 
 interface TreeProps {
   rows: TreeRow[];
@@ -86,7 +87,7 @@ export function ObjectTree({ rows, selected, context, onExpand }: TreeProps): JS
               <span class="kind">Release</span> <strong class="truncate">{release.metadata.name}</strong>
             </span>
           </span>
-          <StateBadge release={release} stale={stale} />
+          <StateBadge release={release} stale={context.releaseStale} />
         </Cells>
       </div>
       <div role="rowgroup" class="tree-body" style={{ height: `${rows.length * ROW_HEIGHT}px` }}>
@@ -165,7 +166,7 @@ function RowContent(
           </span>
         </span>
         <NodeHealth node={node} context={context} />
-        {entry && <DriftBadge entry={entry} stale={context.stale} />}
+        {entry && <ResultBadge {...readObjectDrift(entry, context.stale)} />}
         <span class={`${restarts ? "restarts" : "muted"} ${liveClass}`}>{restarts}</span>
         <span class={`mono truncate ${liveClass}`} title={images.join("\n")}>
           {images.map((image) => image.replace(/^.*\//, "").replace(/(@sha256:.{7}).*/, "$1")).join(", ")}

@@ -16,6 +16,7 @@ import { LiveNotices } from "./live_notices.tsx";
 import { ObjectPanel } from "./object_panel.tsx";
 import { ObjectTree } from "./object_tree.tsx";
 import { buildTree, findWorstProblem, type Inventory, listRows, selectionHref } from "./tree_model.ts";
+import { readInventoryStaleness, readReleaseState } from "../../../../../shared/api/state/mod.ts";
 
 export function Objects(
   { release, inventory, stale }: { release: Release; inventory: Inventory; stale: StaleCauses },
@@ -40,7 +41,12 @@ export function Objects(
   if (tree.nodes.size === 0) {
     return <Empty title="No objects">The Release does not manage any objects at the moment.</Empty>;
   }
-  const context = { release, stale, live };
+  const context = {
+    release,
+    stale: readInventoryStaleness(readReleaseState(release, stale)),
+    releaseStale: stale,
+    live,
+  };
   const isOpen = selected !== "" && selected !== WORST_PROBLEM;
   const isLoading = !isHubOnly(release) && !live.data && !live.error;
   return (

@@ -3,7 +3,18 @@ import type { JSX } from "preact";
 import { describeRemediation } from "../../../../../shared/api/browser/mod.ts";
 import type { LiveKey } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import { describeImages, formatVersionChange, readChart, readImages } from "../../../../../shared/api/state/mod.ts";
+import {
+  describeImages,
+  formatVersionChange,
+  hookObject,
+  isHookFailing,
+  rankProblem,
+  readChart,
+  readHookState,
+  readImages,
+  readInventoryStaleness,
+  readReleaseState,
+} from "../../../../../shared/api/state/mod.ts";
 import type { Loaded, StaleCauses } from "../../api/hooks.ts";
 import { SIGNALS } from "../../components/badge.tsx";
 import { Failure } from "../../components/states.tsx";
@@ -12,8 +23,7 @@ import { Conditions } from "../common/conditions.tsx";
 import { formatObject, formatRenderRef, formatRevision } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
-import { describeProblem, EntryBadges, severity, Waves } from "./entry_state.tsx";
-import { HookBadge, hookKey, isHookFailing } from "./hook_state.tsx";
+import { describeProblem, EntryBadges, ResultBadge, Waves } from "./entry_state.tsx";
 import { Overrides } from "./overrides.tsx";
 import { canOwnPods, type Inventory, selectionHref } from "./tree_model.ts";
 
@@ -27,7 +37,9 @@ export function Overview(
   const { lifecycle } = status;
   return (
     <>
-      {inventory.data && <Problems inventory={inventory.data} stale={stale} />}
+      {inventory.data && (
+        <Problems inventory={inventory.data} stale={readInventoryStaleness(readReleaseState(release, stale))} />
+      )}
       <Conditions object={release} types={SIGNALS} stale={stale} />
       <Overrides release={release} />
       <div class="columns">
@@ -84,7 +96,7 @@ export function Overview(
 function Problems(
   { inventory: { entries, hooks }, stale }: { inventory: Inventory; stale: StaleCauses },
 ): JSX.Element | null {
-  const objects = entries.filter((entry) => severity(entry) > 0).sort((a, b) => severity(b) - severity(a));
+  const objects = entries.filter((entry) => rankProblem(entry) > 0).sort((a, b) => rankProblem(b) - rankProblem(a));
   const failedHooks = hooks.filter(isHookFailing);
   if (objects.length + failedHooks.length === 0) return null;
   return (
@@ -93,9 +105,9 @@ function Problems(
         {failedHooks.map((hook) => (
           <li key={`${hook.phase} ${hook.name}`}>
             <div class="toolbar">
-              <a class="problem-name" href={selectionHref(hookKey(hook))}>{hook.phase} hook {formatObject(hook)}</a>
-              <HookBadge hook={hook} stale={stale.Healthy} />
-              {canOwnPods(hookKey(hook), hook.cause) && <ViewLink object={hookKey(hook)} view="logs" />}
+              <a class="problem-name" href={selectionHref(hookObject(hook))}>{hook.phase} hook {formatObject(hook)}</a>
+              <ResultBadge {...readHookState(hook, stale)} />
+              {canOwnPods(hookObject(hook), hook.cause) && <ViewLink object={hookObject(hook)} view="logs" />}
             </div>
             <p class="message">{hook.message}</p>
           </li>
@@ -105,7 +117,7 @@ function Problems(
             <div class="toolbar">
               <a class="problem-name" href={selectionHref(entry)}>{formatObject(entry)}</a>
               <EntryBadges entry={entry} stale={stale} />
-              {severity(entry) === 4 && canOwnPods(entry, entry.cause) && <ViewLink object={entry} view="logs" />}
+              {rankProblem(entry) === 4 && canOwnPods(entry, entry.cause) && <ViewLink object={entry} view="logs" />}
               {entry.drift?.state === "Drifted" && <ViewLink object={entry} view="difference" />}
             </div>
             <p class="message">{describeProblem(entry)}</p>

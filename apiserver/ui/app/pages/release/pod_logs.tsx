@@ -12,8 +12,9 @@ import { LogViewer } from "./log_viewer.tsx";
 import type { TreeContext } from "./node_state.tsx";
 import { ObjectEvents } from "./object_events.tsx";
 import { describeContainer } from "./object_summary.tsx";
-import { isPreviousRelevant, selectContainer, selectPod } from "./select_log.ts";
+import { isPreviousRelevant, selectContainer } from "./select_log.ts";
 import { listPods, type TreeNode } from "./tree_model.ts";
+import { selectRelevantPods } from "../../../../../shared/api/state/mod.ts";
 
 const select = (changes: Record<string, string>): void => navigate(withQuery(changes), { replace: true });
 
@@ -25,7 +26,9 @@ export function PodLogs({ node, context }: { node: TreeNode | undefined; context
   // The log stays on the screen when another Pod fails, or when its own Pod is deleted.
   const shown = useRef<LiveNode | undefined>(undefined);
   const find = (name: string | undefined) => pods.find((pod) => pod.name === name);
-  shown.current = find(podQuery) ?? find(shown.current?.name) ?? shown.current ?? selectPod(pods, isFailing);
+  const newest = pods.toSorted((a, b) => (b.createdAt ?? "").localeCompare(a.createdAt ?? "", "en"));
+  shown.current = find(podQuery) ?? find(shown.current?.name) ?? shown.current ??
+    selectRelevantPods(newest, isFailing)[0];
   const pod = shown.current;
   if (!pod) {
     if (live.error instanceof MissingPermission) {

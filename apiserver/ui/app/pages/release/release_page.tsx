@@ -3,7 +3,13 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { isHubOnly, monitoredEntries } from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
-import { explainHolds, listConditions, listWarnings, readReleaseState } from "../../../../../shared/api/state/mod.ts";
+import {
+  explainHolds,
+  listConditions,
+  listWarnings,
+  readInventoryStaleness,
+  readReleaseState,
+} from "../../../../../shared/api/state/mod.ts";
 import { type Loaded, useObject, useStale } from "../../api/hooks.ts";
 import { CLUSTERS, GROUP, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { SignalBadge, SIGNALS } from "../../components/badge.tsx";
@@ -80,7 +86,11 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
                 </Await>
               ),
               "Hooks": () => (
-                <Await value={inventory}>{({ hooks }) => <Hooks hooks={hooks} stale={stale.Healthy} />}</Await>
+                <Await value={inventory}>
+                  {({ hooks }) => (
+                    <Hooks hooks={hooks} stale={readInventoryStaleness(readReleaseState(release, stale))} />
+                  )}
+                </Await>
               ),
               "Diff": () => <CompareRenders release={release} entries={inventory.data?.entries} />,
               "History": () => <History release={release} entries={inventory.data?.entries} />,

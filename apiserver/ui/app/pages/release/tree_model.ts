@@ -2,8 +2,7 @@
 import type { LiveKey, LiveNode } from "../../../../../shared/api/live/mod.ts";
 import type { HookRecord, InventoryEntry } from "../../../../../shared/api/mod.ts";
 import { withQuery } from "../../router.ts";
-import { severity } from "./entry_state.tsx";
-import { hookKey, isHookFailing } from "./hook_state.tsx";
+import { hookObject, isHookFailing, rankProblem, readHookState } from "../../../../../shared/api/state/mod.ts";
 
 export interface Inventory {
   entries: InventoryEntry[];
@@ -68,9 +67,9 @@ export function buildTree({ entries, hooks }: Inventory, objects: LiveNode[] = [
     return nodes.get(id)!;
   }
   for (const hook of hooks.toSorted((a, b) => (a.startedAt ?? "").localeCompare(b.startedAt ?? "", "en"))) {
-    Object.assign(add(hookKey(hook)), { hook, severity: isHookFailing(hook) ? 5 : 0 });
+    Object.assign(add(hookObject(hook)), { hook, severity: isHookFailing(hook) ? 5 : 0 });
   }
-  for (const entry of entries) Object.assign(add(entry), { entry, severity: severity(entry) });
+  for (const entry of entries) Object.assign(add(entry), { entry, severity: rankProblem(entry) });
   const byUid = new Map<string, TreeNode>();
   for (const live of objects) {
     const parent = byUid.get(live.ownerUid ?? "");
@@ -119,7 +118,9 @@ export function canOwnPods(key: LiveKey, cause: string | undefined): boolean {
 /** Returns the object that best explains an unhealthy Release or an unfinished rollout. */
 export function findWorstProblem({ roots }: Tree): TreeNode | undefined {
   return roots.find((node) => node.severity > 2) ??
-    roots.find(({ entry, hook }) => hook?.state === "Running" || entry?.state && entry.state !== "Healthy");
+    roots.find(({ entry, hook }) =>
+      hook && readHookState(hook).state === "Running" || entry?.state && entry.state !== "Healthy"
+    );
 }
 
 export interface TreeFilter {
