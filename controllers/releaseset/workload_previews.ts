@@ -5,7 +5,7 @@ import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { releaseName } from "../../shared/releaseset/names.ts";
 import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
 import type { Workload } from "../../shared/releaseset/steps/mod.ts";
-import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
+import type { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
 import { createInstallRequest } from "./install_previews.ts";
 
 interface Manifest extends Pick<Workload, "kind" | "name"> {

@@ -12,7 +12,7 @@ import {
   isSyncHook,
   listArtifact,
   ListedFiles,
-  MissingDependencyCache,
+  type MissingDependencyCache,
   mountRemotes,
   prepareRender,
   type RenderContext,

@@ -4,7 +4,7 @@ import type { SelectedImage } from "../../../api/state/mod.ts";
 import { isObject, type JsonValue, stringifyJson } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import type { LocatedObject } from "../common/documents.ts";
-import { createFileError, createProblem, RenderError, type RenderProblem } from "../common/error.ts";
+import { createFileError, createProblem, type RenderError, type RenderProblem } from "../common/error.ts";
 import { normalizeImageName } from "./image_name.ts";
 import type { FollowedImage } from "../../../api/mod.ts";
 import { findHighestVersion } from "../../../base/semver/mod.ts";
