@@ -27,6 +27,10 @@ const cli = (line: string): Step => (fleet) => fleet.cli(...line.split(" "));
 const edit = (name: string, spec: object, resource: Resource = RELEASES): Step => (fleet) =>
   fleet.convoy.client.patch(resource, { namespace: "default", name }, { type: "merge", body: { spec } });
 const commit = (files: Record<string, string | undefined>): Step => (fleet) => fleet.commit(files);
+const bootstrap: Step = (fleet) => {
+  const { url } = fleet.platform.sources.specs.git as { url: string };
+  return cli(`bootstrap root --git ${url} --branch main --path hub --no-wait`)(fleet);
+};
 const freeze = cli("pause cluster/c1 --freeze --for 1h --reason sale");
 
 async function run(fleet: SimulatedFleet, steps: Step[]): Promise<void> {
@@ -385,8 +389,7 @@ for (const [rule, [spec, files, kept]] of Object.entries(UNINSTALLED)) {
     `an uninstall keeps the same objects everywhere under the rule ${rule}`,
     { ...FILES, ...files, ...hub },
     async (fleet) => {
-      const { url } = fleet.platform.sources.specs.git as { url: string };
-      await run(fleet, [cli(`bootstrap root --git ${url} --branch main --path hub --no-wait`)]);
+      await run(fleet, [bootstrap]);
       const list = (text: string, pattern: RegExp): string[] => (text.match(pattern) ?? []).toSorted();
       assert.deepEqual(list(await plan(fleet, { "hub/web.yaml": undefined }), /(?<=^Keep )\w+/gm), kept);
       await run(fleet, [cli("delete root --yes")]);
@@ -406,3 +409,21 @@ testFleet("a Release names a hub account that Convoy may not impersonate", FILES
     /^NotGranted: .*impersonate spec.hub.serviceAccountName/,
   );
 });
+
+for (const [path, version] of [["web", "1"], ["shop", "-"]] as const) {
+  const hub = { "hub/web.yaml": child("web", {}), "hub/db.yaml": child("db", {}) };
+  const effect = path === "web" ? "keeps the Release that it replaces" : "lets an unrelated Release be removed";
+  testFleet(`a new set that awaits an approval ${effect}`, { ...FILES, ...KUSTOMIZATION, ...hub }, async (fleet) => {
+    await run(fleet, [bootstrap, edit("root", { hub: { maxDelete: 1 } })]);
+    const spec = { ...APPROVAL, template: { spec: inGit(path) } };
+    const change = {
+      "hub/web.yaml": undefined,
+      "hub/app.yaml": manifest("ReleaseSet", "app", { apiVersion: API_VERSION, spec }),
+    };
+    assert.match(await plan(fleet, change, "root"), /^Hold .*ReleaseSet app/m);
+    assert.doesNotMatch(await plan(fleet, change, "app-c1"), /waits for Release root/);
+    await fleet.commit(change);
+    await fleet.expect({ web: `${version} -` }, 45);
+    assert.equal(/Unpruned/.test(await fleet.output("get releases root")), path === "web");
+  });
+}

@@ -195,8 +195,9 @@ function listChanges({ release, rendered, prediction }: EditSource): ManifestCha
 
 function createEdit(source: EditSource, { object, before, after, isDeleted }: ManifestChange, location: string): Edit {
   const { release, prediction, inheritedHolds } = source;
+  const hasHold = isDeleted ? prediction.holds.length > 0 : prediction.isRolloutHeld;
   // The prediction has no holds if the change leaves the Release as it is.
-  const isHeld = prediction.isChanged ? prediction.holds.length > 0 : !followsSource(readReleaseState(release));
+  const isHeld = prediction.isChanged ? hasHold : !followsSource(readReleaseState(release));
   const own = isHeld ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
   const merged = isDeleted ? null : after;
   return {

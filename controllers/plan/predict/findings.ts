@@ -32,7 +32,9 @@ export class Findings {
   }
 
   addHold(message: string | undefined): void {
-    if (message) this.prediction.holds.push(message);
+    if (!message) return;
+    this.prediction.holds.push(message);
+    this.prediction.isRolloutHeld = true;
   }
 
   addNotChecked(object: PlanObject | undefined, message: string, isTransient = false): void {

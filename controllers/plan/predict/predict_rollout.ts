@@ -57,7 +57,7 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   });
   if (!preview) return;
   if (preview.warning) findings.addNotChecked(undefined, preview.warning);
-  for (const hold of preview.holds) findings.addHold(hold);
+  findings.prediction.holds.push(...preview.holds);
   findings.addHold(await findFleetHold(ctx, input, preview.items));
 
   const hooks = listHooks(ctx, input, merged);

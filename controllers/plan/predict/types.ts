@@ -76,6 +76,8 @@ export interface Prediction {
   isChanged: boolean;
   consequences: Consequence[];
   holds: string[];
+  /** Whether a hold concerns more than deletions. */
+  isRolloutHeld?: boolean;
   /** Equal keys mean equal diffs. */
   diff?: PlanDiff & { key: string } | undefined;
   renderRef?: string | undefined;

@@ -1,5 +1,11 @@
 /** Selects, tracks and cleans up the hooks of a rollout. @module */
-import { activeRender, durationMs, type HookRecord, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  appliedRender,
+  durationMs,
+  type HookRecord,
+  type ReleaseInventory,
+} from "../../../shared/api/mod.ts";
 import { type HookPhase, runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { rolloutPhases, selectHooks } from "../../../shared/release/diff/mod.ts";
 import { entryId, formatObjectRef, hookId, recordedHooks } from "../../../shared/status/inventory/mod.ts";
@@ -122,7 +128,7 @@ export async function runFailureHooks(
 }
 
 /**
- * Blocks the first rollout of a Release while its objects belong to another one. Its hooks would otherwise run against that
+ * Blocks a first rollout or a move while the objects belong to another Release. Its hooks would otherwise run against that
  * Release's application before the apply finds the conflict.
  */
 export async function checkOwnershipBeforeHooks(
@@ -130,8 +136,10 @@ export async function checkOwnershipBeforeHooks(
   items: readonly ApplyItem[],
 ): Promise<Blocked | undefined> {
   const { release, status, hooks, peers } = ctx;
-  if (status.renderRef !== undefined || !hooks.some(({ phase }) => phase === "PreApply" || phase === "Sync")) return;
-  if (hasStartedHook(ctx)) return;
+  const isFirst = status.renderRef === undefined && !hasStartedHook(ctx);
+  const applied = appliedRender(status)?.inputs?.release;
+  const isMoving = applied !== undefined && applied !== activeRender(status)?.inputs?.release;
+  if (!(isFirst || isMoving) || !hooks.some(({ phase }) => phase === "PreApply" || phase === "Sync")) return;
   const others = peers.list(release, true);
   const listed = new Set(others.flatMap((peer) => peer.entries().map(entryId)));
   for (const item of items.filter(({ id, object }) => listed.has(id) && !isContainerKind(object))) {

@@ -2,7 +2,7 @@
 import type { Peer, PeerDelayReason } from "../peers/peers.ts";
 import type { Release, ReleaseSet } from "../../api/mod.ts";
 import { activePin, isCurrent, listSteps } from "../../api/state/mod.ts";
-import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
+import { keyOf, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
@@ -15,7 +15,7 @@ import { mightRender, readSourceText } from "./might_render.ts";
 import type { ArtifactStore } from "../../render/artifact/mod.ts";
 import type { ChangeSet, ObjectChange } from "./change_set.ts";
 import { readAwaitedRevision } from "../../api/preview/mod.ts";
-import { RenderStoreError, type StoredRender } from "../../render/pipeline/mod.ts";
+import { RenderStoreError } from "../../render/pipeline/mod.ts";
 import { getInstallPreviews, getInstallRender } from "../diff/mod.ts";
 
 /** The objects that another Release on the same cluster claims. */
@@ -129,12 +129,9 @@ async function findPendingClaims(
   // peer that may take longer delays only the objects that it might render.
   if (overlap === "object" && !isStuck(other)) return { behind: true };
   const reason = isStuck(other) ? getDelayReason(other) : "OtherRevision";
-  const { revision, preview } = readAwaitedRevision(other) ?? {};
-  const set = peers.sets?.findSet(other, release);
-  if (overlap === "ref" && set && preview?.renderRef && peers.sets!.isNewest(set, revision!, release)) {
-    const objects = await loadStoredObjects(preview.renderRef, other, client);
-    if (objects) return { next: claimObjects(other, objects, stale, reason) };
-  }
+  const set = overlap === "ref" ? peers.sets?.findSet(other, release) : undefined;
+  const preview = set && peers.sets!.hasReadSource(set, release) ? await loadSetPreview(client, set, other) : undefined;
+  if (preview) return { next: claimObjects(other, preview.objects, stale, reason) };
   // A working peer that follows another ref may never reach this revision, and must not hold every object indefinitely.
   const followsOtherRef = overlap === "remote" && peers.isUpToDate(peer);
   return { next: { ids: await estimateClaims(ctx, other, stale, followsOtherRef), reason } };
@@ -148,9 +145,9 @@ async function listFutureClaims(ctx: HandoverInputs, stale: readonly ManagedEntr
   const isRelevant = (set: ReleaseSet): boolean => sets!.sharesSource(set, release);
   for (const { set, name, spec } of await sets?.listFutureReleases(release, existing, isRelevant) ?? []) {
     if (spec?.source.chart) continue;
-    const preview = await loadInstallPreview(ctx, set, name);
+    const preview = name && sets!.hasReadSource(set, release) ? await loadSetPreview(client, set, name) : undefined;
     const next: PeerClaims["next"] = preview
-      ? claimObjects(preview.release, preview.render.objects, stale, "NotCreated")
+      ? claimObjects(preview.release, preview.objects, stale, "NotCreated")
       : { ids: await estimateClaims(ctx, spec && { spec } as Release, stale), reason: "NotCreated" };
     claims.push({ name: keyOf(set), ids: [], next });
   }
@@ -164,17 +161,30 @@ async function listFutureClaims(ctx: HandoverInputs, stale: readonly ManagedEntr
   return claims;
 }
 
-/** Returns what a waiting set has rendered for a Release that it has yet to create, if that is from its newest inputs. */
-async function loadInstallPreview(
-  { release, peers, client }: HandoverInputs,
+/**
+ * Returns what a waiting set has rendered from its newest revision for one of its Releases, if it has.
+ * @param member the Release, or its name if the set has yet to create it
+ */
+export async function loadSetPreview(
+  client: KubeClient,
   set: ReleaseSet,
-  name: string | undefined,
-): Promise<{ release: Release; render: StoredRender } | undefined> {
+  member: Release | string,
+): Promise<{ release: Release; objects: readonly Unstructured[] } | undefined> {
+  // Such a preview is not renewed for a new commit.
+  if (set.spec.strategy.commits === "Follow") return undefined;
+  if (typeof member !== "string") {
+    const { revision, preview } = readAwaitedRevision(member) ?? {};
+    if (revision !== set.status?.revision || !preview?.renderRef) return undefined;
+    const objects = await loadStoredObjects(preview.renderRef, member, client);
+    return objects && { release: member, objects };
+  }
   try {
     for (const { pending } of listSteps(set)) {
-      if (!pending?.previewRef || !peers.sets!.isNewest(set, pending.revision, release)) continue;
-      const preview = (await getInstallPreviews(client, set, pending.previewRef)).find((other) => other.name === name);
-      if (preview?.renderRef) return await getInstallRender(client, set, preview.renderRef);
+      if (!pending?.previewRef || pending.revision !== set.status?.revision) continue;
+      const preview = (await getInstallPreviews(client, set, pending.previewRef)).find(({ name }) => name === member);
+      if (!preview?.renderRef) continue;
+      const { release, render: { objects } } = await getInstallRender(client, set, preview.renderRef);
+      return { release, objects };
     }
   } catch (error) {
     if (!(error instanceof RenderStoreError)) throw error;

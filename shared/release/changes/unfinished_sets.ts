@@ -8,7 +8,6 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../../api/mod.ts";
-import { readAwaitedRevision } from "../../api/preview/mod.ts";
 import {
   findClusterStep,
   getRolloutCondition,
@@ -17,11 +16,12 @@ import {
   listSteps,
 } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { createManifestFinder, loadStoredObjects, releaseName } from "../../hub/mod.ts";
+import { createManifestFinder, releaseName } from "../../hub/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ChangeSet } from "./change_set.ts";
+import { loadSetPreview } from "./handover.ts";
 
 export async function waitForUnfinishedSets(
   { release, client, inventory }: Uses<"release" | "client" | "inventory">,
@@ -59,10 +59,12 @@ async function mayNeed(client: KubeClient, set: ReleaseSet, entry: ManagedEntry)
   // Once the set's Releases have the revision, the uninstall hands the objects over.
   if (step.revision === set.status!.revision && step.updated === step.clusters) return false;
   const key = { namespace: entry.namespace, name: releaseName(set.metadata.name, cluster) };
-  const member = await ignoreNotFound(client.get<Release>(RELEASES, key));
-  const awaited = member && readAwaitedRevision(member);
-  if (!member || !awaited?.preview?.renderRef || awaited.revision !== set.status!.revision) return true;
-  const objects = await loadStoredObjects(awaited.preview.renderRef, member, client);
+  const preview = await loadSetPreview(
+    client,
+    set,
+    await ignoreNotFound(client.get<Release>(RELEASES, key)) ?? key.name,
+  );
+  if (!preview) return true;
   const owned = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, entry));
-  return !objects || !owned || managedEntries(owned).map(entryKey).some(createManifestFinder(objects, member));
+  return !owned || managedEntries(owned).map(entryKey).some(createManifestFinder(preview.objects, preview.release));
 }

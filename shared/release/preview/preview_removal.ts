@@ -7,17 +7,20 @@ import { NO_ARTIFACTS, readSurroundings } from "../peers/stored_peers.ts";
 import { activePin } from "../../api/state/mod.ts";
 import { checkAllowEmpty, checkPruneLimit, decidePrune } from "../changes/prune.ts";
 import { previewRemoval, type RemoveContext, type RemoveOptions } from "../changes/removal.ts";
-import { loadLastManifests } from "../../hub/mod.ts";
+import { createManifestFinder, loadLastManifests } from "../../hub/mod.ts";
 import { getGroupVersionKind } from "../../render/pipeline/mod.ts";
 import type { RenderHook } from "../diff/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import type { Denial } from "../../cluster/deletion/mod.ts";
+import { type Denial, field } from "../../cluster/deletion/mod.ts";
 import type { Uses } from "../context.ts";
 import { findClaims } from "../changes/handover.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { previewNamespaceRemoval } from "../changes/namespace.ts";
 import { findSkipReason, isRetired, selectDeleteHooks } from "../changes/delete_hooks.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
+import type { ApplyItem } from "../desired/items.ts";
+import { goesToHub } from "../../api/mod.ts";
+import { equalJson } from "../../base/json/mod.ts";
 
 export interface PrunePreview {
   changes: ChangeSet;
@@ -56,7 +59,16 @@ export async function previewPrune(
   const limit = await checkPruneLimit(ctx, selectEntries(changes, "Delete"), options);
   await addProtections(ctx, changes, options);
   const holds = [...describeWaits(changes).held, ...limit ? [limit.blocked.message] : []];
+  if (selectEntries(changes, "Delete").length > 0) holds.push(...describeEditedSets(input, items));
   return { changes: new Map([...changes, ...limit?.changes ?? []]), holds };
+}
+
+/** What a set still needs is known only once it has rendered its new revision. */
+function describeEditedSets({ release, deployed }: ObjectsInput, items: readonly ApplyItem[]): string[] {
+  const findDeployed = createManifestFinder(deployed, release);
+  return items.filter((item) => item.kind === "ReleaseSet" && goesToHub(release, item.group))
+    .filter((item) => field(item.object, "spec", "strategy") && !equalJson(findDeployed(item), item.object))
+    .map(({ name }) => `Removed objects that ReleaseSet ${name} may still need are deleted once it has finished`);
 }
 
 export interface UninstallPreview {

@@ -199,10 +199,9 @@ export class SetOrder {
     return future.filter(({ set, spec }) => isLower(spec ?? set.spec.template.spec));
   }
 
-  /** Whether the revision of the set has every change up to the newest commit of the Release's source. */
-  isNewest(set: ReleaseSet, revision: string, release: Release): boolean {
-    return set.spec.strategy.commits !== "Follow" && set.status?.revision === revision &&
-      hasReadInputs(this.deps, set) && this.sharesSource(set, release);
+  /** Whether the set's newest revision has every change up to the newest commit of the Release's source. */
+  hasReadSource(set: ReleaseSet, release: Release): boolean {
+    return hasReadInputs(this.deps, set) && this.sharesSource(set, release);
   }
 
   /** Whether a commit or an artifact of the Release's source can change the set. */

@@ -186,3 +186,15 @@ Deno.test("a failed move leaves the old installation alone, and its fix is still
   await system.addRelease("web", { spec: createSpec("b") });
   await expectDeployed(system, "b/web-app", "Install");
 });
+
+Deno.test("a chart that moves onto the objects of another Release runs no hook", async () => {
+  await using system = await startVirtualSystem();
+  await install(system, createSpec("old"));
+  await system.repository.commit({ "other/web.yaml": deployment("web-app", { namespace: "new" }) });
+  await system.addRelease("other", { spec: { createNamespace: {}, render: { targetNamespace: "new" } } });
+  await convoy(system, "sync other --wait");
+  const body = { spec: { render: { targetNamespace: "new" } } };
+  await system.client.patch(RELEASES, (await system.release("web")).metadata, { type: "merge", body });
+  assert.match(await convoy(system, "wait web", [1]), /OwnershipConflict/);
+  assert.deepEqual([...(await list(system, SECRETS)).keys()].filter((key) => key.startsWith("new/")), []);
+});
