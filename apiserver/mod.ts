@@ -1,6 +1,6 @@
 /** The apiserver role, a standalone API server for Convoy's kinds. @module */
 export { apiServerRole, type ApiServerRoleOptions } from "./role.ts";
-export { IDENTITIES, resolveIdentity, TOKEN_IDENTITIES } from "../shared/role/mod.ts";
+export { resolveIdentity } from "../shared/role/mod.ts";
 export { servedKinds } from "./served_kinds.ts";
 export { findRender } from "./convoy/renders/mod.ts";
 export type { RunningApiServer, StartApiServerOptions } from "./startup/contract.ts";

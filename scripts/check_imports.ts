@@ -52,7 +52,7 @@ export function findViolations(files: ReadonlyMap<string, string>): string[] {
       const to = target.split("/");
       const depth = from.findIndex((name, index) => name !== to[index]);
       const parent = from.slice(0, depth).join("/");
-      const isLibrary = file === "controllers/plan/role.ts" && target === PLAN_SOURCES;
+      const isLibrary = file.startsWith("controllers/plan/") && target === PLAN_SOURCES;
       const problem = isLibrary
         ? undefined
         : checkDirection(parent, from[depth]!, to[depth]!) ?? checkSelfContained(file, target) ??

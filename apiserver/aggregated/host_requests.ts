@@ -1,5 +1,6 @@
 /** Serves the few requests outside Convoy's group that the shared web UI needs. @module */
-import { isObject, type JsonObject, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
+import { getObject, getString } from "../../shared/base/json_fields/mod.ts";
+import { type JsonObject, parseJsonObject, stringifyJson } from "../../shared/base/json/mod.ts";
 import type { Logger } from "../../shared/base/runtime/mod.ts";
 import { failure, StatusError, type Transport, type TransportResponse } from "../../shared/kube/client/mod.ts";
 import {
@@ -8,12 +9,10 @@ import {
   type Authorizer,
   badRequest,
   nameErrors,
-  objectField,
   parseRequest,
   type RequestInfo,
   type ServerRequest,
   type ServerResponse,
-  stringField,
 } from "../generic/mod.ts";
 import { HOST_TIMEOUT_MS } from "./core_proxy.ts";
 
@@ -114,8 +113,8 @@ function reviewSelf({ user: { name, ...rest } }: ServerRequest): ServerResponse 
 }
 
 async function reviewOwnAccess({ user, body }: ServerRequest, reviewer: Authorizer): Promise<ServerResponse> {
-  const attributes = objectField(objectField(parseObject(body), "spec"), "resourceAttributes");
-  const read = (name: string): string => stringField(attributes, name);
+  const attributes = getObject(getObject(parseObject(body), "spec"), "resourceAttributes");
+  const read = (name: string): string => getString(attributes, name);
   if (!read("verb") || !read("resource")) {
     throw badRequest("Cannot review access: set spec.resourceAttributes.verb and spec.resourceAttributes.resource");
   }
@@ -136,12 +135,8 @@ async function reviewOwnAccess({ user, body }: ServerRequest, reviewer: Authoriz
 }
 
 function parseObject(body: ServerRequest["body"]): JsonObject {
-  try {
-    const value = parseJson(typeof body === "string" ? body : new TextDecoder().decode(body));
-    if (isObject(value)) return value;
-  } catch {
-    // Reported below.
-  }
+  const value = parseJsonObject(typeof body === "string" ? body : new TextDecoder().decode(body));
+  if (value) return value;
   throw badRequest("Cannot review access: the request body is not a JSON object");
 }
 

@@ -1,9 +1,10 @@
 /** Authenticates the aggregator by its client certificate, and its user by the request headers. @module */
 import { CONFIG_MAPS, type ConfigMap } from "../../shared/api/mod.ts";
 import { createInformer } from "../../shared/kube/client/mod.ts";
-import { asStrings, type UserInfo } from "../generic/mod.ts";
+import type { UserInfo } from "../generic/mod.ts";
 import { type Authenticator, certificateAuthenticator, decodeOrKeep } from "../serving/mod.ts";
 import type { HostContext } from "./context.ts";
+import { asStrings } from "../../shared/base/json_fields/mod.ts";
 
 const KEY = { namespace: "kube-system", name: "extension-apiserver-authentication" };
 

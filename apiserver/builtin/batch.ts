@@ -1,4 +1,5 @@
 /** Defaulting and validation for Job and CronJob. @module */
+import { getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { type FieldError, type KindStrategy, required } from "../generic/mod.ts";
 import {
@@ -9,7 +10,6 @@ import {
   objectAt,
   setDefault,
   setDefaultString,
-  stringIn,
   unsupported,
   validateNonNegative,
 } from "./fields.ts";
@@ -43,8 +43,8 @@ export const job: KindStrategy = {
     const spec = objectAt(object, "spec");
     if (!spec || spec.manualSelector === true) return;
     if (old) return preserveSelector(spec, objectAt(old, "spec"));
-    const uid = stringIn(objectAt(object, "metadata"), "uid");
-    const name = stringIn(objectAt(object, "metadata"), "name");
+    const uid = getString(objectAt(object, "metadata"), "uid");
+    const name = getString(objectAt(object, "metadata"), "name");
     const template = asObject(spec.template);
     const metadata = ensureObject(template, "metadata");
     const labels = ensureObject(metadata, "labels");
@@ -116,10 +116,10 @@ export const cronJob: KindStrategy = {
   validate(object) {
     const spec = objectAt(object, "spec");
     const errors: FieldError[] = [];
-    const schedule = stringIn(spec, "schedule");
+    const schedule = getString(spec, "schedule");
     if (!schedule) errors.push(required("spec.schedule"));
     else errors.push(...validateSchedule(schedule));
-    const policy = stringIn(spec, "concurrencyPolicy");
+    const policy = getString(spec, "concurrencyPolicy");
     if (!["Allow", "Forbid", "Replace"].includes(policy)) {
       errors.push(unsupported("spec.concurrencyPolicy", policy, ["Allow", "Forbid", "Replace"]));
     }

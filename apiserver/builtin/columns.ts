@@ -1,7 +1,8 @@
 /** The `kubectl get` columns of built-in kinds. The server adds the Name column. @module */
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject, JsonValue } from "../../shared/base/json/mod.ts";
 import { convertEvent, isEventView, type PrinterColumn } from "../generic/mod.ts";
-import { asObject, listIn, numberIn, objectAt, objectsIn, stringIn } from "./fields.ts";
+import { asObject, listIn, numberIn, objectAt } from "./fields.ts";
 import {
   formatAge,
   formatEndpoints,
@@ -67,7 +68,7 @@ function count(obj: JsonObject, ...fields: string[]): number {
 
 function templateColumns(getSpec: (obj: JsonObject) => JsonObject | undefined, selector = true): PrinterColumn[] {
   const containers = (obj: JsonObject, field: string) =>
-    objectsIn(getSpec(obj), "containers").map((c) => stringIn(c, field)).join(",");
+    getItems(getSpec(obj), "containers").map((c) => getString(c, field)).join(",");
   const columns = [
     cell("Containers", (obj) => containers(obj, "name")),
     cell("Images", (obj) => containers(obj, "image")),
@@ -89,7 +90,10 @@ const replicaColumns = [
 ];
 
 const bindingColumns = [
-  cell("Role", (obj) => `${stringIn(objectAt(obj, "roleRef"), "kind")}/${stringIn(objectAt(obj, "roleRef"), "name")}`),
+  cell(
+    "Role",
+    (obj) => `${getString(objectAt(obj, "roleRef"), "kind")}/${getString(objectAt(obj, "roleRef"), "name")}`,
+  ),
   age,
   ...wide(
     cell("Users", (obj) => formatSubjects(obj, "User")),
@@ -98,7 +102,7 @@ const bindingColumns = [
   ),
 ];
 
-const webhookColumns = [cell("Webhooks", (obj) => objectsIn(obj, "webhooks").length, "integer"), age];
+const webhookColumns = [cell("Webhooks", (obj) => getItems(obj, "webhooks").length, "integer"), age];
 
 const formatReady = (obj: JsonObject) =>
   `${numberIn(objectAt(obj, "status"), "readyReplicas")}/${numberIn(objectAt(obj, "spec"), "replicas")}`;
@@ -159,7 +163,7 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
     text("Reason", "reason"),
     cell("Object", formatEventObject),
     ...wide(text("Subobject", "involvedObject.fieldPath"), cell("Source", formatEventSource)),
-    cell("Message", (obj) => stringIn(obj, "message").trim()),
+    cell("Message", (obj) => getString(obj, "message").trim()),
     ...wide(
       cell("First Seen", (obj, now) => formatAge(obj.firstTimestamp ?? obj.eventTime, now)),
       // An events.k8s.io Event that occurred only once has no count.
@@ -177,7 +181,7 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
     text("Status", "status.phase"),
     cell("Claim", (obj) => {
       const ref = objectAt(obj, "spec", "claimRef");
-      return ref ? `${stringIn(ref, "namespace")}/${stringIn(ref, "name")}` : "";
+      return ref ? `${getString(ref, "namespace")}/${getString(ref, "name")}` : "";
     }),
     text("StorageClass", "spec.storageClassName"),
     text("VolumeAttributesClass", "spec.volumeAttributesClassName", "<unset>"),
@@ -216,8 +220,8 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
   ],
   "apps/ControllerRevision": [
     cell("Controller", (obj) => {
-      const owner = objectsIn(objectAt(obj, "metadata"), "ownerReferences").find((r) => r.controller === true);
-      return owner ? `${stringIn(owner, "kind").toLowerCase()}.apps/${stringIn(owner, "name")}` : "<none>";
+      const owner = getItems(objectAt(obj, "metadata"), "ownerReferences").find((r) => r.controller === true);
+      return owner ? `${getString(owner, "kind").toLowerCase()}.apps/${getString(owner, "name")}` : "<none>";
     }),
     integer("Revision", "revision"),
     age,
@@ -239,7 +243,7 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
     text("Schedule", "spec.schedule"),
     text("Timezone", "spec.timeZone", "<none>"),
     cell("Suspend", (obj) => objectAt(obj, "spec")?.suspend === true, "boolean"),
-    cell("Active", (obj) => objectsIn(objectAt(obj, "status"), "active").length, "integer"),
+    cell("Active", (obj) => getItems(objectAt(obj, "status"), "active").length, "integer"),
     cell("Last Schedule", (obj, now) => {
       const time = objectAt(obj, "status")?.lastScheduleTime;
       return time ? formatAge(time, now) : "<none>";
@@ -251,17 +255,17 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
     text("Class", "spec.ingressClassName", "<none>"),
     cell(
       "Hosts",
-      (obj) => objectsIn(objectAt(obj, "spec"), "rules").map((r) => stringIn(r, "host") || "*").join(",") || "*",
+      (obj) => getItems(objectAt(obj, "spec"), "rules").map((r) => getString(r, "host") || "*").join(",") || "*",
     ),
     cell(
       "Address",
       (obj) =>
-        objectsIn(objectAt(obj, "status", "loadBalancer"), "ingress").map((i) =>
-          stringIn(i, "ip") || stringIn(i, "hostname")
+        getItems(objectAt(obj, "status", "loadBalancer"), "ingress").map((i) =>
+          getString(i, "ip") || getString(i, "hostname")
         )
           .filter((a) => a).join(","),
     ),
-    cell("Ports", (obj) => objectsIn(objectAt(obj, "spec"), "tls").length > 0 ? "80, 443" : "80"),
+    cell("Ports", (obj) => getItems(objectAt(obj, "spec"), "tls").length > 0 ? "80, 443" : "80"),
     age,
   ],
   "networking.k8s.io/IngressClass": [
@@ -269,7 +273,9 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
     cell("Parameters", (obj) => {
       const p = objectAt(obj, "spec", "parameters");
       return p
-        ? `${stringIn(p, "kind")}${stringIn(p, "apiGroup") ? `.${stringIn(p, "apiGroup")}` : ""}/${stringIn(p, "name")}`
+        ? `${getString(p, "kind")}${getString(p, "apiGroup") ? `.${getString(p, "apiGroup")}` : ""}/${
+          getString(p, "name")
+        }`
         : "<none>";
     }),
     age,
@@ -287,7 +293,7 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
   "autoscaling/HorizontalPodAutoscaler": [
     cell("Reference", (obj) => {
       const ref = objectAt(obj, "spec", "scaleTargetRef");
-      return `${stringIn(ref, "kind")}/${stringIn(ref, "name")}`;
+      return `${getString(ref, "kind")}/${getString(ref, "name")}`;
     }),
     cell("Targets", formatHpaTargets),
     text("MinPods", "spec.minReplicas", "<unset>"),
@@ -325,9 +331,9 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
   "admissionregistration.k8s.io/MutatingWebhookConfiguration": webhookColumns,
   "discovery.k8s.io/EndpointSlice": [
     text("AddressType", "addressType"),
-    cell("Ports", (obj) => objectsIn(obj, "ports").map((p) => String(p.port ?? "*")).join(",") || "<unset>"),
+    cell("Ports", (obj) => getItems(obj, "ports").map((p) => String(p.port ?? "*")).join(",") || "<unset>"),
     cell("Endpoints", (obj) => {
-      const addresses = objectsIn(obj, "endpoints").flatMap((e) => listIn(e, "addresses"));
+      const addresses = getItems(obj, "endpoints").flatMap((e) => listIn(e, "addresses"));
       return addresses.slice(0, 3).map(String).join(",") || "<unset>";
     }),
     age,
@@ -335,14 +341,14 @@ const COLUMNS: Readonly<Record<string, PrinterColumn[]>> = {
   "apiregistration.k8s.io/APIService": [
     cell("Service", (obj) => {
       const ref = objectAt(obj, "spec", "service");
-      return ref ? `${stringIn(ref, "namespace")}/${stringIn(ref, "name")}` : "Local";
+      return ref ? `${getString(ref, "namespace")}/${getString(ref, "name")}` : "Local";
     }),
     cell("Available", (obj) => {
-      const available = objectsIn(objectAt(obj, "status"), "conditions").find((c) => c.type === "Available");
-      const status = stringIn(available, "status") || "Unknown";
-      return status === "True" || !stringIn(available, "reason")
+      const available = getItems(objectAt(obj, "status"), "conditions").find((c) => c.type === "Available");
+      const status = getString(available, "status") || "Unknown";
+      return status === "True" || !getString(available, "reason")
         ? status
-        : `${status} (${stringIn(available, "reason")})`;
+        : `${status} (${getString(available, "reason")})`;
     }),
     age,
   ],

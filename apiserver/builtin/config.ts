@@ -1,5 +1,6 @@
 /** Defaulting and validation for Secret, ConfigMap, Namespace, LimitRange and Node. @module */
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import {
   type FieldError,
   finalizerErrors,
@@ -17,10 +18,8 @@ import {
   immutable,
   invalid,
   objectAt,
-  objectsIn,
   setDefault,
   setDefaultString,
-  stringIn,
   syncLegacyField,
 } from "./fields.ts";
 import { dataKeyErrors } from "./names.ts";
@@ -55,7 +54,7 @@ export const secret: KindStrategy = {
       }
     }
     if (size > MAX_DATA_BYTES) errors.push(tooLongBytes("data", MAX_DATA_BYTES));
-    errors.push(...validateSecretType(stringIn(object, "type"), data, objectAt(object, "metadata", "annotations")));
+    errors.push(...validateSecretType(getString(object, "type"), data, objectAt(object, "metadata", "annotations")));
     if (old) {
       errors.push(...immutable("type", object.type, old.type));
       errors.push(...validateImmutableData(object, old, ["data"]));
@@ -84,7 +83,7 @@ function validateSecretType(type: string, data: JsonObject, annotations: JsonObj
       return missing("tls.crt", "tls.key");
     case "kubernetes.io/service-account-token": {
       const account = "kubernetes.io/service-account.name";
-      return stringIn(annotations, account) ? [] : [required(`metadata.annotations[${account}]`)];
+      return getString(annotations, account) ? [] : [required(`metadata.annotations[${account}]`)];
     }
     default:
       return [];
@@ -155,7 +154,7 @@ export const configMap: KindStrategy = {
 export const namespace: KindStrategy = {
   prepare(object) {
     const metadata = ensureObject(object, "metadata");
-    const name = stringIn(metadata, "name");
+    const name = getString(metadata, "name");
     const labels = metadata && name ? ensureObject(metadata, "labels") : undefined;
     if (labels) labels["kubernetes.io/metadata.name"] = name;
     setDefaultString(ensureObject(object, "status"), "phase", "Active");
@@ -183,8 +182,8 @@ export const namespace: KindStrategy = {
 /** For containers, the default limit falls back to `max`, and the default request to that limit or to `min`. */
 export const limitRange: KindStrategy = {
   prepare(object) {
-    for (const item of objectsIn(objectAt(object, "spec"), "limits")) {
-      if (stringIn(item, "type") !== "Container") continue;
+    for (const item of getItems(objectAt(object, "spec"), "limits")) {
+      if (getString(item, "type") !== "Container") continue;
       const limits = ensureObject(item, "default");
       const requests = ensureObject(item, "defaultRequest");
       if (!limits || !requests) continue;

@@ -1,7 +1,8 @@
 /** Defaulting and validation for both Event APIs. As in kube-apiserver, errors use core/v1 field names. @module */
 import { equalJson, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
+import { getString } from "../../shared/base/json_fields/mod.ts";
 import { convertEvent, type FieldError, type KindStrategy, qualifiedNameErrors, required } from "../generic/mod.ts";
-import { asObject, immutable, invalid, numberIn, objectAt, setDefault, stringIn } from "./fields.ts";
+import { asObject, immutable, invalid, numberIn, objectAt, setDefault } from "./fields.ts";
 
 /** The byte limits for an Event's short fields (reason, action, reportingInstance) and for its message. */
 const MAX_TEXT = 128;
@@ -36,26 +37,26 @@ export const eventsV1Event: KindStrategy = {
 
 /** An Event with an eventTime requires the reporting fields. Other Events must be in their object's namespace. */
 function validateEvent(object: JsonObject, controllerField: string): FieldError[] {
-  const namespace = stringIn(objectAt(object, "metadata"), "namespace");
-  const involved = stringIn(objectAt(object, "involvedObject"), "namespace");
+  const namespace = getString(objectAt(object, "metadata"), "namespace");
+  const involved = getString(objectAt(object, "involvedObject"), "namespace");
   const mismatch = [invalid("involvedObject.namespace", involved, "does not match event.namespace")];
   if (!object.eventTime) {
     const matches = involved === "" ? namespace === "" || namespace === "default" : involved === namespace;
     return matches ? [] : mismatch;
   }
   const errors = involved === "" && namespace !== "default" && namespace !== "kube-system" ? mismatch : [];
-  const controller = stringIn(object, "reportingComponent");
+  const controller = getString(object, "reportingComponent");
   if (controller === "") errors.push(required(controllerField));
   errors.push(...qualifiedNameErrors(controller).map((detail) => invalid(controllerField, controller, detail)));
   for (const field of ["reportingInstance", "action", "reason"]) {
-    if (stringIn(object, field) === "") errors.push(required(field));
+    if (getString(object, field) === "") errors.push(required(field));
     errors.push(...validateLength(object, field, MAX_TEXT));
   }
   return [...errors, ...validateLength(object, "message", MAX_MESSAGE)];
 }
 
 function validateLength(object: JsonObject, field: string, max: number): FieldError[] {
-  const tooLong = new TextEncoder().encode(stringIn(object, field)).length > max;
+  const tooLong = new TextEncoder().encode(getString(object, field)).length > max;
   return tooLong ? [invalid(field, "", `can have at most ${max} characters`)] : [];
 }
 
@@ -70,14 +71,14 @@ function validateSeries(object: JsonObject): FieldError[] {
 
 function validateCreate(object: JsonObject): FieldError[] {
   const errors = object.eventTime ? [] : [required("eventTime")];
-  const type = stringIn(object, "type");
+  const type = getString(object, "type");
   if (type !== "Normal" && type !== "Warning") errors.push(invalid("type", "", `has invalid value: ${type}`));
   const source = objectAt(object, "source");
   const set: [field: string, isSet: boolean][] = [
     ["firstTimestamp", Boolean(object.firstTimestamp)],
     ["lastTimestamp", Boolean(object.lastTimestamp)],
     ["count", numberIn(object, "count") !== 0],
-    ["source", stringIn(source, "component") !== "" || stringIn(source, "host") !== ""],
+    ["source", getString(source, "component") !== "" || getString(source, "host") !== ""],
   ];
   for (const [field, isSet] of set) if (isSet) errors.push(invalid(field, "", "needs to be unset"));
   return errors;
@@ -86,7 +87,7 @@ function validateCreate(object: JsonObject): FieldError[] {
 function validateUpdate(object: JsonObject, old: JsonObject): FieldError[] {
   const checkImmutable = (field: string, value: (obj: JsonObject) => JsonValue, errorField = field) =>
     immutable(errorField, value(object), value(old));
-  const text = (field: string, errorField = field) => checkImmutable(field, (obj) => stringIn(obj, field), errorField);
+  const text = (field: string, errorField = field) => checkImmutable(field, (obj) => getString(obj, field), errorField);
   const time = (field: string) => checkImmutable(field, (obj) => obj[field] ?? null);
   return [
     ...(equalJson(object.series ?? null, old.series ?? null) ? [] : validateSeries(object)),
@@ -112,16 +113,16 @@ function validateUpdate(object: JsonObject, old: JsonObject): FieldError[] {
 function goReference(reference: JsonObject | undefined): JsonValue {
   if (!reference) return null;
   return {
-    Kind: stringIn(reference, "kind"),
-    Namespace: stringIn(reference, "namespace"),
-    Name: stringIn(reference, "name"),
-    UID: stringIn(reference, "uid"),
-    APIVersion: stringIn(reference, "apiVersion"),
-    ResourceVersion: stringIn(reference, "resourceVersion"),
-    FieldPath: stringIn(reference, "fieldPath"),
+    Kind: getString(reference, "kind"),
+    Namespace: getString(reference, "namespace"),
+    Name: getString(reference, "name"),
+    UID: getString(reference, "uid"),
+    APIVersion: getString(reference, "apiVersion"),
+    ResourceVersion: getString(reference, "resourceVersion"),
+    FieldPath: getString(reference, "fieldPath"),
   };
 }
 
 function goSource(source: JsonObject | undefined): JsonValue {
-  return { Component: stringIn(source, "component"), Host: stringIn(source, "host") };
+  return { Component: getString(source, "component"), Host: getString(source, "host") };
 }

@@ -1,5 +1,6 @@
 /** Helpers to read and default JSON fields, and to build field errors worded as in kube-apiserver. @module */
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
+import { getString } from "../../shared/base/json_fields/mod.ts";
 import type { FieldError } from "../generic/mod.ts";
 
 export { forbiddenField as forbidden } from "../generic/mod.ts";
@@ -17,15 +18,6 @@ export function objectAt(object: JsonObject | undefined, ...path: string[]): Jso
 export function listIn(object: JsonObject | undefined, field: string): JsonValue[] {
   const value = object?.[field];
   return Array.isArray(value) ? value : [];
-}
-
-export function objectsIn(object: JsonObject | undefined, field: string): JsonObject[] {
-  return listIn(object, field).filter(isObject);
-}
-
-export function stringIn(object: JsonObject | undefined, field: string): string {
-  const value = object?.[field];
-  return typeof value === "string" ? value : "";
 }
 
 export function numberIn(object: JsonObject | undefined, field: string, fallback = 0): number {
@@ -56,10 +48,10 @@ export function syncLegacyField(
   list: string,
   item: (text: string) => JsonValue,
 ): void {
-  const text = stringIn(object, field);
+  const text = getString(object, field);
   const first = Array.isArray(object[list]) ? object[list][0] : undefined;
   if (text && !equalJson(first, item(text))) object[list] = [item(text)];
-  else if (first !== undefined) object[field] = typeof first === "string" ? first : stringIn(asObject(first), "ip");
+  else if (first !== undefined) object[field] = typeof first === "string" ? first : getString(asObject(first), "ip");
 }
 
 /** Formats a value as kube-apiserver does in validation errors. */

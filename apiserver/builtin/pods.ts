@@ -1,4 +1,5 @@
 /** Defaulting and validation for pod specs. These defaults are not part of the OpenAPI document. @module */
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { type FieldError, required } from "../generic/mod.ts";
 import {
@@ -9,10 +10,8 @@ import {
   listIn,
   notFound,
   objectAt,
-  objectsIn,
   setDefault,
   setDefaultString,
-  stringIn,
   unsupported,
 } from "./fields.ts";
 import { labelErrors, validateName } from "./names.ts";
@@ -39,14 +38,14 @@ export function preparePodSpec(spec: JsonObject): void {
   setDefault(spec, "securityContext", {});
   setDefaultString(spec, "schedulerName", "default-scheduler");
   // serviceAccount is a deprecated alias of serviceAccountName, which takes precedence.
-  const account = stringIn(spec, "serviceAccountName") || stringIn(spec, "serviceAccount");
+  const account = getString(spec, "serviceAccountName") || getString(spec, "serviceAccount");
   if (account) {
     spec.serviceAccountName = account;
     spec.serviceAccount = account;
   }
-  for (const volume of objectsIn(spec, "volumes")) prepareVolume(volume);
+  for (const volume of getItems(spec, "volumes")) prepareVolume(volume);
   for (const field of ["initContainers", "containers", "ephemeralContainers"]) {
-    for (const container of objectsIn(spec, field)) prepareContainer(container);
+    for (const container of getItems(spec, field)) prepareContainer(container);
   }
 }
 
@@ -54,9 +53,9 @@ function prepareContainer(container: JsonObject): void {
   setDefault(container, "resources", {});
   setDefaultString(container, "terminationMessagePath", "/dev/termination-log");
   setDefaultString(container, "terminationMessagePolicy", "File");
-  setDefaultString(container, "imagePullPolicy", defaultPullPolicy(stringIn(container, "image")));
-  for (const port of objectsIn(container, "ports")) setDefaultString(port, "protocol", "TCP");
-  for (const env of objectsIn(container, "env")) {
+  setDefaultString(container, "imagePullPolicy", defaultPullPolicy(getString(container, "image")));
+  for (const port of getItems(container, "ports")) setDefaultString(port, "protocol", "TCP");
+  for (const env of getItems(container, "env")) {
     setDefaultString(objectAt(env, "valueFrom", "fieldRef"), "apiVersion", "v1");
   }
   for (const field of ["livenessProbe", "readinessProbe", "startupProbe"]) {
@@ -90,11 +89,11 @@ function prepareVolume(volume: JsonObject): void {
   }
   setDefault(asObject(volume.hostPath), "type", "");
   const image = asObject(volume.image);
-  setDefaultString(image, "pullPolicy", defaultPullPolicy(stringIn(image, "reference")));
-  const projections = objectsIn(objectAt(volume, "projected"), "sources");
+  setDefaultString(image, "pullPolicy", defaultPullPolicy(getString(image, "reference")));
+  const projections = getItems(objectAt(volume, "projected"), "sources");
   for (const source of projections) setDefault(objectAt(source, "serviceAccountToken"), "expirationSeconds", 3600);
   for (const source of [volume, ...projections]) {
-    for (const item of objectsIn(asObject(source.downwardAPI), "items")) {
+    for (const item of getItems(asObject(source.downwardAPI), "items")) {
       setDefaultString(asObject(item.fieldRef), "apiVersion", "v1");
     }
   }
@@ -114,23 +113,23 @@ export function validatePodSpec(
 ): FieldError[] {
   const errors: FieldError[] = [];
   const volumes = new Set<string>();
-  objectsIn(spec, "volumes").forEach((volume, i) => {
-    const name = stringIn(volume, "name");
+  getItems(spec, "volumes").forEach((volume, i) => {
+    const name = getString(volume, "name");
     if (!name) errors.push(required(`${path}.volumes[${i}].name`));
     else if (volumes.has(name)) errors.push(duplicate(`${path}.volumes[${i}].name`, name));
     else errors.push(...validateName("dns1123Label", `${path}.volumes[${i}].name`, name));
     volumes.add(name);
   });
   for (const claim of claims) volumes.add(claim);
-  const containers = objectsIn(spec, "containers");
+  const containers = getItems(spec, "containers");
   if (containers.length === 0) errors.push(required(`${path}.containers`));
   const names = new Set<string>();
   for (const field of ["containers", "initContainers"]) {
-    objectsIn(spec, field).forEach((container, i) => {
+    getItems(spec, field).forEach((container, i) => {
       errors.push(...validateContainer(container, `${path}.${field}[${i}]`, names, volumes));
     });
   }
-  if (restart.length > 0 && !restart.includes(stringIn(spec, "restartPolicy"))) {
+  if (restart.length > 0 && !restart.includes(getString(spec, "restartPolicy"))) {
     errors.push(
       restart.length === 1
         ? unsupported(`${path}.restartPolicy`, spec?.restartPolicy, restart)
@@ -147,13 +146,13 @@ function validateContainer(
   volumes: Set<string>,
 ): FieldError[] {
   const errors: FieldError[] = [];
-  const name = stringIn(container, "name");
+  const name = getString(container, "name");
   if (!name) errors.push(required(`${path}.name`));
   else if (names.has(name)) errors.push(duplicate(`${path}.name`, name));
   else errors.push(...validateName("dns1123Label", `${path}.name`, name));
   names.add(name);
-  if (!stringIn(container, "image")) errors.push(required(`${path}.image`));
-  objectsIn(container, "ports").forEach((port, i) => {
+  if (!getString(container, "image")) errors.push(required(`${path}.image`));
+  getItems(container, "ports").forEach((port, i) => {
     const number = port.containerPort;
     if (typeof number !== "number" || number === 0) errors.push(required(`${path}.ports[${i}].containerPort`));
     else if (number < 1 || number > 65535) {
@@ -161,24 +160,24 @@ function validateContainer(
         invalid(`${path}.ports[${i}].containerPort`, number, "must be between 1 and 65535, inclusive"),
       );
     }
-    const protocol = stringIn(port, "protocol");
+    const protocol = getString(port, "protocol");
     if (!PROTOCOLS.includes(protocol)) {
       errors.push(unsupported(`${path}.ports[${i}].protocol`, protocol, PROTOCOLS));
     }
   });
-  objectsIn(container, "env").forEach((env, i) => {
-    if (!stringIn(env, "name")) errors.push(required(`${path}.env[${i}].name`));
-    if (stringIn(env, "value") && asObject(env.valueFrom)) {
+  getItems(container, "env").forEach((env, i) => {
+    if (!getString(env, "name")) errors.push(required(`${path}.env[${i}].name`));
+    if (getString(env, "value") && asObject(env.valueFrom)) {
       errors.push(invalid(`${path}.env[${i}].valueFrom`, "", "may not be specified when `value` is not empty"));
     }
   });
-  objectsIn(container, "volumeMounts").forEach((mount, i) => {
-    const volume = stringIn(mount, "name");
+  getItems(container, "volumeMounts").forEach((mount, i) => {
+    const volume = getString(mount, "name");
     if (!volume) errors.push(required(`${path}.volumeMounts[${i}].name`));
     else if (!volumes.has(volume)) {
       errors.push(notFound(`${path}.volumeMounts[${i}].name`, volume));
     }
-    if (!stringIn(mount, "mountPath")) errors.push(required(`${path}.volumeMounts[${i}].mountPath`));
+    if (!getString(mount, "mountPath")) errors.push(required(`${path}.volumeMounts[${i}].mountPath`));
   });
   return errors;
 }
@@ -209,8 +208,8 @@ export function selectorMatches(selector: JsonObject, labels: JsonObject | undef
   for (const [key, value] of Object.entries(objectAt(selector, "matchLabels") ?? {})) {
     if (!labels || !Object.hasOwn(labels, key) || labels[key] !== value) return false;
   }
-  return objectsIn(selector, "matchExpressions").every((e) => {
-    const key = stringIn(e, "key");
+  return getItems(selector, "matchExpressions").every((e) => {
+    const key = getString(e, "key");
     const has = labels !== undefined && Object.hasOwn(labels, key);
     const values = listIn(e, "values");
     switch (e.operator) {

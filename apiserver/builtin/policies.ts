@@ -1,5 +1,6 @@
 /** Defaulting and validation for RBAC, networking, autoscaling, scheduling, Lease and API extension kinds. @module */
 import { equalJson, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import { type FieldError, type KindStrategy, required } from "../generic/mod.ts";
 import {
   asObject,
@@ -9,10 +10,8 @@ import {
   listIn,
   numberIn,
   objectAt,
-  objectsIn,
   setDefault,
   setDefaultString,
-  stringIn,
   unsupported,
 } from "./fields.ts";
 import { validateName } from "./names.ts";
@@ -24,8 +23,8 @@ const RBAC = "rbac.authorization.k8s.io";
 export const roleBinding: KindStrategy = {
   prepare(object) {
     setDefaultString(asObject(object.roleRef), "apiGroup", RBAC);
-    for (const subject of objectsIn(object, "subjects")) {
-      const kind = stringIn(subject, "kind");
+    for (const subject of getItems(object, "subjects")) {
+      const kind = getString(subject, "kind");
       if (kind === "User" || kind === "Group") setDefaultString(subject, "apiGroup", RBAC);
     }
   },
@@ -33,27 +32,27 @@ export const roleBinding: KindStrategy = {
     const errors: FieldError[] = [];
     const ref = asObject(object.roleRef);
     const kinds = object.kind === "ClusterRoleBinding" ? ["ClusterRole"] : ["Role", "ClusterRole"];
-    const group = stringIn(ref, "apiGroup");
+    const group = getString(ref, "apiGroup");
     if (group !== RBAC) errors.push(unsupported("roleRef.apiGroup", group, [RBAC]));
-    if (!kinds.includes(stringIn(ref, "kind"))) errors.push(unsupported("roleRef.kind", ref?.kind ?? "", kinds));
-    if (!stringIn(ref, "name")) errors.push(required("roleRef.name"));
-    else errors.push(...validateName("pathSegment", "roleRef.name", stringIn(ref, "name")));
-    objectsIn(object, "subjects").forEach((subject, i) => {
-      if (!stringIn(subject, "name")) errors.push(required(`subjects[${i}].name`));
-      const kind = stringIn(subject, "kind");
+    if (!kinds.includes(getString(ref, "kind"))) errors.push(unsupported("roleRef.kind", ref?.kind ?? "", kinds));
+    if (!getString(ref, "name")) errors.push(required("roleRef.name"));
+    else errors.push(...validateName("pathSegment", "roleRef.name", getString(ref, "name")));
+    getItems(object, "subjects").forEach((subject, i) => {
+      if (!getString(subject, "name")) errors.push(required(`subjects[${i}].name`));
+      const kind = getString(subject, "kind");
       if (!["ServiceAccount", "User", "Group"].includes(kind)) {
         errors.push(unsupported(`subjects[${i}].kind`, kind, ["Group", "ServiceAccount", "User"]));
       }
-      const apiGroup = stringIn(subject, "apiGroup");
+      const apiGroup = getString(subject, "apiGroup");
       const prefix = `subjects[${i}]`;
       if (kind === "ServiceAccount") {
-        const name = stringIn(subject, "name");
+        const name = getString(subject, "name");
         if (name) errors.push(...validateName("dns1123Subdomain", `${prefix}.name`, name));
         if (apiGroup) errors.push(unsupported(`${prefix}.apiGroup`, apiGroup, [""]));
       } else if ((kind === "User" || kind === "Group") && apiGroup !== RBAC) {
         errors.push(unsupported(`${prefix}.apiGroup`, apiGroup, [RBAC]));
       }
-      if (kind === "ServiceAccount" && !stringIn(subject, "namespace") && object.kind === "ClusterRoleBinding") {
+      if (kind === "ServiceAccount" && !getString(subject, "namespace") && object.kind === "ClusterRoleBinding") {
         errors.push(required(`subjects[${i}].namespace`));
       }
     });
@@ -69,7 +68,7 @@ export const role: KindStrategy = {
   validate(object) {
     const errors: FieldError[] = [];
     const hasItems = (rule: JsonObject, field: string) => listIn(rule, field).length > 0;
-    objectsIn(object, "rules").forEach((rule, i) => {
+    getItems(object, "rules").forEach((rule, i) => {
       const prefix = `rules[${i}]`;
       if (!hasItems(rule, "verbs")) errors.push(required(`${prefix}.verbs`, "verbs must contain at least one value"));
       if (hasItems(rule, "nonResourceURLs")) {
@@ -93,7 +92,7 @@ export const role: KindStrategy = {
       const detail = "at least one clusterRoleSelector required if aggregationRule is non-nil";
       errors.push(required("aggregationRule.clusterRoleSelectors", detail));
     }
-    objectsIn(aggregation, "clusterRoleSelectors").forEach((selector, i) => {
+    getItems(aggregation, "clusterRoleSelectors").forEach((selector, i) => {
       const prefix = `aggregationRule.clusterRoleSelectors[${i}]`;
       const found = validateLabelSelector(selector, prefix);
       if (found.length > 0) errors.push(...found, invalid(prefix, null, "invalid label selector."));
@@ -106,22 +105,22 @@ export const ingress: KindStrategy = {
   validate(object) {
     const spec = objectAt(object, "spec");
     const errors: FieldError[] = [];
-    const rules = objectsIn(spec, "rules");
+    const rules = getItems(spec, "rules");
     if (rules.length === 0 && !asObject(spec?.defaultBackend)) {
       errors.push(invalid("spec", null, "either `defaultBackend` or `rules` must be specified"));
     }
     rules.forEach((rule, i) => {
-      objectsIn(objectAt(rule, "http"), "paths").forEach((path, j) => {
+      getItems(objectAt(rule, "http"), "paths").forEach((path, j) => {
         const prefix = `spec.rules[${i}].http.paths[${j}]`;
-        const type = stringIn(path, "pathType");
+        const type = getString(path, "pathType");
         const types = ["Exact", "ImplementationSpecific", "Prefix"];
         if (!type) errors.push(required(`${prefix}.pathType`, "pathType must be specified"));
         else if (!types.includes(type)) errors.push(unsupported(`${prefix}.pathType`, type, types));
-        if (type !== "ImplementationSpecific" && type && !stringIn(path, "path").startsWith("/")) {
+        if (type !== "ImplementationSpecific" && type && !getString(path, "path").startsWith("/")) {
           errors.push(invalid(`${prefix}.path`, path.path ?? "", "must be an absolute path"));
         }
         const backend = objectAt(path, "backend", "service");
-        if (backend && !stringIn(backend, "name")) errors.push(required(`${prefix}.backend.service.name`));
+        if (backend && !getString(backend, "name")) errors.push(required(`${prefix}.backend.service.name`));
       });
     });
     return errors;
@@ -139,10 +138,10 @@ export const networkPolicy: KindStrategy = {
     const spec = ensureObject(object, "spec");
     if (!spec) return;
     if (listIn(spec, "policyTypes").length === 0) {
-      spec.policyTypes = objectsIn(spec, "egress").length > 0 ? ["Ingress", "Egress"] : ["Ingress"];
+      spec.policyTypes = getItems(spec, "egress").length > 0 ? ["Ingress", "Egress"] : ["Ingress"];
     }
-    for (const rule of [...objectsIn(spec, "ingress"), ...objectsIn(spec, "egress")]) {
-      for (const port of objectsIn(rule, "ports")) setDefaultString(port, "protocol", "TCP");
+    for (const rule of [...getItems(spec, "ingress"), ...getItems(spec, "egress")]) {
+      for (const port of getItems(rule, "ports")) setDefaultString(port, "protocol", "TCP");
     }
   },
 };
@@ -163,7 +162,7 @@ export const horizontalPodAutoscaler: KindStrategy = {
     if (!spec) return;
     setDefault(spec, "minReplicas", 1);
     setDefault(asObject(object.status), "currentMetrics", null);
-    if (objectsIn(spec, "metrics").length === 0) {
+    if (getItems(spec, "metrics").length === 0) {
       spec.metrics = [{
         type: "Resource",
         resource: { name: "cpu", target: { type: "Utilization", averageUtilization: 80 } },
@@ -191,9 +190,9 @@ export const horizontalPodAutoscaler: KindStrategy = {
       errors.push(invalid("spec.maxReplicas", max, "must be greater than or equal to `minReplicas`"));
     }
     for (const field of ["kind", "name"]) {
-      if (!stringIn(objectAt(spec, "scaleTargetRef"), field)) errors.push(required(`spec.scaleTargetRef.${field}`));
+      if (!getString(objectAt(spec, "scaleTargetRef"), field)) errors.push(required(`spec.scaleTargetRef.${field}`));
     }
-    const apiVersion = stringIn(objectAt(spec, "scaleTargetRef"), "apiVersion");
+    const apiVersion = getString(objectAt(spec, "scaleTargetRef"), "apiVersion");
     if (!apiVersion) {
       errors.push(invalid("spec.scaleTargetRef.apiVersion", apiVersion, "apiVersion must specify API group"));
     }
@@ -213,24 +212,24 @@ export const priorityClass: KindStrategy = {
 };
 
 function prepareWebhooks(object: JsonObject, mutating: boolean): void {
-  for (const hook of objectsIn(object, "webhooks")) {
+  for (const hook of getItems(object, "webhooks")) {
     setDefaultString(hook, "failurePolicy", "Fail");
     setDefaultString(hook, "matchPolicy", "Equivalent");
     setDefault(hook, "namespaceSelector", {});
     setDefault(hook, "objectSelector", {});
     setDefault(hook, "timeoutSeconds", 10);
     if (mutating) setDefaultString(hook, "reinvocationPolicy", "Never");
-    for (const rule of objectsIn(hook, "rules")) setDefaultString(rule, "scope", "*");
+    for (const rule of getItems(hook, "rules")) setDefaultString(rule, "scope", "*");
     setDefault(objectAt(hook, "clientConfig", "service"), "port", 443);
   }
 }
 
 function validateWebhooks(object: JsonObject): FieldError[] {
   const errors: FieldError[] = [];
-  objectsIn(object, "webhooks").forEach((hook, i) => {
+  getItems(object, "webhooks").forEach((hook, i) => {
     const prefix = `webhooks[${i}]`;
-    if (!stringIn(hook, "name")) errors.push(required(`${prefix}.name`));
-    const effects = stringIn(hook, "sideEffects");
+    if (!getString(hook, "name")) errors.push(required(`${prefix}.name`));
+    const effects = getString(hook, "sideEffects");
     if (!effects) errors.push(required(`${prefix}.sideEffects`, "must specify one of None, NoneOnDryRun"));
     if (listIn(hook, "admissionReviewVersions").length === 0) {
       errors.push(required(`${prefix}.admissionReviewVersions`, "must specify one of v1, v1beta1"));
@@ -254,7 +253,7 @@ export const customResourceDefinition: KindStrategy = {
   prepare(object) {
     const spec = ensureObject(object, "spec");
     const names = ensureObject(spec, "names");
-    const kind = stringIn(names, "kind");
+    const kind = getString(names, "kind");
     if (kind) {
       setDefaultString(names, "singular", kind.toLowerCase());
       setDefaultString(names, "listKind", `${kind}List`);

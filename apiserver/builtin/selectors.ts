@@ -1,7 +1,8 @@
 /** Validates label selectors with the same rules as k8s.io/apimachinery. @module */
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { type FieldError, labelValueErrors, qualifiedNameErrors, required } from "../generic/mod.ts";
-import { asObject, forbidden, invalid, listIn, objectsIn, stringIn } from "./fields.ts";
+import { asObject, forbidden, invalid, listIn } from "./fields.ts";
 
 export function validateLabelSelector(selector: JsonObject, path: string): FieldError[] {
   const errors: FieldError[] = [];
@@ -10,15 +11,15 @@ export function validateLabelSelector(selector: JsonObject, path: string): Field
     errors.push(...qualifiedNameErrors(key).map((detail) => invalid(field, key, detail)));
     errors.push(...labelValueErrors(String(value)).map((detail) => invalid(field, value, detail)));
   }
-  objectsIn(selector, "matchExpressions").forEach((expression, i) => {
+  getItems(selector, "matchExpressions").forEach((expression, i) => {
     errors.push(...validateExpression(expression, `${path}.matchExpressions[${i}]`));
   });
   return errors;
 }
 
 function validateExpression(expression: JsonObject, path: string): FieldError[] {
-  const operator = stringIn(expression, "operator");
-  const key = stringIn(expression, "key");
+  const operator = getString(expression, "operator");
+  const key = getString(expression, "key");
   const values = listIn(expression, "values");
   const errors: FieldError[] = [];
   if (operator === "In" || operator === "NotIn") {

@@ -1,6 +1,7 @@
 /** Allocates the IP families, cluster IPs and node ports of a Service like an IPv4-only kube-apiserver. @module */
 import { equalJson, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
-import { asObject, listIn, numberIn, objectAt, objectsIn, setDefault, stringIn } from "./fields.ts";
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
+import { asObject, listIn, numberIn, objectAt, setDefault } from "./fields.ts";
 
 /** Allocates addresses in place. An update preserves omitted values and drops those that the new type does not use. */
 export function allocateServiceAddresses(object: JsonObject, old: JsonObject | undefined): void {
@@ -22,19 +23,19 @@ export function allocateServiceAddresses(object: JsonObject, old: JsonObject | u
 
 /** Reports whether a Service is reachable from outside the cluster and so has an external traffic policy. */
 export function isExternal(spec: JsonObject): boolean {
-  return hasNodePorts(spec) || stringIn(spec, "type") === "ClusterIP" && listIn(spec, "externalIPs").length > 0;
+  return hasNodePorts(spec) || getString(spec, "type") === "ClusterIP" && listIn(spec, "externalIPs").length > 0;
 }
 
 function hasAddress(spec: JsonObject): boolean {
-  return stringIn(spec, "type") !== "ExternalName";
+  return getString(spec, "type") !== "ExternalName";
 }
 
 function hasNodePorts(spec: JsonObject): boolean {
-  return ["NodePort", "LoadBalancer"].includes(stringIn(spec, "type"));
+  return ["NodePort", "LoadBalancer"].includes(getString(spec, "type"));
 }
 
 function hasHealthPort(spec: JsonObject): boolean {
-  return stringIn(spec, "type") === "LoadBalancer" && stringIn(spec, "externalTrafficPolicy") === "Local";
+  return getString(spec, "type") === "LoadBalancer" && getString(spec, "externalTrafficPolicy") === "Local";
 }
 
 /** Preserves allocated values that an update omits, so that the original manifest can be submitted again. */
@@ -47,9 +48,9 @@ function preserveAllocations(spec: JsonObject, oldSpec: JsonObject): void {
   }
   if (hasNodePorts(spec) && hasNodePorts(oldSpec)) {
     const requested = takenPorts(spec);
-    const byName = new Map(objectsIn(oldSpec, "ports").map((p) => [stringIn(p, "name"), numberIn(p, "nodePort")]));
-    for (const port of objectsIn(spec, "ports")) {
-      const before = byName.get(stringIn(port, "name"));
+    const byName = new Map(getItems(oldSpec, "ports").map((p) => [getString(p, "name"), numberIn(p, "nodePort")]));
+    for (const port of getItems(spec, "ports")) {
+      const before = byName.get(getString(port, "name"));
       if (!port.nodePort && before && !requested.has(before)) port.nodePort = before;
     }
   }
@@ -60,11 +61,11 @@ function preserveAllocations(spec: JsonObject, oldSpec: JsonObject): void {
 
 /** Derives `clusterIPs` from `clusterIP` for older clients that set only the singular field. */
 function syncAddresses(spec: JsonObject, oldSpec: JsonObject | undefined): void {
-  const clusterIP = stringIn(spec, "clusterIP");
+  const clusterIP = getString(spec, "clusterIP");
   const clusterIPs = listIn(spec, "clusterIPs");
   if (!oldSpec) {
     if (clusterIP && clusterIPs.length === 0) spec.clusterIPs = [clusterIP];
-  } else if (clusterIP !== stringIn(oldSpec, "clusterIP") && equalJson(clusterIPs, listIn(oldSpec, "clusterIPs"))) {
+  } else if (clusterIP !== getString(oldSpec, "clusterIP") && equalJson(clusterIPs, listIn(oldSpec, "clusterIPs"))) {
     if (clusterIP) spec.clusterIPs = [clusterIP];
     else delete spec.clusterIPs;
   }
@@ -98,13 +99,13 @@ function setNodePorts(object: JsonObject, spec: JsonObject): void {
   // Disabling node port allocation does not remove explicitly requested node ports.
   if (spec.type === "LoadBalancer" && spec.allocateLoadBalancerNodePorts === false) return;
   const taken = takenPorts(spec);
-  for (const port of objectsIn(spec, "ports")) {
+  for (const port of getItems(spec, "ports")) {
     if (!port.nodePort) port.nodePort = allocatePort(object, String(port.port), taken);
   }
 }
 
 function takenPorts(spec: JsonObject): Set<JsonValue> {
-  return new Set([...objectsIn(spec, "ports").map((p) => p.nodePort ?? 0), spec.healthCheckNodePort ?? 0]);
+  return new Set([...getItems(spec, "ports").map((p) => p.nodePort ?? 0), spec.healthCheckNodePort ?? 0]);
 }
 
 /** Derives a node port from the Service name and `purpose`, skipping the ports in `taken`, and adds it to `taken`. */
@@ -125,7 +126,7 @@ function dropUnused(object: JsonObject, spec: JsonObject, oldSpec: JsonObject): 
   }
   if (hasNodePorts(oldSpec) && !hasNodePorts(spec)) {
     const before = takenPorts(oldSpec);
-    const ports = objectsIn(spec, "ports");
+    const ports = getItems(spec, "ports");
     if (ports.every((p) => before.has(p.nodePort ?? 0) || !p.nodePort)) {
       for (const port of ports) delete port.nodePort;
     }
@@ -141,7 +142,7 @@ function dropUnused(object: JsonObject, spec: JsonObject, oldSpec: JsonObject): 
 
 function getServiceKey(object: JsonObject): string {
   const metadata = objectAt(object, "metadata");
-  return `${stringIn(metadata, "namespace")}/${stringIn(metadata, "name")}`;
+  return `${getString(metadata, "namespace")}/${getString(metadata, "name")}`;
 }
 
 /** Computes a 32-bit FNV-1a hash. Hashing makes allocations repeatable, including in dry runs. */

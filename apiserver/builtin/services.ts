@@ -1,5 +1,6 @@
 /** Defaulting and validation for Service, Endpoints and EndpointSlice. @module */
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import { type FieldError, type KindStrategy, required } from "../generic/mod.ts";
 import {
   duplicate,
@@ -7,10 +8,8 @@ import {
   invalid,
   numberIn,
   objectAt,
-  objectsIn,
   setDefault,
   setDefaultString,
-  stringIn,
   unsupported,
 } from "./fields.ts";
 import { validateName } from "./names.ts";
@@ -29,15 +28,15 @@ export const service: KindStrategy = {
     else if (!objectAt(spec, "sessionAffinityConfig", "clientIP")?.timeoutSeconds) {
       spec.sessionAffinityConfig = { clientIP: { timeoutSeconds: 10800 } };
     }
-    for (const port of objectsIn(spec, "ports")) {
+    for (const port of getItems(spec, "ports")) {
       setDefaultString(port, "protocol", "TCP");
       if (!port.targetPort) port.targetPort = port.port ?? 0;
     }
-    const type = stringIn(spec, "type");
+    const type = getString(spec, "type");
     if (isExternal(spec)) setDefaultString(spec, "externalTrafficPolicy", "Cluster");
     if (type !== "ExternalName") setDefaultString(spec, "internalTrafficPolicy", "Cluster");
     if (type === "LoadBalancer") setDefault(spec, "allocateLoadBalancerNodePorts", true);
-    for (const ingress of objectsIn(objectAt(object, "status", "loadBalancer"), "ingress")) {
+    for (const ingress of getItems(objectAt(object, "status", "loadBalancer"), "ingress")) {
       if (type === "LoadBalancer" && ingress.ip) setDefaultString(ingress, "ipMode", "VIP");
     }
   },
@@ -49,17 +48,17 @@ export const service: KindStrategy = {
 };
 
 function validatePorts(spec: JsonObject | undefined): FieldError[] {
-  const ports = objectsIn(spec, "ports");
-  const headless = stringIn(spec, "clusterIP") === "None";
+  const ports = getItems(spec, "ports");
+  const headless = getString(spec, "clusterIP") === "None";
   if (ports.length === 0) {
-    return headless || stringIn(spec, "type") === "ExternalName" ? [] : [required("spec.ports")];
+    return headless || getString(spec, "type") === "ExternalName" ? [] : [required("spec.ports")];
   }
   const errors: FieldError[] = [];
   const names = new Set<string>();
   const pairs = new Set<string>();
   ports.forEach((port, i) => {
     const path = `spec.ports[${i}]`;
-    const name = stringIn(port, "name");
+    const name = getString(port, "name");
     if (!name && ports.length > 1) errors.push(required(`${path}.name`));
     else if (name && names.has(name)) errors.push(duplicate(`${path}.name`, name));
     else if (name) errors.push(...validateName("dns1123Label", `${path}.name`, name));
@@ -72,7 +71,7 @@ function validatePorts(spec: JsonObject | undefined): FieldError[] {
     if (typeof target === "number" && (target < 1 || target > 65535)) {
       errors.push(invalid(`${path}.targetPort`, target, "must be between 1 and 65535, inclusive"));
     }
-    const protocol = stringIn(port, "protocol");
+    const protocol = getString(port, "protocol");
     if (!PROTOCOLS.includes(protocol)) errors.push(unsupported(`${path}.protocol`, protocol, PROTOCOLS));
     const pair = `${number}/${protocol}`;
     if (pairs.has(pair)) errors.push(duplicate(path, { port: number, protocol }));
@@ -82,40 +81,42 @@ function validatePorts(spec: JsonObject | undefined): FieldError[] {
 }
 
 function validateType(spec: JsonObject | undefined): FieldError[] {
-  const type = stringIn(spec, "type");
+  const type = getString(spec, "type");
   if (!TYPES.includes(type)) return [unsupported("spec.type", type, TYPES)];
-  if (type === "ExternalName" && !stringIn(spec, "externalName")) return [required("spec.externalName")];
-  if (type === "LoadBalancer" && stringIn(spec, "clusterIP") === "None") {
+  if (type === "ExternalName" && !getString(spec, "externalName")) return [required("spec.externalName")];
+  if (type === "LoadBalancer" && getString(spec, "clusterIP") === "None") {
     return [invalid("spec.clusterIPs[0]", "None", "may not be set to 'None' for LoadBalancer services")];
   }
   return [];
 }
 
 function validateAddresses(spec: JsonObject | undefined, old: JsonObject | undefined): FieldError[] {
-  if (!spec || !old || stringIn(old, "type") === "ExternalName" || stringIn(spec, "type") === "ExternalName") return [];
+  if (!spec || !old || getString(old, "type") === "ExternalName" || getString(spec, "type") === "ExternalName") {
+    return [];
+  }
   return equalJson(spec.clusterIPs ?? null, old.clusterIPs ?? null) &&
-      stringIn(spec, "clusterIP") === stringIn(old, "clusterIP")
+      getString(spec, "clusterIP") === getString(old, "clusterIP")
     ? []
     : [invalid("spec.clusterIPs[0]", spec.clusterIPs ?? null, "may not change once set")];
 }
 
 export const endpoints: KindStrategy = {
   prepare(object) {
-    for (const subset of objectsIn(object, "subsets")) {
-      for (const port of objectsIn(subset, "ports")) setDefaultString(port, "protocol", "TCP");
+    for (const subset of getItems(object, "subsets")) {
+      for (const port of getItems(subset, "ports")) setDefaultString(port, "protocol", "TCP");
     }
   },
 };
 
 export const endpointSlice: KindStrategy = {
   prepare(object) {
-    for (const port of objectsIn(object, "ports")) {
+    for (const port of getItems(object, "ports")) {
       setDefault(port, "name", "");
       setDefaultString(port, "protocol", "TCP");
     }
   },
   validate(object) {
-    const type = stringIn(object, "addressType");
+    const type = getString(object, "addressType");
     return type ? [] : [required("addressType")];
   },
 };

@@ -1,10 +1,11 @@
 /** The per-kind write behavior of kube-apiserver 1.36 that its OpenAPI document does not describe. @module */
+import { getItems } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject, JsonValue } from "../../shared/base/json/mod.ts";
 import type { KindDefinition } from "../generic/mod.ts";
 import { cronJob, job } from "./batch.ts";
 import { configMap, limitRange, namespace, node, secret } from "./config.ts";
 import { event, eventsV1Event } from "./events.ts";
-import { asObject, objectsIn, setDefault } from "./fields.ts";
+import { asObject, setDefault } from "./fields.ts";
 import * as policies from "./policies.ts";
 import { endpoints, endpointSlice, service } from "./services.ts";
 import { csiDriver, persistentVolume, persistentVolumeClaim, storageClass } from "./volumes.ts";
@@ -118,7 +119,7 @@ function setStatusDefaults(object: JsonObject, { conditionTimes, zeros }: Status
   const status = asObject(object.status);
   if (!status) return;
   for (const [field, value] of zeros) setDefault(status, field, structuredClone(value));
-  for (const condition of objectsIn(status, "conditions")) {
+  for (const condition of getItems(status, "conditions")) {
     for (const field of conditionTimes) setDefault(condition, field, null);
   }
 }

@@ -1,5 +1,6 @@
 /** Defaulting and validation for PersistentVolume, PersistentVolumeClaim, StorageClass and CSIDriver. @module */
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
+import { getString } from "../../shared/base/json_fields/mod.ts";
 import { type KindStrategy, required } from "../generic/mod.ts";
 import {
   asObject,
@@ -10,7 +11,6 @@ import {
   objectAt,
   setDefault,
   setDefaultString,
-  stringIn,
   unsupported,
 } from "./fields.ts";
 
@@ -63,7 +63,7 @@ export const persistentVolumeClaim: KindStrategy = {
     }
     const oldSpec = objectAt(old, "spec");
     if (spec && oldSpec) {
-      const bound = stringIn(objectAt(old, "status"), "phase") === "Bound";
+      const bound = getString(objectAt(old, "status"), "phase") === "Bound";
       const immutableFields = (s: typeof spec) => {
         const out = { ...s };
         if (bound) delete out.volumeAttributesClassName;
@@ -90,7 +90,7 @@ export const storageClass: KindStrategy = {
     setDefaultString(object, "volumeBindingMode", "Immediate");
   },
   validate(object, old) {
-    if (!stringIn(object, "provisioner")) return [required("provisioner")];
+    if (!getString(object, "provisioner")) return [required("provisioner")];
     if (!old) return [];
     const errors = ["parameters", "provisioner", "reclaimPolicy"].filter((f) =>
       !equalJson(object[f] ?? null, old[f] ?? null)

@@ -1,5 +1,6 @@
 /** Defaulting and validation for Pods and the long-running workload kinds. @module */
 import { equalJson, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
+import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import { type FieldError, type KindStrategy, required } from "../generic/mod.ts";
 import {
   asObject,
@@ -9,10 +10,8 @@ import {
   invalid,
   listIn,
   objectAt,
-  objectsIn,
   setDefault,
   setDefaultString,
-  stringIn,
   syncLegacyField,
   validateNonNegative,
 } from "./fields.ts";
@@ -22,7 +21,7 @@ function validateSelector(spec: JsonObject | undefined, kind: string): FieldErro
   const selector = asObject(spec?.selector);
   if (!selector) return [required("spec.selector")];
   const labels = objectAt(selector, "matchLabels");
-  if (Object.keys(labels ?? {}).length === 0 && objectsIn(selector, "matchExpressions").length === 0) {
+  if (Object.keys(labels ?? {}).length === 0 && getItems(selector, "matchExpressions").length === 0) {
     return [invalid("spec.selector", selector, `empty selector is invalid for ${kind}`)];
   }
   return [];
@@ -38,7 +37,7 @@ function prepareUpdateStrategy(strategy: JsonObject | undefined, maxUnavailable:
 
 function validateWorkload(object: JsonObject, old: JsonObject | undefined, kind: string): FieldError[] {
   const spec = objectAt(object, "spec");
-  const claims = objectsIn(spec, "volumeClaimTemplates").map((c) => stringIn(objectAt(c, "metadata"), "name"));
+  const claims = getItems(spec, "volumeClaimTemplates").map((c) => getString(objectAt(c, "metadata"), "name"));
   const errors = [
     ...validateNonNegative(spec, "replicas", "minReadySeconds", "revisionHistoryLimit", "progressDeadlineSeconds"),
     ...validateSelector(spec, kind),
@@ -68,7 +67,7 @@ export const deployment: KindStrategy = {
     const spec = objectAt(object, "spec");
     const errors = validateWorkload(object, old, "deployment");
     const strategy = objectAt(spec, "strategy");
-    if (stringIn(strategy, "type") === "Recreate" && asObject(strategy?.rollingUpdate)) {
+    if (getString(strategy, "type") === "Recreate" && asObject(strategy?.rollingUpdate)) {
       errors.push(
         forbidden("spec.strategy.rollingUpdate", "may not be specified when strategy `type` is 'Recreate'"),
       );
@@ -107,7 +106,7 @@ export const statefulSet: KindStrategy = {
     setDefaultString(retention, "whenDeleted", "Retain");
     setDefaultString(retention, "whenScaled", "Retain");
     preparePodTemplate(asObject(spec.template));
-    for (const claim of objectsIn(spec, "volumeClaimTemplates")) {
+    for (const claim of getItems(spec, "volumeClaimTemplates")) {
       claim.apiVersion = "v1";
       claim.kind = "PersistentVolumeClaim";
       setDefaultString(ensureObject(claim, "spec"), "volumeMode", "Filesystem");
@@ -154,7 +153,7 @@ export const daemonSet: KindStrategy = {
     const metadata = ensureObject(object, "metadata");
     const annotations = ensureObject(metadata, "annotations");
     if (!annotations) return;
-    const generation = Number(stringIn(objectAt(old, "metadata", "annotations"), TEMPLATE_GENERATION)) || 0;
+    const generation = Number(getString(objectAt(old, "metadata", "annotations"), TEMPLATE_GENERATION)) || 0;
     const changed = !equalJson(objectAt(old, "spec", "template"), objectAt(object, "spec", "template"));
     annotations[TEMPLATE_GENERATION] = String(changed ? generation + 1 : Math.max(generation, 1));
   },
@@ -221,7 +220,7 @@ export const pod: KindStrategy = {
     preparePodSpec(spec);
     setDefault(spec, "enableServiceLinks", true);
     for (const field of ["initContainers", "containers"]) {
-      for (const container of objectsIn(spec, field)) preparePodContainer(container, spec.hostNetwork === true);
+      for (const container of getItems(spec, field)) preparePodContainer(container, spec.hostNetwork === true);
     }
   },
   allocate(object, old) {
@@ -235,7 +234,7 @@ export const pod: KindStrategy = {
     setDefaultString(spec, "serviceAccountName", "default");
     spec.serviceAccount = spec.serviceAccountName!;
     object.status = { phase: "Pending", qosClass: computeQosClass(spec) };
-    if (objectsIn(spec, "schedulingGates").length > 0) {
+    if (getItems(spec, "schedulingGates").length > 0) {
       object.status.conditions = [{
         type: "PodScheduled",
         status: "False",
@@ -251,8 +250,8 @@ export const pod: KindStrategy = {
     const errors = validatePodSpec(spec, "spec");
     const oldSpec = objectAt(old, "spec");
     if (!spec || !oldSpec) return errors;
-    const gates = new Set(objectsIn(oldSpec, "schedulingGates").map((g) => g.name));
-    objectsIn(spec, "schedulingGates").forEach(({ name }, i) => {
+    const gates = new Set(getItems(oldSpec, "schedulingGates").map((g) => g.name));
+    getItems(spec, "schedulingGates").forEach(({ name }, i) => {
       if (gates.has(name)) return;
       errors.push(forbidden(
         `spec.schedulingGates[${i}].name`,
@@ -267,7 +266,7 @@ export const pod: KindStrategy = {
       // Scheduling constraints can change as long as the Pod has scheduling gates.
       if (gates.size > 0) { for (const field of ["nodeSelector", "affinity"]) delete out[field]; }
       for (const field of ["containers", "initContainers"]) {
-        out[field] = objectsIn(s, field).map((c) => ({ ...c, image: "", imagePullPolicy: "", resources: {} }));
+        out[field] = getItems(s, field).map((c) => ({ ...c, image: "", imagePullPolicy: "", resources: {} }));
       }
       return out;
     };
@@ -284,10 +283,10 @@ export const pod: KindStrategy = {
 /** Adds the default tolerations that keep a Pod on a not-ready or unreachable node for five minutes. */
 function addDefaultTolerations(spec: JsonObject): void {
   const tolerations = listIn(spec, "tolerations");
-  const existing = objectsIn(spec, "tolerations");
-  const evicts = (t: JsonObject) => ["", "NoExecute"].includes(stringIn(t, "effect"));
+  const existing = getItems(spec, "tolerations");
+  const evicts = (t: JsonObject) => ["", "NoExecute"].includes(getString(t, "effect"));
   for (const key of ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"]) {
-    if (!existing.some((t) => ["", key].includes(stringIn(t, "key")) && evicts(t))) {
+    if (!existing.some((t) => ["", key].includes(getString(t, "key")) && evicts(t))) {
       tolerations.push({ key, operator: "Exists", effect: "NoExecute", tolerationSeconds: 300 });
     }
   }
@@ -309,7 +308,7 @@ function preparePodContainer(container: JsonObject, hostNetwork: boolean): void 
     for (const [key, value] of Object.entries(limits)) setDefault(requests, key, value);
   }
   if (!hostNetwork) return;
-  for (const port of objectsIn(container, "ports")) {
+  for (const port of getItems(container, "ports")) {
     if (!port.hostPort) port.hostPort = port.containerPort ?? 0;
   }
 }
@@ -317,7 +316,7 @@ function preparePodContainer(container: JsonObject, hostNetwork: boolean): void 
 function computeQosClass(spec: JsonObject): string {
   let hasResources = false;
   let guaranteed = true;
-  for (const container of [...objectsIn(spec, "containers"), ...objectsIn(spec, "initContainers")]) {
+  for (const container of [...getItems(spec, "containers"), ...getItems(spec, "initContainers")]) {
     const requests = objectAt(container, "resources", "requests") ?? {};
     const limits = objectAt(container, "resources", "limits") ?? {};
     for (const name of ["cpu", "memory"]) {

@@ -1,7 +1,7 @@
+import { asArray, asRecord, asString, asStrings } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import type { OpenApiSchema } from "../../shared/kube/ssa/mod.ts";
 import type { KindDefinition, KindVersion, PrinterColumn } from "./contract.ts";
-import { asArray, asRecord, asString, asStrings } from "./json_fields.ts";
 
 /** Returns the kind that a CRD describes, or undefined if the CRD lacks a group, names or a storage version. */
 export function kindFromCrd(crd: JsonObject): KindDefinition | undefined {

@@ -1,32 +1,5 @@
 /** Formats strings and numbers as Go does, for messages that must match kube-apiserver's. @module */
-
-/** Quotes a string like Go's `%q` verb. */
-export function goQuote(text: string): string {
-  let out = '"';
-  for (const ch of text) {
-    const code = ch.codePointAt(0)!;
-    if (ch === '"' || ch === "\\") out += "\\" + ch;
-    else if (ch === "\n") out += "\\n";
-    else if (ch === "\r") out += "\\r";
-    else if (ch === "\t") out += "\\t";
-    else if (code === 7) out += "\\a";
-    else if (code === 8) out += "\\b";
-    else if (code === 11) out += "\\v";
-    else if (code === 12) out += "\\f";
-    else if (code < 0x20 || code === 0x7f) out += "\\x" + code.toString(16).padStart(2, "0");
-    else if (!isPrintable(ch)) {
-      out += code > 0xffff ? "\\U" + code.toString(16).padStart(8, "0") : "\\u" + code.toString(16).padStart(4, "0");
-    } else out += ch;
-  }
-  return out + '"';
-}
-
-const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
-
-/** Go's `unicode.IsPrint` for one code point: letters, marks, numbers, punctuation, symbols and the ASCII space. */
-export function isPrintable(ch: string): boolean {
-  return PRINTABLE.test(ch);
-}
+export { goQuote, PRINTABLE } from "../../shared/kube/ssa/mod.ts";
 
 /** Returns the length of a string in UTF-8 bytes. */
 export function byteLength(text: string): number {

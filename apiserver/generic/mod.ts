@@ -22,7 +22,6 @@ export {
   qualifiedNameErrors,
 } from "./validation/names.ts";
 export { inProcessTransport } from "./transport_inprocess.ts";
-export { asArray, asStrings, objectField, objectItems, stringField } from "./json_fields.ts";
 export { KeyQueue } from "./gc/key_queue.ts";
 export { editStored } from "./gc/store_edit.ts";
 export { warningHeader } from "./codec/responses.ts";

@@ -1,10 +1,10 @@
 /** Converts between stored JSON and API objects. Where possible, it edits the text instead of parsing it. @module */
+import { asRecord, asString } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
 import { convertEvent, EVENTS_V1 } from "./event_conversion.ts";
 import type { ServedKind, ServedVersion } from "./registry.ts";
 import { applyDefaults } from "./schema/default.ts";
 import { prune } from "./schema/prune.ts";
-import { asRecord, asString } from "./json_fields.ts";
 import type { Storage, StoragePage } from "../storage/mod.ts";
 
 /** The resourceVersion is inserted after this string, which {@link toStored} always writes. */

@@ -38,7 +38,7 @@ export async function editSecret<T>(
     try {
       return await edit(await readSecret(host, name));
     } catch (error) {
-      const isConflict = hasReason(error, "Conflict") || hasReason(error, "AlreadyExists");
+      const isConflict = hasReason(error, "Conflict", "AlreadyExists");
       if (isConflict && attempt < MAX_ATTEMPTS) continue;
       if (!hasReason(error, "Forbidden")) throw error;
       throw new Error(

@@ -1,8 +1,8 @@
 /** Deletes Events a fixed time after their last change, like kube-apiserver, and caps their total number. @module */
-import { type JsonObject, parseJson } from "../../shared/base/json/mod.ts";
+import { getObject } from "../../shared/base/json_fields/mod.ts";
 import type { Clock, Logger } from "../../shared/base/runtime/mod.ts";
 import { scan, type Storage, StorageConflict } from "../storage/mod.ts";
-import { objectField } from "../generic/mod.ts";
+import { parseJsonObject } from "../../shared/base/json/mod.ts";
 
 interface ExpireEventsOptions {
   storage: Storage;
@@ -140,14 +140,10 @@ class EventExpiry {
 
 /** Returns the latest timestamp in a stored Event, in ms since the epoch. */
 function parseLastChange(value: string): number | undefined {
-  let event: JsonObject;
-  try {
-    event = parseJson(value) as JsonObject;
-  } catch {
-    return undefined;
-  }
-  const metadata = objectField(event, "metadata");
-  const series = objectField(event, "series");
+  const event = parseJsonObject(value);
+  if (!event) return undefined;
+  const metadata = getObject(event, "metadata");
+  const series = getObject(event, "series");
   const times = [event["lastTimestamp"], event["eventTime"], series["lastObservedTime"], metadata["creationTimestamp"]]
     .map((time) => typeof time === "string" ? Date.parse(time) : NaN)
     .filter((time) => !Number.isNaN(time));

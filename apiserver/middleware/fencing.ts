@@ -1,7 +1,7 @@
 /** Rejects late writes of a process that no longer holds the role for which it sent them. @module */
 import { stringifyJson } from "../../shared/base/json/mod.ts";
 import { type Clock, startExpiryTimer } from "../../shared/base/runtime/mod.ts";
-import { failure, hasReason, type StatusError } from "../../shared/kube/client/mod.ts";
+import { failure, ignoreForbidden, type StatusError } from "../../shared/kube/client/mod.ts";
 import {
   FENCING_HEADER,
   type FencingToken,
@@ -91,9 +91,7 @@ class LeaseFence {
   async #read(): Promise<Lease | undefined> {
     const at = this.clock.monotonic();
     const getAge = this.#getLastReadAge = startExpiryTimer(this.clock);
-    const lease = await this.readLease().catch((error) =>
-      hasReason(error, "Forbidden") ? undefined : Promise.reject(error)
-    );
+    const lease = await ignoreForbidden(this.readLease());
     // Concurrent reads can finish in any order.
     const latestAt = this.#readings.at(-1)?.at ?? -Infinity;
     if (at < latestAt) return lease;

@@ -1,8 +1,9 @@
 /** Serves `pods/log`. No container runs, so a log describes the container's simulated state. @module */
+import { getItems, getObject, getString } from "../../shared/base/json_fields/mod.ts";
 import { type JsonObject, parseJson } from "../../shared/base/json/mod.ts";
 import { type Clock, sleep } from "../../shared/base/runtime/mod.ts";
 import { type ApiHandler, badRequest, type ServerRequest, type ServerResponse } from "../generic/mod.ts";
-import { getItems, getName, getNamespace, getNumber, getObject, getString } from "./controllers/fields.ts";
+import { getName, getNamespace, getNumber } from "./controllers/fields.ts";
 
 /** A Pod's annotation with the number of lines per second that its running containers write to a followed log. */
 const LOG_RATE = "convoy.kumodo.io/simulated-log-rate";

@@ -1,9 +1,10 @@
 /** Object access for simulated controllers, which read from storage directly and write through the API. @module */
 import { type ApiStatus, failure, type Resource } from "../../shared/kube/client/mod.ts";
 import { equalJson, isObject, type JsonObject, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
+import { getObject } from "../../shared/base/json_fields/mod.ts";
 import type { ApiHandler, UserInfo } from "../generic/mod.ts";
 import type { Storage, StoredValue } from "../storage/mod.ts";
-import { getName, getNamespace, getObject } from "./controllers/fields.ts";
+import { getName, getNamespace } from "./controllers/fields.ts";
 import type { SimStore } from "./controllers/mod.ts";
 
 const CONTROLLER: UserInfo = { name: "system:kube-controller-manager", groups: ["system:masters"] };

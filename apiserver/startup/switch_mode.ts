@@ -4,11 +4,12 @@
  * @module
  */
 import { CONFIG_MAPS, GROUP, SECRETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import { getObject, objectItems } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue, parseJson } from "../../shared/base/json/mod.ts";
 import type { Logger } from "../../shared/base/runtime/mod.ts";
 import { parseApiVersion, type Resource } from "../../shared/kube/client/mod.ts";
 import type { Aggregation } from "../aggregated/mod.ts";
-import { type ApiHandler, editStored, type KindDefinition, objectField, objectItems } from "../generic/mod.ts";
+import { type ApiHandler, editStored, type KindDefinition } from "../generic/mod.ts";
 import { sendLoopback } from "../serving/mod.ts";
 import { AGGREGATED_KEY, scan, type Storage, StorageConflict } from "../storage/mod.ts";
 
@@ -81,7 +82,7 @@ export async function switchMode(options: SwitchOptions): Promise<void> {
 
 /** The other server has no owner with the same UID, so its garbage collector would delete the object. */
 function dropBuiltinOwners(object: JsonObject, kinds: readonly KindDefinition[]): boolean {
-  const metadata = objectField(object, "metadata");
+  const metadata = getObject(object, "metadata");
   const owners = objectItems(metadata.ownerReferences);
   const remaining = owners.filter((owner) => {
     const { group } = parseApiVersion(String(owner.apiVersion));
@@ -103,7 +104,7 @@ function findOptionalInputs(value: JsonValue | undefined): { resource: Resource;
 }
 
 function suspend(cluster: JsonObject): void {
-  const metadata = objectField(cluster, "metadata");
-  objectField(cluster, "spec").suspend = true;
+  const metadata = getObject(cluster, "metadata");
+  getObject(cluster, "spec").suspend = true;
   metadata.generation = Number(metadata.generation) + 1;
 }

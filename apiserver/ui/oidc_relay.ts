@@ -3,10 +3,10 @@
  * origin, the issuer does not have to support CORS, and the client secret stays on the server.
  * @module
  */
-import { isObject, type JsonObject, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
+import { asStrings, getString } from "../../shared/base/json_fields/mod.ts";
+import { type JsonObject, parseJsonObject, stringifyJson } from "../../shared/base/json/mod.ts";
 import { type HttpResponse, sendRequest } from "../../shared/base/net/mod.ts";
 import type { Logger } from "../../shared/base/runtime/mod.ts";
-import { asStrings, stringField } from "../generic/mod.ts";
 import { readRequiredFile } from "../serving/mod.ts";
 import { createResponse, type UiResponse } from "./static_files.ts";
 
@@ -103,17 +103,17 @@ export class OidcRelay {
         ...basic ? { authorization: `Basic ${basic}` } : {},
       },
     });
-    const body = parseObject(text);
+    const body = parseJsonObject(text) ?? {};
     if (status === 200) return { status, body };
     // The browser ends the session after a rejection, and retries after any other failure.
-    if (![400, 401, 403].includes(status) || !stringField(body, "error")) {
+    if (![400, 401, 403].includes(status) || !getString(body, "error")) {
       throw new Error(`The OIDC issuer returned HTTP ${status}`);
     }
     // Some issuers quote the request in their errors.
     const secrets = [basic, secret, ...SECRET_PARAMETERS.map((name) => fields[name])]
       .flatMap((value) => value ? [value, encodeURIComponent(value)] : []);
     const read = (name: string): string =>
-      secrets.reduce((message, value) => message.replaceAll(value, "[redacted]"), stringField(body, name));
+      secrets.reduce((message, value) => message.replaceAll(value, "[redacted]"), getString(body, name));
     const error = read("error");
     if (error === "invalid_client") {
       const message = "The OIDC issuer rejected the client (check --oidc-client-id and --oidc-client-secret-file)";
@@ -134,7 +134,7 @@ export class OidcRelay {
     const { issuerUrl } = this.options;
     const { status, text } = await this.#send(`${issuerUrl.replace(/\/+$/, "")}/.well-known/openid-configuration`);
     if (status !== 200) throw new Error(`The OIDC issuer returned HTTP ${status}`);
-    const document = parseObject(text);
+    const document = parseJsonObject(text) ?? {};
     if (document["issuer"] !== issuerUrl) throw new Error("The OIDC discovery document names a different issuer");
     readEndpoint(document, "token_endpoint");
     return document;
@@ -151,19 +151,9 @@ export class OidcRelay {
 }
 
 function readEndpoint(discovery: JsonObject, name: string): string {
-  const url = stringField(discovery, name);
+  const url = getString(discovery, name);
   if (!url.startsWith("https://")) throw new Error(`The OIDC discovery document has no https ${name}`);
   return url;
-}
-
-/** Returns an empty object for any other text, because the parser's error would quote it. */
-function parseObject(text: string): JsonObject {
-  try {
-    const value = parseJson(text);
-    return isObject(value) ? value : {};
-  } catch {
-    return {};
-  }
 }
 
 function toResponse(status: number, body: JsonObject): UiResponse {

@@ -126,7 +126,7 @@ function checkStorage(api: ApiConnection): Promise<Finding> {
 }
 
 function connectionFailed(check: string, error: unknown): Finding {
-  const fix = hasReason(error, "Unauthorized") || hasReason(error, "Forbidden")
+  const fix = hasReason(error, "Unauthorized", "Forbidden")
     ? "The server rejects your credentials: sign in again, or get a new kubeconfig"
     : "Check that Convoy is running, and that --kubeconfig and --context point to it";
   return { check, result: "failed", message: (error as Error).message, fix };

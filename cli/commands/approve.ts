@@ -17,7 +17,6 @@ import {
   type StepRevision,
 } from "../../shared/api/state/mod.ts";
 import { describeUnshownRevision, listApprovedSteps } from "../../shared/api/preview/mod.ts";
-import { ignoreForbidden } from "../common/forbidden.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatError } from "../common/format_error.ts";
 import { formatRows, UsageError } from "../common/output.ts";
@@ -37,6 +36,7 @@ import { addTargetArguments, parseSelection, type SelectOptions } from "../commo
 import { formatSetDiff, readSetDiff } from "./preview/set_diff.ts";
 import { addChangeOptions, sendAction } from "./change.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
+import { ignoreForbidden } from "../../shared/kube/client/mod.ts";
 
 interface ApproveOptions extends SetOptions, SelectOptions {
   revision?: string;

@@ -12,7 +12,7 @@ import { describeMissingPreview, readAwaitedRevision, type SetPreview } from "..
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import {
   assessBase,
   compareRenders,
@@ -20,7 +20,6 @@ import {
   isDeployedRender,
   previewHooks,
 } from "../../shared/release/diff/mod.ts";
-import { ignoreForbidden } from "../common/forbidden.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 import {
   compareThroughHub,

@@ -1,14 +1,8 @@
 /** `convoy health` assesses the objects in files, without a server. @module */
 import type { Command } from "commander";
+import { getField, getString } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
-import {
-  assess,
-  type Assessment,
-  crdExpectsStatus,
-  getField,
-  getString,
-  type HealthContext,
-} from "../../shared/cluster/health/mod.ts";
+import { assess, type Assessment, crdExpectsStatus, type HealthContext } from "../../shared/cluster/health/mod.ts";
 import { parseApiVersion } from "../../shared/kube/client/mod.ts";
 import { collect } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";

@@ -6,7 +6,7 @@ import type { Command } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
 import { type Release, RELEASE_SET, RELEASES } from "../../shared/api/mod.ts";
 import { describeRollbackGap, readReleaseState } from "../../shared/api/state/mod.ts";
-import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatError } from "../common/format_error.ts";
@@ -206,9 +206,7 @@ async function confirmAction(client: KubeClient, action: Action, targets: Target
   const lines = await Promise.all(
     targets.slice(0, MAX_LISTED).map(async (target) => {
       // A user may be allowed to run the action without being allowed to read the Release.
-      const release = await client.get<Release>(RELEASES, target).catch((error) => {
-        if (!hasReason(error, "Forbidden")) throw error;
-      });
+      const release = await ignoreForbidden(client.get<Release>(RELEASES, target));
       return `  ${target.namespace}/${target.name}${release ? ` on cluster ${release.spec.cluster.name}` : ""}`;
     }),
   );

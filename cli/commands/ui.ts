@@ -3,11 +3,11 @@ import type { Command } from "commander";
 import { startLoopbackUi } from "../../apiserver/ui/mod.ts";
 import { RELEASES } from "../../shared/api/mod.ts";
 import { silentLogger, stopOnSignals } from "../../shared/base/runtime/mod.ts";
-import { hasReason } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { UsageError } from "../common/output.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
+import { ignoreForbidden } from "../../shared/kube/client/mod.ts";
 
 const HELP: CommandHelp = {
   group: "inspect",
@@ -29,9 +29,7 @@ export function addUi(program: Command, { print, clock }: CommandIo): void {
       }
       await withConnection(options, clock, async ({ client, transport, namespace }) => {
         // Reports an unusable kubeconfig in the terminal, where a credential plugin can also prompt.
-        await client.list(RELEASES, { namespace, limit: 1 }).catch((error) => {
-          if (!hasReason(error, "Forbidden")) throw error;
-        });
+        await ignoreForbidden(client.list(RELEASES, { namespace, limit: 1 }));
         const ui = startLoopbackUi({ transport, port, namespace });
         const stop = stopOnSignals({ logger: silentLogger });
         const link = new URL(ui.url);

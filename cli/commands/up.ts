@@ -8,6 +8,7 @@ import type { Print } from "./shared.ts";
 import { collect } from "../common/flags.ts";
 import { whenAborted } from "../../shared/kube/controller/mod.ts";
 import { Backoff, sleep, systemClock } from "../../shared/base/runtime/mod.ts";
+import { parseJsonObject, stringifyJson } from "../../shared/base/json/mod.ts";
 
 const RESTART_BACKOFF = { minMs: 500, maxMs: 30_000, jitter: 0 };
 /** The restart backoff resets after a process has run this long. */
@@ -94,7 +95,7 @@ async function runOnce(spec: ProcessSpec, signal: AbortSignal, print: Print, onR
     rest = parts.pop()!.slice(-65_536);
     for (const line of parts) {
       if (!line.startsWith("{")) continue;
-      print(JSON.stringify({ process: spec.name, pid: child.pid, ...parseLine(line) }));
+      print(stringifyJson({ process: spec.name, pid: child.pid, ...(parseJsonObject(line) ?? { line }) }));
       if (line.includes('"ready":true')) onReady();
     }
   }
@@ -102,14 +103,6 @@ async function runOnce(spec: ProcessSpec, signal: AbortSignal, print: Print, onR
   signal.removeEventListener("abort", onAbort);
   clearTimeout(killTimer);
   return code;
-}
-
-function parseLine(line: string): Record<string, unknown> {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return { line };
-  }
 }
 
 function kill(child: Deno.ChildProcess, signal: Deno.Signal): void {

@@ -3,7 +3,7 @@
 /** A switch sets this as the `name` or `server` that the Application lacks. Argo CD accepts only one of the two. */
 export const STOPPED_DESTINATION = "stopped-by-convoy-switch";
 
-interface Destination {
+export interface Destination {
   server?: string | undefined;
   name?: string | undefined;
 }

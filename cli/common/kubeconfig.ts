@@ -5,6 +5,7 @@ import { isObject, type JsonObject, stringifyJson } from "../../shared/base/json
 import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
 import { parseKubeconfigDocument } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "./output.ts";
+import { getItems } from "../../shared/base/json_fields/mod.ts";
 
 /** A merged kubeconfig. It also serves as the options of `parseKubeconfig` and `kubeconfigTransport`. */
 export interface LoadedKubeconfig {
@@ -32,7 +33,7 @@ export function kubectlKubeconfigFiles(): string[] {
 /** Merges kubeconfig files. The first file that defines a name or the current context wins. */
 export async function loadKubeconfig(files: readonly string[]): Promise<LoadedKubeconfig> {
   const configs = await Promise.all(files.map(readKubeconfig));
-  const merge = (list: string) => configs.flatMap((config) => listEntries(config, list));
+  const merge = (list: string) => configs.flatMap((config) => getItems(config, list));
   return {
     text: stringifyJson({
       "current-context": configs.map((config) => config["current-context"]).find(Boolean) ?? "",
@@ -45,7 +46,7 @@ export async function loadKubeconfig(files: readonly string[]): Promise<LoadedKu
     allowExec: true,
     allowFiles: true,
     hasTerminal: Deno.stdin.isTerminal(),
-    findUserFile: (name) => files.find((_, i) => listEntries(configs[i]!, "users").some((user) => user.name === name)),
+    findUserFile: (name) => files.find((_, i) => getItems(configs[i]!, "users").some((user) => user.name === name)),
   };
 }
 
@@ -62,16 +63,11 @@ async function readKubeconfig(file: string): Promise<JsonObject> {
   const resolvePath = (parent: unknown, field: string): void => {
     if (isObject(parent) && parent[field]) parent[field] = resolve(dirname(file), String(parent[field]));
   };
-  for (const { cluster } of listEntries(config, "clusters")) resolvePath(cluster, "certificate-authority");
-  for (const { user } of listEntries(config, "users")) {
+  for (const { cluster } of getItems(config, "clusters")) resolvePath(cluster, "certificate-authority");
+  for (const { user } of getItems(config, "users")) {
     for (const field of ["client-certificate", "client-key", "tokenFile"]) resolvePath(user, field);
     const exec = isObject(user) && user.exec;
     if (isObject(exec) && String(exec.command).includes("/")) resolvePath(exec, "command");
   }
   return config;
-}
-
-function listEntries(config: JsonObject, list: string): JsonObject[] {
-  const entries = config[list];
-  return Array.isArray(entries) ? entries.filter(isObject) : [];
 }

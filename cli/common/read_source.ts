@@ -1,7 +1,7 @@
 /** Reads the source objects of a Release, also for a user who may use them but not read them. @module */
 import { API_VERSION, getSourceRef, listImageUses, type OCIRegistry, type Release } from "../../shared/api/mod.ts";
 import type { Input } from "../../shared/api/state/mod.ts";
-import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ifReadable, type KubeClient } from "../../shared/kube/client/mod.ts";
 
 /** Returns undefined if the source does not exist or the user may not read it. */
 export async function readSource<T>(
@@ -28,13 +28,4 @@ export async function readImageRegistries(
     if (registry) registries.set(name, registry);
   }
   return registries;
-}
-
-export async function ifReadable<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (hasReason(error, "NotFound") || hasReason(error, "Forbidden")) return undefined;
-    throw error;
-  }
 }

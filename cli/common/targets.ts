@@ -7,7 +7,7 @@ import { listAll } from "./list_all.ts";
 import type { Command } from "commander";
 import { kindDefinitions } from "../../apiserver/convoy/mod.ts";
 import { GROUP, RELEASES, VERSION } from "../../shared/api/mod.ts";
-import { hasReason, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "./connect.ts";
 import { UsageError } from "./output.ts";
 
@@ -150,9 +150,7 @@ export async function selectTargets(api: ApiConnection, selection: Selection): P
   const targets = named.map((item) => ({ ...item, namespace: api.namespace }));
   // A mistyped name, or a mistyped kind that was read as a name, must stop the command before it changes anything.
   for (const target of targets.length > 1 ? targets : []) {
-    await api.client.get(target.resource, target).catch((error) => {
-      if (!hasReason(error, "Forbidden")) throw error;
-    });
+    await ignoreForbidden(api.client.get(target.resource, target));
   }
   return targets;
 }

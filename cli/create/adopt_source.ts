@@ -12,10 +12,9 @@ import {
   RELEASES,
 } from "../../shared/api/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
-import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
+import { ifReadable, ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
-import { ifReadable } from "../common/read_source.ts";
 
 /**
  * Returns the name of a GitRepository that the root manages, and that has the same files as its source.

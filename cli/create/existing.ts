@@ -7,7 +7,7 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
 } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { hasReason, type KubeObject } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { listAll } from "../common/list_all.ts";
 import { UsageError } from "../common/output.ts";
@@ -22,10 +22,7 @@ const MAX_NAMED = 3;
 /** Returns the name of the namespace's only Cluster. @throws UsageError */
 export async function findOnlyCluster(api: ApiConnection): Promise<string> {
   const { client, namespace } = api;
-  const clusters = await Array.fromAsync(listAll(client, CLUSTERS, { namespace })).catch((error) => {
-    if (!hasReason(error, "Forbidden")) throw error;
-    return [];
-  });
+  const clusters = await ignoreForbidden(Array.fromAsync(listAll(client, CLUSTERS, { namespace }))) ?? [];
   const names = clusters.map(({ metadata }) => metadata.name);
   if (names.length === 1) return names[0]!;
   if (names.length > 0) {

@@ -36,6 +36,7 @@ import {
 import {
   collectionPath,
   hasReason,
+  ignoreForbidden,
   ignoreNotFound,
   keyOf,
   type KubeObject,
@@ -50,7 +51,6 @@ import { formatMemberSelector } from "../set/client.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
-import { ignoreForbidden } from "../common/forbidden.ts";
 import { entryId, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 

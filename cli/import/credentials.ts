@@ -1,7 +1,7 @@
 /** Keeps credentials out of the output and the report of an import. @module */
 import { isObject, type JsonValue } from "../../shared/base/json/mod.ts";
-import { parseDocuments, YamlError } from "../../shared/base/yaml/mod.ts";
 import { describeProblem, type RenderError } from "../../shared/render/pipeline/mod.ts";
+import { tryParseDocuments } from "../../shared/base/yaml/mod.ts";
 
 /** Returns the first problem without the objects and patches that Kustomize quotes, which may be Secrets. */
 export function describeRenderError({ problems: [first] }: RenderError): string {
@@ -69,10 +69,5 @@ function hasLiteral(data: JsonValue | undefined): boolean {
 }
 
 function parseEmbedded(text: string): JsonValue[] {
-  try {
-    return parseDocuments(text, { duplicates: "report" }).map(({ value }) => value);
-  } catch (error) {
-    if (error instanceof YamlError) return [];
-    throw error;
-  }
+  return tryParseDocuments(text) ?? [];
 }

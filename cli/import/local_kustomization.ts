@@ -1,11 +1,12 @@
 /** Removes the parts of a kustomization that need the network. @module */
 import { dirname } from "node:path";
 import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../shared/base/json/mod.ts";
+import { objectItems } from "../../shared/base/json_fields/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";
-import { parseDocuments, YamlError } from "../../shared/base/yaml/mod.ts";
 import { resolvePath } from "../../shared/render/artifact/mod.ts";
 import { parseRemote, type SourceFiles } from "../../shared/render/pipeline/mod.ts";
 import { removeCredentials } from "./credentials.ts";
+import { tryParseDocuments } from "../../shared/base/yaml/mod.ts";
 
 export interface Omissions {
   /** Receives the remote resources and charts that are removed. */
@@ -63,10 +64,5 @@ export function isRemote(entry: string): boolean {
 
 /** Returns nothing for invalid YAML, which Kustomize reports. */
 function parseObjects(text: string): JsonObject[] {
-  try {
-    return parseDocuments(text, { duplicates: "report" }).map(({ value }) => value).filter(isObject);
-  } catch (error) {
-    if (error instanceof YamlError) return [];
-    throw error;
-  }
+  return objectItems(tryParseDocuments(text));
 }

@@ -16,7 +16,7 @@ import {
   RELEASES,
 } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ifReadable, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type ArtifactRef, DiskArtifactStore, type NewEntry } from "../../shared/render/artifact/mod.ts";
 import {
   cleanPath,
@@ -167,11 +167,4 @@ async function* readEntries(files: SourceFiles, folder: string, path: string): A
 
 function toRef(digest: string, revision = ""): ArtifactRef {
   return { digest, revision, lastUpdateTime: "" };
-}
-
-function ifReadable<T>(request: Promise<T>): Promise<T | undefined> {
-  return request.catch((error) => {
-    if (!hasReason(error, "NotFound") && !hasReason(error, "Forbidden")) throw error;
-    return undefined;
-  });
 }

@@ -1,8 +1,8 @@
 /** Reads files of Kubernetes objects without validating the objects. @module */
 import { describeReadError, readTextFile, readTextStream } from "../../shared/base/text/mod.ts";
+import { getField, getString } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { parseDocuments } from "../../shared/base/yaml/mod.ts";
-import { getField, getString } from "../../shared/cluster/health/mod.ts";
 import { MAX_SOURCE_BYTES, separateDocuments, withListKind } from "../../shared/render/pipeline/mod.ts";
 
 interface FileItem {

@@ -1,11 +1,10 @@
 /** Reads custom health rules from files, and validates them as the API server would. @module */
 import { HEALTH_EXPRESSION_FIELDS, type HealthRuleSpec, healthRuleSpec } from "../../shared/api/mod.ts";
+import { getField, getString } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import {
   type CompiledHealthRules,
   compileHealthRules,
-  getField,
-  getString,
   healthRuleError,
   type NamedHealthRule,
 } from "../../shared/cluster/health/mod.ts";

@@ -2,8 +2,7 @@
 import { getHeadCommit, isHeadCommit, type Release, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
 import { getRevision, hasUnrecordedInputs } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { ignoreForbidden } from "../common/forbidden.ts";
+import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { poll, type Progress, type WaitOptions } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { describeUnhealthy } from "../wait/warnings.ts";

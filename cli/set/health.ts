@@ -11,8 +11,7 @@ import {
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { ignoreForbidden } from "../common/forbidden.ts";
+import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { checkHealth } from "../wait/rollout.ts";
 import type { Progress } from "../wait/poll.ts";
 import { listMembers } from "./client.ts";

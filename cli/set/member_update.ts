@@ -9,16 +9,14 @@ import {
   parseStepRevision,
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
-import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { poll, type Progress, rereadRelease, type WaitOptions } from "../wait/poll.ts";
 import { findOwningSet, listMembers, rereadSet } from "./client.ts";
 import { formatSet } from "./selection.ts";
 
 /** Returns immediately if the Release has no set that the user may read. @throws Error */
 export async function waitForSetUpdate(client: KubeClient, release: Release, options: WaitOptions): Promise<void> {
-  const owner = await findOwningSet(client, release).catch((error) => {
-    if (!hasReason(error, "Forbidden")) throw error;
-  });
+  const owner = await ignoreForbidden(findOwningSet(client, release));
   if (!owner) return;
   await poll(async (signal) => {
     const set = await rereadSet(client, owner, signal);

@@ -23,9 +23,8 @@ import {
   isCurrent,
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
-import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ifReadable, ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import { ignoreForbidden } from "../common/forbidden.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
@@ -165,10 +164,9 @@ async function findNewest(
   if (!newest || hasUnrecordedInputs(set)) return { pending: describeRollout(set) };
   const paused: string[] = [];
   for (const { kind, namespace = set.metadata.namespace ?? "", name, artifact, reference, revision } of sources) {
-    const source = await client.get<GitRepository & HelmRegistry>(SOURCES[kind], { namespace, name }, { signal })
-      .catch((error) => {
-        if (!hasReason(error, "NotFound") && !hasReason(error, "Forbidden")) throw error;
-      });
+    const source = await ifReadable(
+      client.get<GitRepository & HelmRegistry>(SOURCES[kind], { namespace, name }, { signal }),
+    );
     if (!source) continue;
     const { spec, status } = source;
     if (spec.suspend) paused.push(`${kind} ${name}`);

@@ -1,16 +1,16 @@
 /** Changes `spec.observeOnly` where it is defined: in the Release, in its ReleaseSet or in Git. @module */
 import { CHANGE_REASON } from "../../shared/api/history/mod.ts";
-import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
+import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
 import { nextOpening } from "../../shared/api/releaseset/mod.ts";
 import { isCurrent, listSteps } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import { ignoreNotFound, keyOf, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
-import { listAll } from "../common/list_all.ts";
+import { keyOf, StatusError } from "../../shared/kube/client/mod.ts";
 import { findParent } from "../common/parent.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import type { Part, Step } from "./adapter.ts";
 import type { ApiConnection } from "../common/connect.ts";
+import { findOwningSet } from "../set/client.ts";
 
 type Override = NonNullable<ReleaseSet["spec"]["overrides"]>[number];
 
@@ -21,7 +21,7 @@ export async function planObserveOnly(
   observeOnly: boolean,
   reason: string | undefined,
 ): Promise<Part> {
-  const set = await findSet(hub, release);
+  const set = await findOwningSet(hub, release);
   const hasValue = (release.spec.observeOnly ?? false) === observeOnly;
   if (hasValue && !(set && mayChange(set, release))) return {};
   const object = set ?? release;
@@ -106,18 +106,6 @@ function mayChange(set: ReleaseSet, release: Release): boolean {
   const isQueued = spec.strategy.onChange === "Queue" &&
     listSteps(set).some(({ pending }) => pending && pending.revision !== status?.revision);
   return Boolean(override) !== (release.spec.observeOnly ?? false) || !isCurrent(status, set) || isQueued;
-}
-
-async function findSet(hub: KubeClient, { metadata }: Release): Promise<ReleaseSet | undefined> {
-  const { namespace = "", labels } = metadata;
-  const name = labels?.[RELEASE_SET];
-  if (!name) return undefined;
-  const set = await ignoreNotFound(hub.get<ReleaseSet>(RELEASE_SETS, { namespace, name }));
-  // The label has only the beginning of a long name.
-  const start = /^(.+)-[0-9a-f]{10}$/.exec(name)?.[1];
-  if (set || !start) return set;
-  const sets = await Array.fromAsync(listAll<ReleaseSet>(hub, RELEASE_SETS, { namespace }));
-  return sets.find((other) => other.metadata.name.length > 63 && other.metadata.name.startsWith(start));
 }
 
 /** Reuses the overrides of earlier switches, because a set can have only 100. */

@@ -11,7 +11,7 @@ import {
   SECRETS,
 } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { hasReason, type KubeClient, parseKubeconfig } from "../../shared/kube/client/mod.ts";
+import { hasReason, ignoreForbidden, type KubeClient, parseKubeconfig } from "../../shared/kube/client/mod.ts";
 import { deriveClusterName } from "../cluster/context.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { ClusterAccessError, connectToTarget, type TargetOptions } from "../target/connection.ts";
@@ -101,9 +101,7 @@ export class Sites implements Disposable {
   async #readServer({ metadata: { namespace = "" }, spec }: Cluster): Promise<string | undefined> {
     if (!spec.kubeconfigSecretRef) return undefined;
     const { name, key } = spec.kubeconfigSecretRef;
-    const secret = await this.api.client.get<Secret>(SECRETS, { namespace, name }).catch((error) => {
-      if (!hasReason(error, "Forbidden")) throw error;
-    });
+    const secret = await ignoreForbidden(this.api.client.get<Secret>(SECRETS, { namespace, name }));
     const data = secret?.data?.[key];
     if (!data) return undefined;
     const text = Buffer.from(data, "base64").toString();

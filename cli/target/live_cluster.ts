@@ -77,7 +77,7 @@ async function readGrant(convoy: KubeClient, release: Release, cluster: Cluster)
   const { namespace } = getClusterRef(release);
   const { items } = await convoy.list<Grant>(GRANTS, { namespace }).catch((error) => {
     // Earlier servers have no Grants, and roles that were written for them cannot list any.
-    if (!hasReason(error, "NotFound") && !hasReason(error, "Forbidden")) throw error;
+    if (!hasReason(error, "NotFound", "Forbidden")) throw error;
     return { items: [] };
   });
   return requireGrant({ listGrants: () => items, clusters: { get: () => cluster } }, release);

@@ -1,7 +1,7 @@
 /** Finds and builds the kustomizations that assemble objects from bases and patches. @module */
 import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { asArray } from "../../apiserver/generic/mod.ts";
+import { asArray } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import { readTextFileSync } from "../../shared/base/text/mod.ts";
 import { parseYaml } from "../../shared/base/yaml/mod.ts";

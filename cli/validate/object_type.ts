@@ -1,8 +1,8 @@
 /** Recognizes the objects that are meant for Convoy, also if their apiVersion or kind is misspelled. @module */
 import { findClosest, kindDefinitions } from "../../apiserver/convoy/mod.ts";
 import { API_VERSION, GROUP } from "../../shared/api/mod.ts";
+import { getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { getString } from "../../shared/cluster/health/mod.ts";
 
 export interface FieldProblem {
   /** A path such as `spec.waves[0].timeout`. Empty if the problem concerns the whole object. */

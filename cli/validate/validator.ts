@@ -2,9 +2,9 @@ import { type ApiHandler, createApiHandler, inProcessTransport } from "../../api
 import { openAdmission } from "../../apiserver/convoy/mod.ts";
 import { servedKinds } from "../../apiserver/mod.ts";
 import { MemoryStorage } from "../../apiserver/storage/mod.ts";
+import { getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { type Clock, silentLogger } from "../../shared/base/runtime/mod.ts";
-import { getString } from "../../shared/cluster/health/mod.ts";
 import {
   createKubeClient,
   isKubeMessage,

@@ -1,7 +1,7 @@
 /** The polling loop of `convoy wait` and of every `--wait` flag. @module */
 import { parseDuration, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { type Clock, sleep } from "../../shared/base/runtime/mod.ts";
-import { hasReason, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
+import { ignoreNotFound, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../common/output.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { startTimeout } from "../common/timeout.ts";
@@ -86,9 +86,7 @@ export async function rereadRelease(
   onWarning: (text: string) => void = () => {},
 ): Promise<Release> {
   const { name, namespace = "", uid } = metadata;
-  const release = await client.get<Release>(RELEASES, { namespace, name }, { signal, onWarning }).catch((error) => {
-    if (!hasReason(error, "NotFound")) throw error;
-  });
+  const release = await ignoreNotFound(client.get<Release>(RELEASES, { namespace, name }, { signal, onWarning }));
   if (!release || release.metadata.uid !== uid || release.metadata.deletionTimestamp) {
     throw new ReleaseDeletedError(`Release "${name}" was deleted`);
   }

@@ -23,7 +23,7 @@ import {
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
-import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden, ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import { evaluateRollout, type Expectation } from "./evaluate.ts";
@@ -31,7 +31,6 @@ import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts"
 import { areTwins, readSources, type Sources } from "./sources.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
-import { ignoreForbidden } from "../common/forbidden.ts";
 import { isIgnored } from "../../shared/cluster/health/mod.ts";
 
 /** The time that the health loop gets to notice that a sync has undone manual changes, which starts no rollout. */

@@ -14,8 +14,8 @@ import {
   type SourceRef,
 } from "../../shared/api/mod.ts";
 import { activePin, type Fetch, listInputs, readFetch } from "../../shared/api/state/mod.ts";
-import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { ifReadable, readSource } from "../common/read_source.ts";
+import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { readSource } from "../common/read_source.ts";
 
 export interface SourceState extends Fetch {
   /** Kind and name, for messages. */

@@ -5,4 +5,3 @@ export { describeRequestError, getAllowedHosts } from "./outgoing.ts";
 export { haveRelisted, RELIST_POLL_MS } from "./relisted.ts";
 export { updateStatus } from "./requests.ts";
 export { type RoleControllerOptions, runRoleController } from "./role_controller.ts";
-export type * from "./plan_sources.ts";

@@ -26,6 +26,7 @@ import { exportConditions, getAllowedHosts, runRoleController } from "../common/
 import { setLabel } from "../../shared/hub/mod.ts";
 import { viewHub } from "../../shared/releaseset/resolve/mod.ts";
 import { NotificationReconciler } from "./reconcile.ts";
+import { listPlannedSources } from "../../shared/api/plan/mod.ts";
 
 const BY_NAMESPACE = "notifier-by-namespace";
 const BY_SOURCE = "notifier-by-source";
@@ -34,11 +35,6 @@ const BY_LABEL = "notifier-by-label";
 const COALESCE_MS = 1_000;
 
 export const notifierRole: Role = { name: "notifier", group: "controller-manager", run };
-
-/** Returns the key of the GitRepository, if the Plan belongs to one of its pull requests. */
-function listPlannedSources({ metadata, spec }: Plan): string[] {
-  return spec.pullRequest ? [`${metadata.namespace}/${spec.source.name}`] : [];
-}
 
 async function run(ctx: RoleContext): Promise<void> {
   const { informers, heartbeats } = ctx;

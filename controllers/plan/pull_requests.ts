@@ -16,7 +16,7 @@ import {
 } from "../../shared/api/mod.ts";
 import { listPullRequestPlans, PLAN_SEQUENCE, readPlanSequence } from "../../shared/api/plan/mod.ts";
 import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
-import { hasReason, keyOf } from "../../shared/kube/client/mod.ts";
+import { ignoreReasons, keyOf } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
 import { sha256, truncateName } from "../../shared/hub/mod.ts";
@@ -152,10 +152,9 @@ async function createPlan(
     },
   };
   const spec = { source: { name }, ref: commit, pullRequest: number };
-  try {
-    await ctx.client.create<Plan>(PLANS, { apiVersion: API_VERSION, kind: PLANS.kind, metadata, spec }, { signal });
-  } catch (error) {
-    // The cache is behind.
-    if (!hasReason(error, "AlreadyExists")) throw error;
-  }
+  // AlreadyExists means that the cache is behind.
+  await ignoreReasons(
+    ctx.client.create<Plan>(PLANS, { apiVersion: API_VERSION, kind: PLANS.kind, metadata, spec }, { signal }),
+    "AlreadyExists",
+  );
 }

@@ -12,13 +12,14 @@ import {
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
-import { type CreatePlanSources, type PlanSources, runRoleController } from "../common/mod.ts";
+import { createPlanSources, type PlanSources } from "../sources/plan/mod.ts";
+import { runRoleController } from "../common/mod.ts";
 import { computePlan, type EngineDeps, FOLLOWED_RESOURCES, LIMITS, type PlanLimits } from "./engine/mod.ts";
 import { reconcilePullRequests } from "./pull_requests.ts";
 import { CLEANUP_KEY, PlanReconciler } from "./reconcile.ts";
 import { readReason } from "./status.ts";
-import { createPlanSources } from "../sources/plan/mod.ts";
-import { createPredictor } from "./predict/predictor.ts";
+import { Predictor } from "./predict/predictor.ts";
+import { listPlannedSources } from "../../shared/api/plan/mod.ts";
 
 const MAX_CONCURRENT_PLANS = 2;
 /** The time to store the report of a plan that has reached its time limit. */
@@ -32,8 +33,9 @@ const BASE_DELAY_MS = 5_000;
 const BY_LISTING = "repository-by-pull-request-listing";
 const BY_REPOSITORY = "pull-request-plan-by-repository";
 
+/** @param createSources is called once when the role starts. The role must not be sharded. */
 export function createPlanRole(
-  createSources: CreatePlanSources = createPlanSources,
+  createSources: (ctx: RoleContext) => PlanSources = createPlanSources,
   limits: Partial<PlanLimits> = {},
 ): Role {
   return {
@@ -41,7 +43,7 @@ export function createPlanRole(
     group: "controller-manager",
     async run(ctx) {
       const plans = ctx.informers.for<Plan>(PLANS);
-      plans.addIndex(BY_REPOSITORY, listRepositoryKeys);
+      plans.addIndex(BY_REPOSITORY, listPlannedSources);
       await Promise.all([runPlans(ctx, plans, createSources(ctx), limits), runPullRequests(ctx, plans)]);
     },
   };
@@ -59,7 +61,7 @@ async function runPlans(
     releases: informers.for(RELEASES),
     repositories: informers.for(GIT_REPOSITORIES),
     registries: { HelmRegistry: informers.for(HELM_REGISTRIES), OCIRegistry: informers.for(OCI_REGISTRIES) },
-    predictor: createPredictor(ctx),
+    predictor: new Predictor(ctx),
     limits: { ...LIMITS, ...limits },
   };
   const reconciler = new PlanReconciler(ctx, plans, (plan, signal) => computePlan(deps, sources, plan, signal));
@@ -111,7 +113,7 @@ function runPullRequests(ctx: RoleContext, plans: Informer<Plan>): Promise<void>
     reconcile: (key, { signal }) =>
       reconcilePullRequests(ctx, repositories.get(key), plans.byIndex(BY_REPOSITORY, key), signal),
     addHandlers(enqueue): (() => void)[] {
-      const onPlan = (plan: Plan): void => listRepositoryKeys(plan).forEach((key) => enqueue.add(key));
+      const onPlan = (plan: Plan): void => listPlannedSources(plan).forEach((key) => enqueue.add(key));
       const onRelease = (): void =>
         repositories.byIndex(BY_LISTING, "listed").forEach((repository) =>
           enqueue.addAfter(keyOf(repository), RELEASES_DELAY_MS)
@@ -136,8 +138,4 @@ function runPullRequests(ctx: RoleContext, plans: Informer<Plan>): Promise<void>
       ];
     },
   });
-}
-
-function listRepositoryKeys({ metadata, spec }: Plan): string[] {
-  return spec.pullRequest === undefined ? [] : [`${metadata.namespace}/${spec.source.name}`];
 }

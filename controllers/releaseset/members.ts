@@ -11,7 +11,13 @@ import {
   SET_ROLLOUT,
   SET_UPDATED_AT,
 } from "../../shared/api/mod.ts";
-import { hasReason, type KubeClient, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
+import {
+  hasReason,
+  ignoreReasons,
+  type KubeClient,
+  type KubeObject,
+  type Resource,
+} from "../../shared/kube/client/mod.ts";
 import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
 import { CHANGE_REASON, CHANGED_BY, CHANGES } from "../../shared/api/history/mod.ts";
 import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
@@ -93,7 +99,7 @@ export async function annotateRelease(
     await client.patch(RELEASES, { name, namespace }, { type: "merge", body }, { fieldManager: MANAGER, signal });
     return true;
   } catch (error) {
-    if (!hasReason(error, "NotFound") && !hasReason(error, "Conflict")) throw error;
+    if (!hasReason(error, "NotFound", "Conflict")) throw error;
     return false;
   }
 }
@@ -107,11 +113,7 @@ export async function deleteIfUnchanged(
 ): Promise<void> {
   const { name, namespace = "", uid, resourceVersion } = metadata;
   const preconditions = { ...(uid ? { uid } : {}), ...(resourceVersion ? { resourceVersion } : {}) };
-  try {
-    await client.delete(resource, { name, namespace }, { preconditions, signal });
-  } catch (error) {
-    if (!hasReason(error, "NotFound") && !hasReason(error, "Conflict")) throw error;
-  }
+  await ignoreReasons(client.delete(resource, { name, namespace }, { preconditions, signal }), "NotFound", "Conflict");
 }
 
 interface SetObject {
@@ -175,7 +177,7 @@ export async function amendRelease(
       live,
     }, signal);
   } catch (error) {
-    if (!hasReason(error, "NotFound") && !hasReason(error, "Conflict")) throw error;
+    if (!hasReason(error, "NotFound", "Conflict")) throw error;
   }
 }
 

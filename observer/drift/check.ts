@@ -159,7 +159,7 @@ async function findDifference(
   } catch (error) {
     const fields = error instanceof StatusError ? findIrreversiblePaths(error, live, desired) : [];
     if (fields.length > 0) return { fields: fields.sort() };
-    if (hasReason(error, "Conflict") || hasReason(error, "NotFound")) return undefined;
+    if (hasReason(error, "Conflict", "NotFound")) return undefined;
     throw error;
   }
 }

@@ -12,13 +12,13 @@ import {
   describeEmptyRelease,
   describeEmptyRender,
   formatObjectCount,
-  formatObjectRef,
   isRollingOut,
   unknownCondition,
 } from "../live/mod.ts";
 import { formatCount, formatList } from "../../shared/base/format/mod.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
 import { describeDrift } from "./events.ts";
+import { formatEntry } from "../../shared/api/state/mod.ts";
 
 /** An inventory entry and its drift result, which is undefined until it is checked against its current Render. */
 export interface EntryDrift {
@@ -51,7 +51,7 @@ export function computeInSyncCondition(release: Release, entries: readonly Entry
     };
   }
   const failed = entries.flatMap((item) =>
-    item.finding?.state === "Unknown" ? [`${formatObjectRef(item.entry)}: ${item.finding.message}`] : []
+    item.finding?.state === "Unknown" ? [`${formatEntry(item.entry)}: ${item.finding.message}`] : []
   );
   if (failed.length > 0) {
     return unknownCondition(
@@ -87,7 +87,7 @@ function describeEstimates(entries: readonly EntryDrift[]): string {
 function describeBackoff({ spec, status }: Release, drifted: readonly EntryDrift[], now: number): string {
   const corrections = recentCorrections(status, now);
   const texts = drifted.filter(({ entry }) => isContested(corrections.get(entryId(entry))))
-    .map(({ entry, finding }) => `${formatObjectRef(entry)} (${describeContest(finding!)})`);
+    .map(({ entry, finding }) => `${formatEntry(entry)} (${describeContest(finding!)})`);
   return texts.length > 0 && spec.drift.mode === "Correct"
     ? `. Correction is backing off for ${formatList(texts)}`
     : "";

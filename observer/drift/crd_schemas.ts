@@ -7,14 +7,14 @@ import { isObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { type Resource, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { cacheClock, type Clock } from "../../shared/base/runtime/mod.ts";
 import type { Target } from "../../shared/cluster/target/mod.ts";
+import { builtinResource } from "../../shared/api/mod.ts";
 
-const CRDS: Resource = {
-  group: "apiextensions.k8s.io",
-  version: "v1",
-  plural: "customresourcedefinitions",
-  kind: "CustomResourceDefinition",
-  namespaced: false,
-};
+const CRDS: Resource = builtinResource(
+  "apiextensions.k8s.io",
+  "customresourcedefinitions",
+  "CustomResourceDefinition",
+  false,
+);
 const CACHE_TTL_MS = 600_000;
 
 export class CrdSchemas {

@@ -2,9 +2,10 @@
 import type { Release } from "../../shared/api/mod.ts";
 import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
 import { entryId, isObserved, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
-import { formatObjectCount, formatObjectRef } from "../live/mod.ts";
+import { formatObjectCount } from "../live/mod.ts";
 import { formatList } from "../../shared/base/format/mod.ts";
 import type { DriftCache, DriftResult, StoredDrift } from "./cache.ts";
+import { formatEntry } from "../../shared/api/state/mod.ts";
 
 /** The most objects that get their own event in one reconcile. One more event summarizes the rest. */
 const MAX_EVENTS = 5;
@@ -15,7 +16,7 @@ export function describeDrift(entry: ManagedEntry, { state, changedBy = [] }: St
   // The object of an observe-only Release may differ only because the source is ahead of the cluster, so its field
   // managers have not necessarily changed it.
   const verb = isObserved(entry) ? "managed" : "changed";
-  return formatObjectRef(entry) + (state === "Missing" ? " (missing)" : authors && ` (${verb} by ${authors})`);
+  return formatEntry(entry) + (state === "Missing" ? " (missing)" : authors && ` (${verb} by ${authors})`);
 }
 
 /**

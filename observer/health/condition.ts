@@ -7,12 +7,11 @@ import {
   describeEmptyRender,
   findMonitoredRender,
   formatObjectCount,
-  formatObjectRef,
   isRollingOut,
   unknownCondition,
 } from "../live/mod.ts";
 import { formatList } from "../../shared/base/format/mod.ts";
-import { omitBuiltInRule } from "../../shared/api/state/mod.ts";
+import { formatEntry, omitBuiltInRule } from "../../shared/api/state/mod.ts";
 import type { Assessment } from "../../shared/cluster/health/mod.ts";
 
 /** An inventory entry and its health. `state` is undefined if the object has never been assessed. */
@@ -91,7 +90,7 @@ function isDegraded({ state }: EntryHealth): boolean {
 }
 
 function describeHealthyEntries(entries: readonly EntryHealth[]): string {
-  const unverified = entries.filter((health) => health.isUnverified).map(({ entry }) => formatObjectRef(entry));
+  const unverified = entries.filter((health) => health.isUnverified).map(({ entry }) => formatEntry(entry));
   const suspended = entries.filter((health) => health.state === "Suspended").length;
   const healthy = `${formatObjectCount(entries.length - unverified.length)} healthy` +
     (suspended > 0 ? `, including ${suspended} suspended` : "");
@@ -103,7 +102,7 @@ function describeHealthyEntries(entries: readonly EntryHealth[]): string {
 
 function describeEntries(entries: readonly EntryHealth[], total: number): string {
   const texts = entries.map((health) =>
-    `${formatObjectRef(health.entry)} (${omitBuiltInRule(health.message) || health.state})`
+    `${formatEntry(health.entry)} (${omitBuiltInRule(health.message) || health.state})`
   );
   return `${entries.length} of ${formatObjectCount(total)}: ${formatList(texts)}`;
 }

@@ -1,17 +1,12 @@
 /** Reads the StorageClasses that are needed to assess unbound PersistentVolumeClaims. @module */
 import { LRUCache } from "lru-cache";
 import type { StorageClassInfo } from "../../shared/cluster/health/mod.ts";
-import { hasReason, type Resource, type Unstructured } from "../../shared/kube/client/mod.ts";
+import { ifReadable, type Resource, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { cacheClock, type Clock } from "../../shared/base/runtime/mod.ts";
 import type { Target } from "../../shared/cluster/target/mod.ts";
+import { builtinResource } from "../../shared/api/mod.ts";
 
-const RESOURCE: Resource = {
-  group: "storage.k8s.io",
-  version: "v1",
-  plural: "storageclasses",
-  kind: "StorageClass",
-  namespaced: false,
-};
+const RESOURCE: Resource = builtinResource("storage.k8s.io", "storageclasses", "StorageClass", false);
 const DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class";
 /** How long an existing and a missing StorageClass are cached. */
 const CACHE_TTL_MS = 600_000;
@@ -32,10 +27,7 @@ export class StorageClasses {
   /** Fetches a StorageClass unless it is cached. A Forbidden response is treated as NotFound. */
   async load(name: string | undefined, signal: AbortSignal): Promise<void> {
     if (this.#cache.has(toCacheKey(name))) return;
-    const info = await this.#read(name, signal).catch((error) => {
-      if (hasReason(error, "NotFound") || hasReason(error, "Forbidden")) return undefined;
-      throw error;
-    });
+    const info = await ifReadable(this.#read(name, signal));
     this.#cache.set(toCacheKey(name), { info }, { ttl: info ? CACHE_TTL_MS : NOT_FOUND_TTL_MS });
   }
 

@@ -1,7 +1,7 @@
 /** Keeps the role's listener running with the current keys, and announces its address in a Lease. @module */
 import { hostname } from "node:os";
 import { type Secret, SECRETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
-import { parseListenAddress } from "../../shared/base/runtime/mod.ts";
+import { formatMicroTime, parseListenAddress } from "../../shared/base/runtime/mod.ts";
 import { createInformer, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
 import {
@@ -115,7 +115,7 @@ async function writeLease(
     spec: {
       holderIdentity: options.identity,
       leaseDurationSeconds,
-      renewTime: new Date(clock.now()).toISOString().replace("Z", "000Z"),
+      renewTime: formatMicroTime(clock.now()),
     },
   };
   await (stored ? client.update(LEASES, lease, { signal }) : client.create(LEASES, lease, { signal }));

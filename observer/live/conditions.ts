@@ -2,7 +2,6 @@
 import { TargetError } from "../../shared/cluster/target/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import { TransportError } from "../../shared/kube/client/mod.ts";
-import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 import type { ConditionResult } from "../../shared/status/release/mod.ts";
 
 export function unknownCondition(reason: string, message: string): ConditionResult {
@@ -23,10 +22,6 @@ export function classifyClusterError(error: unknown, reason: string): ConditionR
     return unknownCondition("ClusterUnreachable", "The target cluster is unreachable");
   }
   return undefined;
-}
-
-export function formatObjectRef({ kind, namespace, name }: EntryKey): string {
-  return `${kind} ${namespace ? `${namespace}/` : ""}${name}`;
 }
 
 export function formatObjectCount(n: number): string {

@@ -20,7 +20,6 @@ export * from "./requests/restore.ts";
 export { renderSpec } from "./kinds/render.ts";
 export * from "./kinds/sources.ts";
 export {
-  GIT_HOST_TYPES,
   type GitHostType,
   MAX_PULL_REQUESTS,
   type PullRequest,

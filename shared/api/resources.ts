@@ -13,20 +13,14 @@ export const IN_CLUSTER_UNAPPROVED = "spec.inCluster gives Releases the permissi
 /** Finalizer of Release and Cluster. */
 export const FINALIZER = "convoy.kumodo.io/finalizer";
 
-const convoyResource = (plural: string, kind: string): Resource => ({
-  group: GROUP,
-  version: VERSION,
-  plural,
-  kind,
-  namespaced: true,
-});
-const coreResource = (plural: string, kind: string, namespaced = true): Resource => ({
-  group: "",
-  version: "v1",
-  plural,
-  kind,
-  namespaced,
-});
+function convoyResource(plural: string, kind: string, namespaced = true): Resource {
+  return { group: GROUP, version: VERSION, plural, kind, namespaced };
+}
+
+/** Describes version v1 of a Kubernetes kind. The core group is empty. */
+export function builtinResource(group: string, plural: string, kind: string, namespaced = true): Resource {
+  return { group, version: "v1", plural, kind, namespaced };
+}
 
 export const RELEASES = convoyResource("releases", "Release");
 export const RELEASE_INVENTORIES = convoyResource("releaseinventories", "ReleaseInventory");
@@ -36,14 +30,15 @@ export const HELM_REGISTRIES = convoyResource("helmregistries", "HelmRegistry");
 export const OCI_REGISTRIES = convoyResource("ociregistries", "OCIRegistry");
 export const RELEASE_SETS = convoyResource("releasesets", "ReleaseSet");
 export const RENDERS = convoyResource("renders", "Render");
-export const SECRETS = coreResource("secrets", "Secret");
-export const CONFIG_MAPS = coreResource("configmaps", "ConfigMap");
+export const GRANTS = convoyResource("grants", "Grant");
+export const PLANS = convoyResource("plans", "Plan");
+export const NOTIFICATIONS = convoyResource("notifications", "Notification");
+export const HEALTH_RULES = convoyResource("healthrules", "HealthRule", false);
+export const SECRETS = builtinResource("", "secrets", "Secret");
+export const CONFIG_MAPS = builtinResource("", "configmaps", "ConfigMap");
 export { EVENTS } from "../kube/controller/mod.ts";
-export const NAMESPACES = coreResource("namespaces", "Namespace", false);
-export const API_SERVICES: Resource = {
-  ...coreResource("apiservices", "APIService", false),
-  group: "apiregistration.k8s.io",
-};
+export const NAMESPACES = builtinResource("", "namespaces", "Namespace", false);
+export const API_SERVICES = builtinResource("apiregistration.k8s.io", "apiservices", "APIService", false);
 
 /** Namespace of Convoy's own Leases, keys and ServiceAccounts. */
 export const SYSTEM_NAMESPACE = "convoy-system";

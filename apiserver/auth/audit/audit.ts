@@ -1,9 +1,9 @@
 /** Records requests as audit.k8s.io/v1 events, omitting Secret data and tokens. @module */
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue, parseJson, stringifyJson } from "../../../shared/base/json/mod.ts";
 import {
   type ApiHandler,
   type Authorizer,
-  objectField,
   parseRequest,
   type RequestInfo,
   type ServerRequest,
@@ -15,6 +15,7 @@ import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import type { AuditSink } from "./log_file.ts";
 import type { AuditDecision, AuditPolicy, Stage } from "./policy.ts";
 import { parseKubeMessage } from "../../../shared/kube/client/mod.ts";
+import { formatMicroTime } from "../../../shared/base/runtime/mod.ts";
 
 export interface Audit {
   wrap(handler: ApiHandler): ApiHandler;
@@ -106,7 +107,7 @@ const UNDECODED_BODY_CODES = new Set([400, 401, 403, 405, 413, 415]);
 function completeRef(ref: JsonValue | undefined, info: RequestInfo, body: ServerRequest["body"]): void {
   if (!isObject(ref) || (info.verb !== "create" && info.verb !== "update")) return;
   const value = parseBody(body);
-  const meta = isObject(value) ? objectField(value, "metadata") : {};
+  const meta = isObject(value) ? getObject(value, "metadata") : {};
   for (const key of ["namespace", "name", "uid", "resourceVersion"]) {
     if (typeof meta[key] === "string" && meta[key] !== "") ref[key] ??= meta[key];
   }
@@ -139,7 +140,7 @@ function buildEvent(request: ServerRequest, info: RequestInfo, decision: AuditDe
     ...(impersonator ? { impersonatedUser: userToJson(user) } : {}),
     sourceIPs: sourceIp ? [sourceIp] : [],
     ...(headers["user-agent"] ? { userAgent: headers["user-agent"] } : {}),
-    requestReceivedTimestamp: formatMicroTime(),
+    requestReceivedTimestamp: formatMicroTime(Date.now()),
   };
   if (info.isResourceRequest) {
     event["objectRef"] = {
@@ -176,7 +177,7 @@ function recordResponse(event: JsonObject, info: RequestInfo, decision: AuditDec
   const ref = event["objectRef"];
   if (result !== undefined && !failed) {
     event["responseObject"] = result;
-    const meta = isObject(result) ? objectField(result, "metadata") : {};
+    const meta = isObject(result) ? getObject(result, "metadata") : {};
     if (isObject(ref) && info.verb === "create" && typeof meta["name"] === "string") ref["name"] ??= meta["name"];
   }
 }
@@ -193,7 +194,7 @@ function buildStatus(status: { code: number; reason?: string; message?: string }
 
 function emit(sink: AuditSink, event: JsonObject, decision: AuditDecision, stage: Stage): void {
   if (decision.omitStages.includes(stage)) return;
-  sink.write(stringifyJson({ ...event, stage, stageTimestamp: formatMicroTime() }));
+  sink.write(stringifyJson({ ...event, stage, stageTimestamp: formatMicroTime(Date.now()) }));
 }
 
 function parseBody(body: ServerResponse["body"] | undefined): JsonValue | undefined {
@@ -257,9 +258,4 @@ function redactTokens(path: string): string {
     return name.length < parameter.length && isToken ? `${name}=REDACTED` : parameter;
   });
   return `${path.slice(0, queryStart)}?${parameters.join("&")}`;
-}
-
-/** Formats the current time as a metav1.MicroTime. */
-function formatMicroTime(): string {
-  return new Date().toISOString().replace("Z", "000Z");
 }

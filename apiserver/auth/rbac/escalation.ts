@@ -1,12 +1,12 @@
 /** Prevents users from granting RBAC permissions that they do not hold, with kube-apiserver's messages. @module */
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import {
   type AdmissionRequest,
   type Authorizer,
   forbidden,
   goQuote,
   notFound,
-  objectField,
   type UserInfo,
 } from "../../generic/mod.ts";
 import { CLUSTER_ADMIN_RULES, MASTERS, resolveUserRules } from "./authorizer.ts";
@@ -91,7 +91,7 @@ function describeEscalation(
 /** Reports whether an update changes only finalizers and owner references, which garbage collection requires. */
 function changesOnlyGcFields(object: JsonObject, old: JsonObject): boolean {
   const normalize = (value: JsonObject) => {
-    const { ownerReferences: _o, finalizers: _f, managedFields: _m, resourceVersion: _r, ...meta } = objectField(
+    const { ownerReferences: _o, finalizers: _f, managedFields: _m, resourceVersion: _r, ...meta } = getObject(
       value,
       "metadata",
     );

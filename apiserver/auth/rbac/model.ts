@@ -1,7 +1,8 @@
 /** The fields of rbac.authorization.k8s.io/v1 objects that authorization uses, and rule matching. @module */
+import { asStrings, getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { trimTrailing } from "../../../shared/base/runtime/mod.ts";
-import { asStrings, objectField, objectItems, type RequestAttributes, stringField } from "../../generic/mod.ts";
+import type { RequestAttributes } from "../../generic/mod.ts";
 
 export const RBAC_GROUP = "rbac.authorization.k8s.io";
 
@@ -65,29 +66,29 @@ export function ruleToJson(rule: PolicyRule): JsonObject {
 }
 
 export function parseRole(object: JsonObject): RoleObject {
-  const meta = objectField(object, "metadata");
+  const meta = getObject(object, "metadata");
   const aggregation = object["aggregationRule"];
   return {
-    namespace: stringField(meta, "namespace"),
-    name: stringField(meta, "name"),
-    uid: stringField(meta, "uid"),
+    namespace: getString(meta, "namespace"),
+    name: getString(meta, "name"),
+    uid: getString(meta, "uid"),
     rules: parseRules(object),
-    labels: objectField(meta, "labels"),
+    labels: getObject(meta, "labels"),
     selectors: isObject(aggregation) ? objectItems(aggregation["clusterRoleSelectors"]) : undefined,
   };
 }
 
 export function parseBinding(object: JsonObject): BindingObject {
-  const meta = objectField(object, "metadata");
-  const ref = objectField(object, "roleRef");
+  const meta = getObject(object, "metadata");
+  const ref = getObject(object, "roleRef");
   return {
-    namespace: stringField(meta, "namespace"),
-    name: stringField(meta, "name"),
-    roleRef: { apiGroup: stringField(ref, "apiGroup"), kind: stringField(ref, "kind"), name: stringField(ref, "name") },
+    namespace: getString(meta, "namespace"),
+    name: getString(meta, "name"),
+    roleRef: { apiGroup: getString(ref, "apiGroup"), kind: getString(ref, "kind"), name: getString(ref, "name") },
     subjects: objectItems(object["subjects"]).map((s) => ({
-      kind: stringField(s, "kind"),
-      name: stringField(s, "name"),
-      namespace: stringField(s, "namespace"),
+      kind: getString(s, "kind"),
+      name: getString(s, "name"),
+      namespace: getString(s, "namespace"),
     })),
   };
 }

@@ -3,8 +3,9 @@
  * additions are preserved, and objects annotated with `autoupdate: "false"` are skipped.
  * @module
  */
+import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, parseJson, stringifyJson } from "../../../shared/base/json/mod.ts";
-import { type ApiHandler, objectField, objectItems } from "../../generic/mod.ts";
+import type { ApiHandler } from "../../generic/mod.ts";
 import { sendLoopback } from "../../serving/mod.ts";
 import { AUTOUPDATE, bootstrapPolicy } from "./bootstrap.ts";
 import { findMissingRules } from "./covers.ts";
@@ -49,31 +50,30 @@ async function reconcile(api: ApiHandler, desired: JsonObject): Promise<void> {
 
 /** Adds missing defaults to `live`. Returns undefined if none are missing, or "replace" if the roleRef differs. */
 function mergeDefaults(live: JsonObject, desired: JsonObject): JsonObject | "replace" | undefined {
-  const meta = objectField(live, "metadata");
-  const desiredMeta = objectField(desired, "metadata");
-  if (objectField(meta, "annotations")[AUTOUPDATE] === "false" || desired["kind"] === "ServiceAccount") {
+  const meta = getObject(live, "metadata");
+  const desiredMeta = getObject(desired, "metadata");
+  if (getObject(meta, "annotations")[AUTOUPDATE] === "false" || desired["kind"] === "ServiceAccount") {
     return undefined;
   }
   const next: JsonObject = { ...live, metadata: { ...meta } };
   let changed = false;
   for (const field of ["labels", "annotations"]) {
-    const actual = objectField(meta, field);
-    const expected = objectField(desiredMeta, field);
+    const actual = getObject(meta, field);
+    const expected = getObject(desiredMeta, field);
     if (Object.entries(expected).every(([key, value]) => Object.hasOwn(actual, key) && actual[key] === value)) continue;
     (next["metadata"] as JsonObject)[field] = { ...actual, ...expected };
     changed = true;
   }
   if (desired["roleRef"] !== undefined) {
-    const actual = objectField(live, "roleRef");
-    const expected = objectField(desired, "roleRef");
+    const actual = getObject(live, "roleRef");
+    const expected = getObject(desired, "roleRef");
     if (actual["kind"] !== expected["kind"] || actual["name"] !== expected["name"]) return "replace";
     const missing = missingItems(live["subjects"], desired["subjects"], ["kind", "name", "namespace"]);
     if (missing.length > 0) next["subjects"] = [...objectItems(live["subjects"]), ...missing];
     return changed || missing.length > 0 ? next : undefined;
   }
   if (desired["aggregationRule"] !== undefined) {
-    const selectors = (object: JsonObject) =>
-      objectItems(objectField(object, "aggregationRule")["clusterRoleSelectors"]);
+    const selectors = (object: JsonObject) => objectItems(getObject(object, "aggregationRule")["clusterRoleSelectors"]);
     const actual = selectors(live).map((s) => stringifyJson(s));
     const missing = selectors(desired).filter((s) => !actual.includes(stringifyJson(s)));
     if (missing.length > 0) next["aggregationRule"] = { clusterRoleSelectors: [...selectors(live), ...missing] };

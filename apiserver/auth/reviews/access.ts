@@ -1,15 +1,13 @@
 /** Handles the access and rules reviews of authorization.k8s.io. @module */
+import { asStrings, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
 import {
-  asStrings,
   type Authorizer,
   badRequest,
   type FieldError,
   invalid,
-  objectField,
   type RequestAttributes,
   type ReviewContext,
-  stringField,
   type UserInfo,
 } from "../../generic/mod.ts";
 import type { PolicyRule } from "../rbac/model.ts";
@@ -23,8 +21,8 @@ export async function reviewAccess(
   authorizer: Authorizer,
 ): Promise<JsonObject> {
   const kind = String(object["kind"]);
-  const spec = objectField(object, "spec");
-  const errors = validateSpec(spec, kind, namespace, objectField(object, "metadata"));
+  const spec = getObject(object, "spec");
+  const errors = validateSpec(spec, kind, namespace, getObject(object, "metadata"));
   // kube-apiserver also omits the kind from this error, because decoding clears it.
   if (errors.length > 0) throw invalid(GROUP, "", "", errors);
   const subject = kind === "SelfSubjectAccessReview" ? user : parseSubject(spec);
@@ -38,7 +36,7 @@ export function reviewRules(
   { user }: ReviewContext,
   resolveRules: (user: UserInfo, namespace: string) => { rules: PolicyRule[]; error: string | undefined },
 ): JsonObject {
-  const namespace = objectField(object, "spec")["namespace"];
+  const namespace = getObject(object, "spec")["namespace"];
   if (typeof namespace !== "string" || namespace === "") throw badRequest("no namespace on request");
   const { rules, error } = resolveRules(user, namespace);
   const resourceRules = rules.filter((rule) => rule.resources.length > 0).map((rule) => ({
@@ -64,8 +62,8 @@ export function copyReview(object: JsonObject): JsonObject {
   return {
     kind: object["kind"]!,
     apiVersion: object["apiVersion"]!,
-    metadata: objectField(object, "metadata"),
-    spec: objectField(object, "spec"),
+    metadata: getObject(object, "metadata"),
+    spec: getObject(object, "spec"),
   };
 }
 
@@ -91,7 +89,7 @@ function validateSpec(spec: JsonObject, kind: string, namespace: string, meta: J
     addError("spec.resourceAttributes", null, detail);
   }
   const isSelf = kind === "SelfSubjectAccessReview";
-  if (!isSelf && !stringField(spec, "user") && asStrings(spec["groups"]).length === 0) {
+  if (!isSelf && !getString(spec, "user") && asStrings(spec["groups"]).length === 0) {
     addError("spec.user", "", "at least one of user or group must be specified");
   }
   const local = kind === "LocalSubjectAccessReview";
@@ -99,8 +97,8 @@ function validateSpec(spec: JsonObject, kind: string, namespace: string, meta: J
   if (Object.keys(rest).length > 0 || (!local && metaNamespace !== undefined)) {
     addError("metadata", meta, local ? "must be empty except for namespace" : "must be empty");
   }
-  if (local && isObject(resource) && stringField(resource, "namespace") !== namespace) {
-    addError("spec.resourceAttributes.namespace", stringField(resource, "namespace"), "must match metadata.namespace");
+  if (local && isObject(resource) && getString(resource, "namespace") !== namespace) {
+    addError("spec.resourceAttributes.namespace", getString(resource, "namespace"), "must match metadata.namespace");
   }
   if (local && isObject(nonResource)) {
     addError("spec.nonResourceAttributes", goAttributes(nonResource), "disallowed on this kind of request");
@@ -110,27 +108,27 @@ function validateSpec(spec: JsonObject, kind: string, namespace: string, meta: J
 
 /** Converts non-resource attributes to the Go field names that kube-apiserver prints in errors. */
 function goAttributes(from: JsonObject): JsonObject {
-  return { Path: stringField(from, "path"), Verb: stringField(from, "verb") };
+  return { Path: getString(from, "path"), Verb: getString(from, "verb") };
 }
 
 function parseSubject(spec: JsonObject): UserInfo {
-  const uid = stringField(spec, "uid");
-  return { name: stringField(spec, "user"), groups: asStrings(spec["groups"]), ...(uid ? { uid } : {}) };
+  const uid = getString(spec, "uid");
+  return { name: getString(spec, "user"), groups: asStrings(spec["groups"]), ...(uid ? { uid } : {}) };
 }
 
 function parseAttributes(spec: JsonObject): RequestAttributes {
   const resource = spec["resourceAttributes"];
   const isResourceRequest = isObject(resource);
-  const from = isResourceRequest ? resource : objectField(spec, "nonResourceAttributes");
+  const from = isResourceRequest ? resource : getObject(spec, "nonResourceAttributes");
   return {
-    verb: stringField(from, "verb"),
+    verb: getString(from, "verb"),
     isResourceRequest,
-    path: isResourceRequest ? "" : stringField(from, "path"),
-    group: stringField(from, "group"),
-    version: stringField(from, "version") || "*",
-    resource: stringField(from, "resource"),
-    subresource: stringField(from, "subresource"),
-    namespace: stringField(from, "namespace"),
-    name: stringField(from, "name"),
+    path: isResourceRequest ? "" : getString(from, "path"),
+    group: getString(from, "group"),
+    version: getString(from, "version") || "*",
+    resource: getString(from, "resource"),
+    subresource: getString(from, "subresource"),
+    namespace: getString(from, "namespace"),
+    name: getString(from, "name"),
   };
 }

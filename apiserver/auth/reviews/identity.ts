@@ -1,6 +1,7 @@
 /** Handles SelfSubjectReview and TokenReview of authentication.k8s.io. @module */
+import { asStrings, getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { asStrings, badRequest, objectField, type ReviewContext, type UserInfo } from "../../generic/mod.ts";
+import { badRequest, type ReviewContext, type UserInfo } from "../../generic/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { copyReview } from "./access.ts";
 
@@ -17,7 +18,7 @@ export function reviewSelf(object: JsonObject, { user }: ReviewContext, now: num
 
 /** Evaluates a TokenReview. @throws StatusError 400 if the token is missing */
 export async function reviewToken(object: JsonObject, review: ReviewToken): Promise<JsonObject> {
-  const { token, audiences } = objectField(object, "spec");
+  const { token, audiences } = getObject(object, "spec");
   if (typeof token !== "string" || token === "") {
     throw badRequest("token is required for TokenReview in authentication");
   }

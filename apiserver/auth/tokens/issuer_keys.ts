@@ -1,8 +1,8 @@
 /** The signing keys of an OpenID Connect issuer. @module */
 import { createPublicKey, type KeyObject } from "node:crypto";
-import { isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { isObject, type JsonValue, parseJsonObject } from "../../../shared/base/json/mod.ts";
 import type { RequestOptions } from "../../../shared/base/net/mod.ts";
-import { fetchDiscovery, fetchFromIssuer, IssuerError, parseJsonObject } from "../../../shared/base/oidc/mod.ts";
+import { fetchDiscovery, fetchFromIssuer, IssuerError } from "../../../shared/base/oidc/mod.ts";
 import type { Clock, Logger } from "../../../shared/base/runtime/mod.ts";
 
 export interface IssuerKey {

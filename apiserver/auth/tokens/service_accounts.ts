@@ -1,16 +1,15 @@
 /** Issues and verifies ServiceAccount tokens. A token is valid only while its ServiceAccount exists. @module */
 import { decodeJwt, jwtVerify, SignJWT } from "jose";
+import { asStrings, getObject } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { type Clock, rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import {
   type ActionHandler,
-  asStrings,
   badRequest,
   conflict,
   type FieldError,
   invalid,
   notFound,
-  objectField,
   type UserInfo,
 } from "../../generic/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
@@ -90,8 +89,8 @@ export function createServiceAccountTokens(options: ServiceAccountOptions): Serv
         if (String(body["kind"] ?? "TokenRequest") !== "TokenRequest") {
           throw badRequest("the body must be a TokenRequest");
         }
-        const meta = objectField(body, "metadata");
-        const spec = objectField(body, "spec");
+        const meta = getObject(body, "metadata");
+        const spec = getObject(body, "spec");
         const uid = await getUid("serviceaccounts", namespace, name);
         if (!uid) throw notFound({ group: "", resource: "serviceaccounts" }, name);
         checkMeta(meta, namespace, name, uid);
@@ -162,8 +161,8 @@ async function verify(
     return { error: "the service account token is not valid: it has an invalid signature or has expired" };
   }
   if (matched.length === 0) return { error: "the service account token does not match the requested audiences" };
-  const claims = objectField(payload, "kubernetes.io");
-  const account = objectField(claims, "serviceaccount");
+  const claims = getObject(payload, "kubernetes.io");
+  const account = getObject(claims, "serviceaccount");
   const namespace = String(claims["namespace"] ?? "");
   const name = String(account["name"] ?? "");
   if (payload["sub"] !== `${USER_PREFIX}${namespace}:${name}`) {

@@ -1,9 +1,10 @@
 /** The `releases/lifecycle` subresource, which restarts, suspends, resumes, rolls back or retires a Release. @module */
 import { activeRender, type ReleaseStatus, rollbackRender } from "../../../shared/api/mod.ts";
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { type ActionHandler, objectField } from "../../generic/mod.ts";
+import type { ActionHandler } from "../../generic/mod.ts";
 import { invalidRequest, readBody } from "./body.ts";
 import { ensureSpec, requestSync } from "./requested_at.ts";
 
@@ -39,9 +40,9 @@ export const lifecycle: ActionHandler = {
           "so it may not change its cluster; remove that field first";
         throw failure(409, "Conflict", message, { name: ctx.name });
       }
-      const last = objectField(spec, "lifecycle");
+      const last = getObject(spec, "lifecycle");
       if (id === undefined || last["id"] !== id || last["action"] !== action) {
-        const status = objectField(release, "status") as ReleaseStatus;
+        const status = getObject(release, "status") as ReleaseStatus;
         const renderRef = action === "Rollback"
           ? findRollbackTarget(status, ctx.name)
           : activeRender(status)?.renderRef;

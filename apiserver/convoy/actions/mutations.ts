@@ -1,8 +1,9 @@
 /** The `releases/mutations` subresource, which patches rendered objects without changing the source. @module */
 import { equalJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
+import { objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { type ActionHandler, type FieldError, objectItems } from "../../generic/mod.ts";
+import type { ActionHandler, FieldError } from "../../generic/mod.ts";
 import { FieldReader, readBody } from "./body.ts";
 import { ensureSpec, requestSync, setChangeReason } from "./requested_at.ts";
 

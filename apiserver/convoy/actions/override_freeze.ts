@@ -1,7 +1,8 @@
 /** Adds the query parameter `overrideFreeze=REASON` to the action subresources of a Release. @module */
 import { OVERRIDE_FREEZE } from "../../../shared/api/state/mod.ts";
-import { type ActionHandler, badRequest, stringField } from "../../generic/mod.ts";
+import { type ActionHandler, badRequest } from "../../generic/mod.ts";
 import { ensureSpec } from "./requested_at.ts";
+import { getString } from "../../../shared/base/json_fields/mod.ts";
 
 /**
  * Stores `spec.freezeOverride` in the same write as the action. Admission authorizes and completes it.
@@ -18,7 +19,7 @@ export function allowFreezeOverride(handler: ActionHandler, revisionField?: stri
         ...ctx,
         modify: (change) =>
           ctx.modify((release) => {
-            const revision = revisionField && stringField(ctx.body ?? {}, revisionField);
+            const revision = revisionField && getString(ctx.body ?? {}, revisionField);
             change(release);
             ensureSpec(release)["freezeOverride"] = { id: crypto.randomUUID(), reason, ...revision && { revision } };
           }),

@@ -1,9 +1,10 @@
 /** The `releases/pin` subresource, which pins a Release to a Render or revision. @module */
 import { activeRender, nextRender, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { type ActionHandler, objectField } from "../../generic/mod.ts";
+import type { ActionHandler } from "../../generic/mod.ts";
 import { invalidRequest, readBody } from "./body.ts";
 import { ensureSpec, requestSync, setChangeReason } from "./requested_at.ts";
 
@@ -20,7 +21,7 @@ export const pin: ActionHandler = {
   run(ctx) {
     if (ctx.method === "DELETE") {
       return ctx.modify((release) => {
-        const status = objectField(release, "status") as ReleaseStatus;
+        const status = getObject(release, "status") as ReleaseStatus;
         const expected = ctx.query.get("renderRef");
         const following = (nextRender(status) ?? activeRender(status))?.renderRef;
         if (expected !== null && expected !== following) {
@@ -63,7 +64,7 @@ function checkRetained(
   pin: { renderRef: string | undefined; revision: string | undefined },
   name: string,
 ): void {
-  const { renders = [] } = objectField(release, "status") as ReleaseStatus;
+  const { renders = [] } = getObject(release, "status") as ReleaseStatus;
   if (renders.some((r) => r.renderRef === pin.renderRef || r.revision === pin.revision)) return;
   const [field, value] = pin.renderRef === undefined ? ["revision", pin.revision] : ["renderRef", pin.renderRef];
   const listed = [...new Set(renders.map((r) => r.revision))].reverse().slice(0, MAX_LISTED_REVISIONS).join(", ");

@@ -8,8 +8,8 @@ import {
   SYNC_APPROVES,
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { objectField } from "../../generic/mod.ts";
 
 const RFC3339 = /^(\d{4}-\d{2}-\d{2})[Tt](\d{2}:\d{2}:\d{2})(?:\.(\d{1,9})\d*)?([Zz]|[+-]\d{2}:\d{2})$/;
 /** A previous timestamp an hour or more in the future is treated as a typo or a clock error, and ignored. */
@@ -45,8 +45,8 @@ export function requestSync(
   fetch = false,
   approves?: { target?: string | undefined },
 ): void {
-  const metadata = objectField(release, "metadata");
-  const annotations = objectField(metadata, "annotations");
+  const metadata = getObject(release, "metadata");
+  const annotations = getObject(metadata, "annotations");
   const before = annotations[SYNC_REQUESTED_AT];
   // A request that replaces an unhandled one inherits its fetch and its approval.
   const current = { ...release, metadata } as unknown as Release;
@@ -62,7 +62,7 @@ export function requestSync(
 
 /** Passes a request's reason on to admission, which records it with the user. Call it after {@link requestSync}. */
 export function setChangeReason(release: JsonObject, reason: string | null | undefined): void {
-  if (reason) objectField(objectField(release, "metadata"), "annotations")[CHANGE_REASON] = reason;
+  if (reason) getObject(getObject(release, "metadata"), "annotations")[CHANGE_REASON] = reason;
 }
 
 /** Returns the object's mutable spec, creating it if it is missing. */

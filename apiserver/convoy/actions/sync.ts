@@ -9,9 +9,10 @@ import {
   type Release,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
-import { type ActionHandler, objectField } from "../../generic/mod.ts";
+import type { ActionHandler } from "../../generic/mod.ts";
 import { readBody } from "./body.ts";
 import { requestSync, setChangeReason } from "./requested_at.ts";
 
@@ -74,7 +75,7 @@ function approveRevision(release: JsonObject, revision: string, fetch: boolean, 
 
 /** Sets the prune confirmation annotation. @throws StatusError 409 if no matching deletions are blocked */
 function confirmPrune(release: JsonObject, renderRef: string | undefined, name: string): void {
-  const status = objectField(release, "status") as ReleaseStatus;
+  const status = getObject(release, "status") as ReleaseStatus;
   const annotations = (release["metadata"] as JsonObject)["annotations"] as JsonObject;
   const conflict = (detail: string) =>
     failure(409, "Conflict", `Cannot confirm deletions of Release "${name}": ${detail}`, { name });

@@ -4,7 +4,7 @@
  * @module
  */
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { objectField, objectItems } from "../../generic/mod.ts";
+import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import type { Permission } from "./permissions.ts";
 
 interface Author {
@@ -22,7 +22,7 @@ export function attributeRequests(
   if (!isObject(object["spec"])) return [];
   // Parts of the object may be shared with a cache, so they are copied instead of changed.
   const spec = { ...object["spec"] };
-  const before = objectField(old ?? {}, "spec");
+  const before = getObject(old ?? {}, "spec");
   const permissions: Permission[] = [];
   const need = (field: string, subresource: string, verb: string): void =>
     void permissions.push({ verb, subresource, why: `changing spec.${field} needs the permission of its subresource` });
@@ -69,7 +69,7 @@ export function attributeRequests(
       spec["approvals"] = Object.fromEntries(
         Object.entries(approvals).map(([key, value]) => [
           key,
-          attributeEach(value, objectField(before, "approvals")[key], () => need("approvals", "approve", "create")),
+          attributeEach(value, getObject(before, "approvals")[key], () => need("approvals", "approve", "create")),
         ]),
       );
     }

@@ -15,8 +15,9 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
 import { equalJson, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { type AdmissionRequest, type Authorizer, objectField, objectItems, stringField } from "../../generic/mod.ts";
+import type { AdmissionRequest, Authorizer } from "../../generic/mod.ts";
 import { describeGateEdits } from "./gate_edits.ts";
 import { requirePermissions } from "./permissions.ts";
 import { SET_MANAGER } from "./set_member.ts";
@@ -51,18 +52,18 @@ export async function recordChanges(
   at: string,
 ): Promise<Change[]> {
   const isMember = request.kind === "Release" &&
-    objectField(objectField(object, "metadata"), "labels")[RELEASE_SET] !== undefined;
+    getObject(getObject(object, "metadata"), "labels")[RELEASE_SET] !== undefined;
   const isSet = isMember && await isSetController(authorizer, object, request);
   if (request.kind === "Release" && !isSet) protectSetNext(object, old);
-  const metadata = objectField(object, "metadata");
-  const sent = objectField(metadata, "annotations");
-  const stored = objectField(objectField(old ?? {}, "metadata"), "annotations");
+  const metadata = getObject(object, "metadata");
+  const sent = getObject(metadata, "annotations");
+  const stored = getObject(getObject(old ?? {}, "metadata"), "annotations");
   const readSent = (name: string): string | undefined =>
-    sent[name] === stored[name] ? undefined : stringField(sent, name) || undefined;
+    sent[name] === stored[name] ? undefined : getString(sent, name) || undefined;
   const causes: Cause[] = request.kind === "Release" ? listReleaseCauses(object, old, request, isSet) : [
     ...listPauses(object, old),
     ...request.kind === "ReleaseSet" ? listSetCauses(object, old) : [],
-    ...objectField(old ?? {}, "spec")["freeze"] && !objectField(object, "spec")["freeze"] ? [FREEZE_END] : [],
+    ...getObject(old ?? {}, "spec")["freeze"] && !getObject(object, "spec")["freeze"] ? [FREEZE_END] : [],
     // Waits and previews also request syncs, so only those with a reason are recorded.
     ...old && readSent(SYNC_REQUESTED_AT) && readSent(CHANGE_REASON) ? [{ trigger: "Sync" } as const] : [],
   ];
@@ -123,16 +124,16 @@ async function isSetController(
 }
 
 function listPauses(object: JsonObject, old: JsonObject | undefined): Cause[] {
-  const isPaused = objectField(object, "spec")["suspend"] === true;
-  if (isPaused === (objectField(old ?? {}, "spec")["suspend"] === true)) return [];
+  const isPaused = getObject(object, "spec")["suspend"] === true;
+  if (isPaused === (getObject(old ?? {}, "spec")["suspend"] === true)) return [];
   return [{ trigger: isPaused ? "Pause" : "Unpause" }];
 }
 
 /** Lists the changes that start a rollout of a ReleaseSet and leave no user in its spec. */
 function listSetCauses(object: JsonObject, old: JsonObject | undefined): Cause[] {
   const readInputs = (set: JsonObject): JsonValue[] => {
-    const spec = objectField(set, "spec");
-    const layout = objectItems(objectField(spec, "strategy")["steps"]).map((
+    const spec = getObject(set, "spec");
+    const layout = objectItems(getObject(spec, "strategy")["steps"]).map((
       step,
     ) => [step["clusters"] ?? null, step["upTo"] ?? null]);
     return [layout, ...SET_INPUTS.map((field) => spec[field] ?? null)];
@@ -154,28 +155,28 @@ function listReleaseCauses(
   request: AdmissionRequest,
   isSet: boolean,
 ): Cause[] {
-  const spec = objectField(object, "spec");
-  const before = objectField(old ?? {}, "spec");
+  const spec = getObject(object, "spec");
+  const before = getObject(old ?? {}, "spec");
   const causes: Cause[] = [];
   if (!equalJson({ ...spec, ...REQUEST_FIELDS }, { ...before, ...REQUEST_FIELDS })) {
     causes.push({ trigger: isSet ? "ReleaseSet" : old ? "SpecChange" : "Creation" });
   }
   causes.push(...listPauses(object, old), ...listMutationCauses(spec, before));
 
-  const lifecycle = objectField(spec, "lifecycle");
-  const isRequested = !equalJson(lifecycle, objectField(before, "lifecycle"));
+  const lifecycle = getObject(spec, "lifecycle");
+  const isRequested = !equalJson(lifecycle, getObject(before, "lifecycle"));
   const action = LIFECYCLE_TRIGGERS.find((trigger) => isRequested && trigger === lifecycle["action"]);
-  if (action) causes.push({ trigger: action, reason: stringField(lifecycle, "reason") });
+  if (action) causes.push({ trigger: action, reason: getString(lifecycle, "reason") });
   const state = Object.entries(STATE_TRIGGERS).find(([state]) => state === spec["desiredState"]);
   if (state && state[0] !== (before["desiredState"] ?? "Running") && state[1] !== action) {
     causes.push({ trigger: state[1] });
   }
   if (action !== "Rollback" && !equalJson(spec["pin"], before["pin"])) {
-    causes.push({ trigger: spec["pin"] ? "Pin" : "Unpin", reason: stringField(objectField(spec, "pin"), "reason") });
+    causes.push({ trigger: spec["pin"] ? "Pin" : "Unpin", reason: getString(getObject(spec, "pin"), "reason") });
   }
 
   const isNew = (name: string): boolean => {
-    const read = (one: JsonObject): unknown => objectField(objectField(one, "metadata"), "annotations")[name];
+    const read = (one: JsonObject): unknown => getObject(getObject(one, "metadata"), "annotations")[name];
     return read(object) !== undefined && read(object) !== read(old ?? {});
   };
   if (isNew(PRUNE_CONFIRMED)) causes.push({ trigger: "PruneConfirmation" });
@@ -194,7 +195,7 @@ function listMutationCauses(spec: JsonObject, before: JsonObject): Cause[] {
   const changed = current.filter((mutation) => !previous.some((other) => equalJson(mutation, other)));
   const removed = previous.filter(({ name }) => !current.some((other) => other["name"] === name));
   const join = (mutations: JsonObject[], field: string): string =>
-    [...new Set(mutations.map((mutation) => stringField(mutation, field)).filter(Boolean))].join(", ");
+    [...new Set(mutations.map((mutation) => getString(mutation, field)).filter(Boolean))].join(", ");
   const causes: Cause[] = [];
   if (changed.length > 0) {
     causes.push({ trigger: "Mutation", detail: `mutation ${join(changed, "name")}`, reason: join(changed, "reason") });

@@ -15,9 +15,10 @@ import {
 } from "../../../shared/api/mod.ts";
 import { describeFreeze, type Freeze, OVERRIDE_FREEZE, readFreeze } from "../../../shared/api/state/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue, parseJson } from "../../../shared/base/json/mod.ts";
+import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { type Clock, rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
-import { type AdmissionRequest, objectField, objectItems, stringField } from "../../generic/mod.ts";
+import type { AdmissionRequest } from "../../generic/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
 import type { Permission } from "./permissions.ts";
 import type { RecordEvent } from "./request_events.ts";
@@ -49,27 +50,27 @@ function attributeFreeze(
   request: AdmissionRequest,
   now: number,
 ): void {
-  const { freeze } = objectField(cluster, "spec");
+  const { freeze } = getObject(cluster, "spec");
   if (!isObject(freeze)) return;
-  const { freeze: stored } = objectField(old ?? {}, "spec");
+  const { freeze: stored } = getObject(old ?? {}, "spec");
   if (isObject(stored) && hasSame(freeze, stored, ["reason", "expiresAt"])) return setSpec(cluster, "freeze", stored);
   // A freeze that is extended keeps its start, so that its overrides stay valid.
   const at = readFreeze(old as unknown as Cluster | undefined, now)?.at ?? rfc3339(now);
   setSpec(cluster, "freeze", { ...freeze, by: request.user.name, at });
-  if (Date.parse(stringField(freeze, "expiresAt")) <= now) {
+  if (Date.parse(getString(freeze, "expiresAt")) <= now) {
     request.warnOnSuccess?.("spec.freeze.expiresAt is in the past, so the Cluster is not frozen");
   }
 }
 
 /** The ReleaseSet controller writes the overrides of a pin with its own identity. */
 function listPinPermissions(set: JsonObject, old: JsonObject | undefined, request: AdmissionRequest): Permission[] {
-  const spec = objectField(set, "spec");
-  const before = objectField(old ?? {}, "spec");
+  const spec = getObject(set, "spec");
+  const before = getObject(old ?? {}, "spec");
   // Another selector would extend a stored pin to further Clusters.
   const stored = equalJson(spec["clusters"], before["clusters"]) ? objectItems(before["pins"]) : [];
   const isNew = (pin: JsonObject): boolean => pin["overrideFreeze"] === true && !stored.some((p) => equalJson(p, pin));
   if (!objectItems(spec["pins"]).some(isNew)) return [];
-  return [describePermission(objectField(spec, "clusters"), request, "overrideFreeze in spec.pins")];
+  return [describePermission(getObject(spec, "clusters"), request, "overrideFreeze in spec.pins")];
 }
 
 async function admitRelease(
@@ -79,9 +80,9 @@ async function admitRelease(
   request: AdmissionRequest,
 ): Promise<Permission[]> {
   const before = old as unknown as Release | undefined;
-  const spec = objectField(release, "spec");
+  const spec = getObject(release, "spec");
   const { freezeOverride: override } = spec;
-  const { freezeOverride: stored } = objectField(old ?? {}, "spec");
+  const { freezeOverride: stored } = getObject(old ?? {}, "spec");
   const isSame = isObject(override) && isObject(stored) && hasSame({ ...stored, ...override }, stored, OVERRIDE_FIELDS);
   if (isSame) setSpec(release, "freezeOverride", stored);
   const isNew = isObject(override) && !isSame;
@@ -99,7 +100,7 @@ async function admitRelease(
   const revision = override["revision"] ?? (old && selectCoveredRender(release, old));
   const generation = (before?.metadata.generation ?? 0) + 1;
   const { name: by } = request.user;
-  const cluster = objectField(spec, "cluster");
+  const cluster = getObject(spec, "cluster");
   setSpec(release, "freezeOverride", {
     ...override,
     ...revision && { revision },
@@ -118,8 +119,8 @@ function describePermission(clusterRef: JsonObject, request: AdmissionRequest, f
     verb: "use",
     resource: "clusters",
     subresource: "freeze-override",
-    namespace: stringField(clusterRef, "namespace") || (request.namespace ?? ""),
-    name: stringField(clusterRef, "name"),
+    namespace: getString(clusterRef, "namespace") || (request.namespace ?? ""),
+    name: getString(clusterRef, "name"),
     why: `${field} overrides the freeze of a Cluster`,
   };
 }
@@ -139,8 +140,8 @@ async function findFreeze(storage: Storage, release: Release, now: number): Prom
 
 /** Whether the write changes the objects of every Render. If it were stored, the next override would deploy it too. */
 function changesObjects(release: JsonObject, old: JsonObject): boolean {
-  const spec = objectField(release, "spec");
-  const before = objectField(old, "spec");
+  const spec = getObject(release, "spec");
+  const before = getObject(old, "spec");
   return !equalJson(objectItems(spec["mutations"]), objectItems(before["mutations"])) ||
     (spec["desiredState"] ?? "Running") !== (before["desiredState"] ?? "Running") ||
     (spec["lifecycle"] !== undefined && !equalJson(spec["lifecycle"], before["lifecycle"]));
@@ -162,8 +163,8 @@ function holdRequest(release: JsonObject, old: JsonObject, request: AdmissionReq
     throw failure(409, "Conflict", message, { name });
   }
   // The request's sync would stay pending until the freeze ends.
-  const metadata = objectField(release, "metadata");
-  const restored = { ...objectField(metadata, "annotations") };
+  const metadata = getObject(release, "metadata");
+  const restored = { ...getObject(metadata, "annotations") };
   for (const key of [SYNC_REQUESTED_AT, SYNC_APPROVES, FETCH_REQUESTED_AT]) {
     if (annotations[key] === undefined) delete restored[key];
     else restored[key] = annotations[key];
@@ -174,11 +175,11 @@ function holdRequest(release: JsonObject, old: JsonObject, request: AdmissionReq
 /** Returns the Render that a request refers to, so that its override does not also deploy a waiting commit. */
 function selectCoveredRender(release: JsonObject, old: JsonObject): string | undefined {
   const { status } = old as unknown as Release;
-  const { pin } = objectField(release, "spec");
+  const { pin } = getObject(release, "spec");
   const active = activeRender(status)?.renderRef;
-  if (!equalJson(pin, objectField(old, "spec")["pin"])) return pin ? undefined : status?.next?.renderRef ?? active;
+  if (!equalJson(pin, getObject(old, "spec")["pin"])) return pin ? undefined : status?.next?.renderRef ?? active;
   const readConfirmation = (object: JsonObject): JsonValue | undefined =>
-    objectField(objectField(object, "metadata"), "annotations")[PRUNE_CONFIRMED];
+    getObject(getObject(object, "metadata"), "annotations")[PRUNE_CONFIRMED];
   return changesObjects(release, old) || readConfirmation(release) !== readConfirmation(old) ? active : undefined;
 }
 
@@ -188,6 +189,6 @@ function hasSame(a: JsonObject, b: JsonObject, fields: readonly string[]): boole
 
 /** Parts of the object may be shared with a cache, so the spec is copied instead of changed. */
 function setSpec(object: JsonObject, field: string, value: JsonValue | undefined): void {
-  const { [field]: _, ...rest } = objectField(object, "spec");
+  const { [field]: _, ...rest } = getObject(object, "spec");
   object["spec"] = value === undefined ? rest : { ...rest, [field]: value };
 }

@@ -1,12 +1,12 @@
 /** Describes the edits that let a revision of a ReleaseSet pass more easily. They are recorded like a skip. @module */
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { objectField, objectItems } from "../../generic/mod.ts";
+import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 
 /** Returns a text such as `removed the approval of step 2 (prod)`. The object is not validated yet. */
 export function describeGateEdits(set: JsonObject, old: JsonObject | undefined): string | undefined {
   if (!old) return undefined;
-  const before = objectField(objectField(old, "spec"), "strategy");
-  const after = objectField(objectField(set, "spec"), "strategy");
+  const before = getObject(getObject(old, "spec"), "strategy");
+  const after = getObject(getObject(set, "spec"), "strategy");
   const steps = objectItems(after["steps"]);
   const oldSteps = objectItems(before["steps"]);
   const edits = oldSteps.flatMap((step, i) => {

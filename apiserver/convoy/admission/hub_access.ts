@@ -1,7 +1,8 @@
 /** Restricts `spec.hub`, which gives a Release the permissions of a ServiceAccount in the hub. @module */
 import { GROUP, HUB_SERVICE_ACCOUNT, RELEASE_SET } from "../../../shared/api/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { type AdmissionRequest, forbidden, objectField, objectItems, stringField } from "../../generic/mod.ts";
+import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
+import { type AdmissionRequest, forbidden } from "../../generic/mod.ts";
 import type { Permission } from "./permissions.ts";
 
 /** These fields cannot make the Release write anything that its source has not contained. */
@@ -16,15 +17,15 @@ export function listHubPermissions(
   old: JsonObject | undefined,
   { user, namespace, resource }: AdmissionRequest,
 ): Permission[] {
-  const spec = objectField(release, "spec");
-  const before = objectField(old ?? {}, "spec");
+  const spec = getObject(release, "spec");
+  const before = getObject(old ?? {}, "spec");
   if (!isObject(spec["hub"])) return [];
-  const metadata = objectField(release, "metadata");
-  if (objectField(metadata, "labels")[RELEASE_SET] !== undefined) {
+  const metadata = getObject(release, "metadata");
+  if (getObject(metadata, "labels")[RELEASE_SET] !== undefined) {
     const cause = `a Release of a ReleaseSet (label ${RELEASE_SET}) cannot have spec.hub`;
-    throw forbidden({ group: GROUP, resource }, stringField(metadata, "name"), cause);
+    throw forbidden({ group: GROUP, resource }, getString(metadata, "name"), cause);
   }
-  const name = stringField(spec["hub"], "serviceAccountName") || HUB_SERVICE_ACCOUNT;
+  const name = getString(spec["hub"], "serviceAccountName") || HUB_SERVICE_ACCOUNT;
   if (user.name === `system:serviceaccount:${namespace}:${name}`) return [];
   const changed = Object.keys({ ...before, ...spec }).find((field) =>
     field === "mutations"

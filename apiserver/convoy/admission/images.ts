@@ -1,9 +1,10 @@
 /** Validates the combinations of fields in `spec.images`. Type errors are left to the schema. @module */
 import { RE2JS } from "re2js";
 import { hasExpression } from "../../../shared/api/releaseset/mod.ts";
+import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { isValuePath } from "../../../shared/render/pipeline/mod.ts";
-import { type FieldError, objectField, objectItems, stringField } from "../../generic/mod.ts";
+import type { FieldError } from "../../generic/mod.ts";
 
 export function checkImage(value: JsonValue, path: string): FieldError[] {
   const image = path.startsWith("spec.template.") ? blankExpressions(value) : value;
@@ -13,15 +14,15 @@ export function checkImage(value: JsonValue, path: string): FieldError[] {
     ["pattern", has("pattern") && has("tag") && "cannot be combined with tag: use order or semver instead of tag"],
     ["extract", has("extract") && !has("pattern") && "requires pattern: set it, or remove extract"],
     ["descending", image["descending"] === true && !has("order") && "requires order: set it, or remove descending"],
-    ["replaces", /@|:[^/]*$/.test(stringField(image, "replaces")) && "must be an image name without a tag or a digest"],
-    ...checkPattern(stringField(image, "pattern"), stringField(image, "extract")),
+    ["replaces", /@|:[^/]*$/.test(getString(image, "replaces")) && "must be an image name without a tag or a digest"],
+    ...checkPattern(getString(image, "pattern"), getString(image, "extract")),
     ...objectItems(image["assign"]).flatMap(checkAssignment),
   ]);
 }
 
 /** A ReleaseSet may set `render.substitute` in its overrides, so this applies only to a Release. */
 export function checkImageVariables(spec: JsonValue, path: string): FieldError[] {
-  if (!isObject(spec) || objectField(spec, "render")["substitute"] !== undefined) return [];
+  if (!isObject(spec) || getObject(spec, "render")["substitute"] !== undefined) return [];
   const problems = objectItems(spec["images"]).flatMap((image, i) =>
     objectItems(image["assign"]).map(({ variable }, j): Problem => [
       `images[${i}].assign[${j}].variable`,
@@ -58,8 +59,8 @@ function checkPattern(pattern: string, extract: string): Problem[] {
 }
 
 function checkAssignment(assignment: JsonObject, index: number): Problem[] {
-  const value = stringField(assignment, "value");
-  const unknown = /(?<!\$)\{(?!(name|tag|digest)\})\w+\}/.exec(stringField(assignment, "format"));
+  const value = getString(assignment, "value");
+  const unknown = /(?<!\$)\{(?!(name|tag|digest)\})\w+\}/.exec(getString(assignment, "format"));
   return [
     [`assign[${index}].value`, value !== "" && !isValuePath(value) && "must be a path such as image.tag or a[0].image"],
     [`assign[${index}].format`, unknown !== null && `${unknown[0]} is unknown: use {name}, {tag} or {digest}`],

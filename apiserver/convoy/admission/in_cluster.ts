@@ -1,7 +1,8 @@
 /** Restricts `spec.inCluster`, which gives a Cluster the permissions of Convoy's own ServiceAccount. @module */
 import { IN_CLUSTER_APPROVED_BY, IN_CLUSTER_UNAPPROVED } from "../../../shared/api/mod.ts";
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { type AdmissionRequest, objectField } from "../../generic/mod.ts";
+import type { AdmissionRequest } from "../../generic/mod.ts";
 import type { Permission } from "./permissions.ts";
 
 /** Maintains a Cluster's approval annotation, and returns the permission that the write needs, if any. */
@@ -10,8 +11,8 @@ export function admitInCluster(
   old: JsonObject | undefined,
   request: AdmissionRequest,
 ): Permission[] {
-  const spec = objectField(cluster, "spec");
-  const before = objectField(old ?? {}, "spec");
+  const spec = getObject(cluster, "spec");
+  const before = getObject(old ?? {}, "spec");
   const requested = getApprover(cluster);
   const stored = getApprover(old ?? {});
   if (spec["inCluster"] !== true) {
@@ -33,13 +34,13 @@ export function admitInCluster(
 }
 
 function getApprover(cluster: JsonObject): unknown {
-  return objectField(objectField(cluster, "metadata"), "annotations")[IN_CLUSTER_APPROVED_BY];
+  return getObject(getObject(cluster, "metadata"), "annotations")[IN_CLUSTER_APPROVED_BY];
 }
 
 function setApprover(cluster: JsonObject, user: unknown): void {
   if (getApprover(cluster) === user) return;
-  const metadata = { ...objectField(cluster, "metadata") };
-  const annotations = { ...objectField(metadata, "annotations") };
+  const metadata = { ...getObject(cluster, "metadata") };
+  const annotations = { ...getObject(metadata, "annotations") };
   if (user === undefined) delete annotations[IN_CLUSTER_APPROVED_BY];
   else annotations[IN_CLUSTER_APPROVED_BY] = String(user);
   if (Object.keys(annotations).length > 0) metadata["annotations"] = annotations;

@@ -8,8 +8,9 @@ import {
   planSpec,
   PULL_REQUEST_PLAN_PREFIX,
 } from "../../../shared/api/mod.ts";
+import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
-import { type AdmissionRequest, forbidden, objectField, stringField, type UserInfo } from "../../generic/mod.ts";
+import { type AdmissionRequest, forbidden, type UserInfo } from "../../generic/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
 import type { Permission } from "./permissions.ts";
 
@@ -22,7 +23,7 @@ export function attributePlan(plan: JsonObject, old: JsonObject | undefined, use
   const { requester: _, ...spec } = plan["spec"];
   const isForPullRequest = spec["pullRequest"] !== undefined;
   const creator = isForPullRequest ? undefined : { username: user.name, groups: [...user.groups] };
-  const requester = old ? objectField(old, "spec")["requester"] : creator;
+  const requester = old ? getObject(old, "spec")["requester"] : creator;
   plan["spec"] = requester ? { ...spec, requester } : spec;
   if (old || (!isForPullRequest && !getName(plan).startsWith(PULL_REQUEST_PLAN_PREFIX))) return [];
   const why = `spec.pullRequest and names that start with "${PULL_REQUEST_PLAN_PREFIX}" are reserved for Convoy`;
@@ -36,7 +37,7 @@ export async function admitNewPlan(
   plan: JsonObject,
   { namespace = "" }: AdmissionRequest,
 ): Promise<void> {
-  const spec = objectField(plan, "spec");
+  const spec = getObject(plan, "spec");
   // Users must not be able to block the Plans for pull requests, which their GitRepository limits.
   const denied = await checkSource(storage, namespace, spec) ??
     (spec["pullRequest"] === undefined ? await checkCount(storage, namespace) : undefined);
@@ -62,6 +63,6 @@ async function checkCount(storage: Storage, namespace: string): Promise<string |
 
 /** Admission runs before a name is generated. */
 function getName(plan: JsonObject): string {
-  const metadata = objectField(plan, "metadata");
-  return stringField(metadata, "name") || stringField(metadata, "generateName");
+  const metadata = getObject(plan, "metadata");
+  return getString(metadata, "name") || getString(metadata, "generateName");
 }

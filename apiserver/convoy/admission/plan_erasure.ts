@@ -1,15 +1,16 @@
 /** Erases the unpushed files of a finished Plan, which is the only change that its spec allows. @module */
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { type FieldError, objectField, objectItems } from "../../generic/mod.ts";
+import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
+import type { FieldError } from "../../generic/mod.ts";
 import { LAST_APPLIED } from "./dropped_nulls.ts";
 
 /** Mutates the Plan in the write that stores its result, so that no crash can leave the contents behind. */
 export function erasePlanFiles(plan: JsonObject, old: JsonObject | undefined): void {
-  if (!isFinishing(plan, old) || !objectField(plan, "spec")["files"]) return;
-  const metadata = objectField(plan, "metadata");
-  const { [LAST_APPLIED]: copy, ...annotations } = objectField(metadata, "annotations");
+  if (!isFinishing(plan, old) || !getObject(plan, "spec")["files"]) return;
+  const metadata = getObject(plan, "metadata");
+  const { [LAST_APPLIED]: copy, ...annotations } = getObject(metadata, "annotations");
   if (copy) plan["metadata"] = { ...metadata, annotations };
-  plan["spec"] = omitContents(objectField(plan, "spec"));
+  plan["spec"] = omitContents(getObject(plan, "spec"));
 }
 
 export function checkPlanUpdate(plan: JsonObject, old: JsonObject): FieldError[] {
@@ -23,7 +24,7 @@ export function checkPlanUpdate(plan: JsonObject, old: JsonObject): FieldError[]
 }
 
 function isFinishing(plan: JsonObject, old: JsonObject | undefined): boolean {
-  return "result" in objectField(plan, "status") && !("result" in objectField(old ?? {}, "status"));
+  return "result" in getObject(plan, "status") && !("result" in getObject(old ?? {}, "status"));
 }
 
 /** The paths stay, because they show that the plan is not that of `spec.ref` alone. */

@@ -1,22 +1,19 @@
 /** Validates the fields of a Plan that CEL rules cannot. No error quotes a file's content. @module */
 import { Buffer } from "node:buffer";
 import { MAX_PLAN_FILES_LENGTH } from "../../../shared/api/mod.ts";
+import { asArray, getString } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { asArray, type FieldError, stringField } from "../../generic/mod.ts";
-
-function invalid(field: string, cause: string): FieldError {
-  return { field, type: "FieldValueInvalid", message: `Invalid value: ${cause}` };
-}
+import { type FieldError, invalidOmitted } from "../../generic/mod.ts";
 
 export function checkPlanRef(ref: JsonValue, field: string): FieldError[] {
   if (typeof ref !== "string" || !/[\p{Cc}\\]/u.test(ref)) return [];
-  return [invalid(field, "must not contain control characters or backslashes")];
+  return [invalidOmitted(field, "must not contain control characters or backslashes")];
 }
 
 export function checkPlanFiles(value: JsonValue, field: string): FieldError[] {
   const files = asArray(value).map((file) => isObject(file) ? file : {});
   const length = files.reduce(
-    (sum, file) => sum + Buffer.byteLength(stringField(file, "path")) + stringField(file, "content").length,
+    (sum, file) => sum + Buffer.byteLength(getString(file, "path")) + getString(file, "content").length,
     0,
   );
   if (length > MAX_PLAN_FILES_LENGTH) {
@@ -28,7 +25,8 @@ export function checkPlanFiles(value: JsonValue, field: string): FieldError[] {
   const errors: FieldError[] = [];
   for (const [i, { path, content, symlink }] of files.entries()) {
     if (typeof path !== "string") continue;
-    const report = (name: string, cause: string): void => void errors.push(invalid(`${field}[${i}].${name}`, cause));
+    const report = (name: string, cause: string): void =>
+      void errors.push(invalidOmitted(`${field}[${i}].${name}`, cause));
     if (/(^|\/)(\.{0,2}|\.git)(\/|$)|\0/i.test(path)) {
       report(
         "path",

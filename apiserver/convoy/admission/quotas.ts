@@ -1,8 +1,9 @@
 /** Limits the number of Releases, ReleaseSets and sources of a namespace. @module */
 import { GROUP, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
+import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import { type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { describeQuota, findQuota, type NamespaceLimits, type Quota, QUOTA_CAUSE } from "../../../shared/role/mod.ts";
-import { type AdmissionRequest, forbidden, objectField, stringField } from "../../generic/mod.ts";
+import { type AdmissionRequest, forbidden } from "../../generic/mod.ts";
 import { listStoragePages, type Storage } from "../../storage/mod.ts";
 import type { Permission } from "./permissions.ts";
 
@@ -37,7 +38,7 @@ export class Quotas {
       );
     }
     const identify = (source: JsonObject | undefined): string | undefined =>
-      source && isSnapshot(source) ? stringField(objectField(source, "spec"), "url") : undefined;
+      source && isSnapshot(source) ? getString(getObject(source, "spec"), "url") : undefined;
     if (kind !== "GitRepository" || identify(object) === identify(old)) return [];
     const why = `a GitRepository with the annotation ${ORIGINAL_REPOSITORY_ANNOTATION} is exempt from maxSources, ` +
       "so only a ReleaseSet may create one, convert one or change its URL; create a GitRepository without it";
@@ -72,6 +73,6 @@ export class Quotas {
 
 /** A ReleaseSet needs a snapshot for each commit that it rolls out, so a quota would stop its existing Releases. */
 export function isSnapshot(repository: JsonObject): boolean {
-  const annotations = objectField(objectField(repository, "metadata"), "annotations");
-  return stringField(annotations, ORIGINAL_REPOSITORY_ANNOTATION) !== "";
+  const annotations = getObject(getObject(repository, "metadata"), "annotations");
+  return getString(annotations, ORIGINAL_REPOSITORY_ANNOTATION) !== "";
 }

@@ -1,7 +1,8 @@
 /** Keeps the rate limit that version 0.1.0 stored in a Cluster by default. @module */
 import { RATE_LIMIT_FALLBACKS } from "../../../shared/api/mod.ts";
+import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { type AdmissionRequest, objectField } from "../../generic/mod.ts";
+import type { AdmissionRequest } from "../../generic/mod.ts";
 
 const FIELDS = ["qps", "burst"] as const;
 const FIX = `to let Convoy adapt to the cluster's load, patch the Cluster with {"spec":{"qps":null,"burst":null}}`;
@@ -11,8 +12,8 @@ const FIX = `to let Convoy adapt to the cluster's load, patch the Cluster with {
  * remove them, as would an apply that took over the fields of the Cluster's creator. A patch can remove them.
  */
 export function preserveRateLimit(cluster: JsonObject, old: JsonObject | undefined, request: AdmissionRequest): void {
-  const spec = objectField(cluster, "spec");
-  const before = objectField(old ?? {}, "spec");
+  const spec = getObject(cluster, "spec");
+  const before = getObject(old ?? {}, "spec");
   const omitted = FIELDS.filter((field) => spec[field] === undefined);
   if (request.isManifest && omitted.length > 0 && omitted.every((f) => before[f] === RATE_LIMIT_FALLBACKS[f])) {
     cluster["spec"] = { ...spec, ...Object.fromEntries(omitted.map((field) => [field, before[field]!])) };

@@ -1,9 +1,9 @@
 /** Warns about missing or terminating objects that a Convoy object references. @module */
-import { isObject, type JsonObject, type JsonValue, parseJson } from "../../../shared/base/json/mod.ts";
+import { asArray, getObject, valueAt } from "../../../shared/base/json_fields/mod.ts";
+import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { CONFIG_MAPS, GROUP, HUB_CLUSTER, SECRETS } from "../../../shared/api/mod.ts";
 import type { ObjectKey, Resource } from "../../../shared/kube/client/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
-import { asArray, objectField } from "../../generic/mod.ts";
 import { listCheckSecrets } from "./set_checks.ts";
 
 const NAME = /^[a-z0-9][-a-z0-9.]{0,252}$/;
@@ -33,11 +33,11 @@ const PLURALS: Record<Reference["kind"], string> = {
 export function listReferences(kind: string, object: JsonObject): Reference[] {
   const found: Reference[] = [];
   const add = (kind: Reference["kind"], field: string, key?: string) => {
-    const name = getField(object, field);
+    const name = valueAt(object, field);
     if (typeof name === "string" && name !== "") found.push({ field, kind, name, key });
   };
   const addAll = (field: string, defaultKey?: string) => {
-    asArray(getField(object, field)).forEach((item, i) => {
+    asArray(valueAt(object, field)).forEach((item, i) => {
       if (!isObject(item) || item["optional"] === true || typeof item["name"] !== "string") return;
       if (item["clusterNamespace"] !== undefined) return;
       if (item["kind"] !== "Secret" && item["kind"] !== "ConfigMap") return;
@@ -48,15 +48,15 @@ export function listReferences(kind: string, object: JsonObject): Reference[] {
   if (kind === "Release" || kind === "ReleaseSet") {
     const spec = kind === "Release" ? "spec" : "spec.template.spec";
     // A warning must not reveal what exists in another namespace.
-    const isLocal = (field: string) => getField(object, `${field}.namespace`) === undefined;
-    const isHub = getField(object, "spec.hub") && getField(object, "spec.cluster.name") === HUB_CLUSTER;
+    const isLocal = (field: string) => valueAt(object, `${field}.namespace`) === undefined;
+    const isHub = valueAt(object, "spec.hub") && valueAt(object, "spec.cluster.name") === HUB_CLUSTER;
     if (isLocal("spec.cluster") && !isHub) add("Cluster", "spec.cluster.name");
     if (isLocal(`${spec}.source`)) {
       add("GitRepository", `${spec}.source.git.repository`);
       add("GitRepository", `${spec}.render.helm.valuesRepository`);
       add("HelmRegistry", `${spec}.source.chart.registry`);
       add("OCIRegistry", `${spec}.source.oci.registry`);
-      asArray(getField(object, `${spec}.images`)).forEach((item, i) => {
+      asArray(valueAt(object, `${spec}.images`)).forEach((item, i) => {
         const name = isObject(item) ? item["registry"] : undefined;
         if (typeof name !== "string" || found.some((other) => other.kind === "OCIRegistry" && other.name === name)) {
           return;
@@ -64,12 +64,12 @@ export function listReferences(kind: string, object: JsonObject): Reference[] {
         found.push({ field: `${spec}.images[${i}].registry`, kind: "OCIRegistry", name });
       });
     }
-    asArray(getField(object, "spec.overrides")).forEach((item, i) => {
-      const name = isObject(item) ? getField(item, "configMap.name") : undefined;
-      if (typeof name !== "string" || getField(item as JsonObject, "configMap.optional") === true) return;
+    asArray(valueAt(object, "spec.overrides")).forEach((item, i) => {
+      const name = isObject(item) ? valueAt(item, "configMap.name") : undefined;
+      if (typeof name !== "string" || valueAt(item as JsonObject, "configMap.optional") === true) return;
       found.push({ field: `spec.overrides[${i}].configMap.name`, kind: "ConfigMap", name });
     });
-    asArray(getField(object, "spec.clusters.names")).forEach((name, i) => {
+    asArray(valueAt(object, "spec.clusters.names")).forEach((name, i) => {
       if (typeof name === "string" && isLocal("spec.clusters")) {
         found.push({ field: `spec.clusters.names[${i}]`, kind: "Cluster", name });
       }
@@ -77,11 +77,11 @@ export function listReferences(kind: string, object: JsonObject): Reference[] {
     addAll(`${spec}.render.helm.valuesFrom`, "values.yaml");
     addAll(`${spec}.render.substitute.variablesFrom`);
     add("Secret", `${spec}.render.decryption.secretRef.name`);
-    for (const { name, field } of listCheckSecrets(objectField(object, "spec"))) {
+    for (const { name, field } of listCheckSecrets(getObject(object, "spec"))) {
       found.push({ field: `${field}.name`, kind: "Secret", name, key: "url" });
     }
   } else if (kind === "Cluster") {
-    const key = getField(object, "spec.kubeconfigSecretRef.key");
+    const key = valueAt(object, "spec.kubeconfigSecretRef.key");
     add("Secret", "spec.kubeconfigSecretRef.name", typeof key === "string" ? key : "kubeconfig");
   } else {
     add("Secret", "spec.secretRef.name");
@@ -90,12 +90,6 @@ export function listReferences(kind: string, object: JsonObject): Reference[] {
   }
   // Validation rejects invalid names. Skip them here so that a name with a slash never becomes part of a storage key.
   return found.filter(({ name }) => NAME.test(name)).slice(0, MAX_REFERENCES);
-}
-
-function getField(object: JsonObject, path: string): JsonValue | undefined {
-  let value: JsonValue | undefined = object;
-  for (const key of path.split(".")) value = isObject(value) && Object.hasOwn(value, key) ? value[key] : undefined;
-  return value;
 }
 
 /** Returns an object of the host cluster, or undefined if it does not exist. */
@@ -115,7 +109,7 @@ export async function checkReference(
   if (!isObject(object)) {
     return `${field}: ${kind} "${name}" does not exist in namespace "${namespace}"; reconciliation will wait for it`;
   }
-  if (getField(object, "metadata.deletionTimestamp") !== undefined) {
+  if (valueAt(object, "metadata.deletionTimestamp") !== undefined) {
     return `${field}: ${kind} "${name}" is being deleted`;
   }
   if (key === undefined) return undefined;

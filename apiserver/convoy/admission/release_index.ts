@@ -1,8 +1,8 @@
 /** Indexes Releases by Cluster and source, so that admission never has to list them. @module */
+import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { trimTrailing } from "../../../shared/base/runtime/mod.ts";
 import type { Follower } from "../../storage/mod.ts";
-import { objectField, objectItems, stringField } from "../../generic/mod.ts";
 
 interface IndexedRelease {
   namespace: string;
@@ -22,32 +22,32 @@ interface IndexedRelease {
 
 /** Builds the index entry for a Release, or returns undefined if it has no cluster or source. */
 export function toIndexedRelease(release: JsonObject, requestNamespace = ""): IndexedRelease | undefined {
-  const meta = objectField(release, "metadata");
-  const spec = objectField(release, "spec");
-  const cluster = stringField(objectField(spec, "cluster"), "name");
-  const { git, chart, oci } = objectField(spec, "source");
+  const meta = getObject(release, "metadata");
+  const spec = getObject(release, "spec");
+  const cluster = getString(getObject(spec, "cluster"), "name");
+  const { git, chart, oci } = getObject(spec, "source");
   const location = isObject(git)
-    ? [`GitRepository/${stringField(git, "repository")}`, stringField(git, "path")]
+    ? [`GitRepository/${getString(git, "repository")}`, getString(git, "path")]
     : isObject(chart)
-    ? [`HelmRegistry/${stringField(chart, "registry")}`, stringField(chart, "name")]
+    ? [`HelmRegistry/${getString(chart, "registry")}`, getString(chart, "name")]
     : isObject(oci)
-    ? [`OCIRegistry/${stringField(oci, "registry")}`, `${stringField(oci, "repository")} ${stringField(oci, "path")}`]
+    ? [`OCIRegistry/${getString(oci, "registry")}`, `${getString(oci, "repository")} ${getString(oci, "path")}`]
     : undefined;
   if (!location || cluster === "") return undefined;
   const path = trimTrailing(location[1]!.replace(/^(\.\/)+/, ""), "/") || ".";
-  const render = objectField(spec, "render");
-  const targetNamespace = stringField(render, "targetNamespace");
-  const namespace = stringField(meta, "namespace") || requestNamespace;
-  const namespaceOf = (field: string): string => stringField(objectField(spec, field), "namespace") || namespace;
+  const render = getObject(spec, "render");
+  const targetNamespace = getString(render, "targetNamespace");
+  const namespace = getString(meta, "namespace") || requestNamespace;
+  const namespaceOf = (field: string): string => getString(getObject(spec, field), "namespace") || namespace;
   const references = [`${namespaceOf("cluster")} Cluster/${cluster}`, `${namespaceOf("source")} ${location[0]}`];
   const isDeclaredChart = isObject(chart) || render["type"] === "Helm" || isObject(render["helm"]);
   return {
     namespace,
-    name: stringField(meta, "name"),
+    name: getString(meta, "name"),
     references,
     overlapKey: JSON.stringify([references, path, targetNamespace]),
-    releaseName: stringField(objectField(render, "helm"), "releaseName") || stringField(meta, "name"),
-    isChart: isDeclaredChart || isObject(objectItems(objectField(release, "status")["renders"]).at(-1)?.["chart"]),
+    releaseName: getString(getObject(render, "helm"), "releaseName") || getString(meta, "name"),
+    isChart: isDeclaredChart || isObject(objectItems(getObject(release, "status")["renders"]).at(-1)?.["chart"]),
     isDeclaredChart,
     generation: String(meta["generation"]),
   };

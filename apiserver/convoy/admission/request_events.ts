@@ -5,15 +5,10 @@
 import type { Change } from "../../../shared/api/history/mod.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { createEventRecorder, type StoppableRecorder } from "../../../shared/kube/controller/mod.ts";
 import { createKubeClient } from "../../../shared/kube/client/mod.ts";
-import {
-  type AdmissionRequest,
-  type ApiHandler,
-  inProcessTransport,
-  objectField,
-  objectItems,
-} from "../../generic/mod.ts";
+import { type AdmissionRequest, type ApiHandler, inProcessTransport } from "../../generic/mod.ts";
 import type { Clock, Logger, Metrics } from "../../../shared/base/runtime/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
 
@@ -76,8 +71,8 @@ export function describeRequests(
   old: JsonObject | undefined,
   { subresource, user }: Pick<AdmissionRequest, "subresource" | "user">,
 ): { reason: string; message: string }[] {
-  const before = objectField(old ?? {}, "spec");
-  const after = objectField(release, "spec");
+  const before = getObject(old ?? {}, "spec");
+  const after = getObject(release, "spec");
   return Object.entries(DESCRIBE).flatMap(([field, describe]) => {
     const isRequested = subresource ? subresource === field : !equalJson(before[field], after[field]);
     const event = isRequested && describe(before, after);

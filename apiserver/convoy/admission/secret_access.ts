@@ -1,7 +1,7 @@
 /** Keeps a user from reading or using a Secret through Convoy that they may not read themselves. @module */
 import { hasExpression } from "../../../shared/api/releaseset/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { objectField, objectItems, stringField } from "../../generic/mod.ts";
+import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import type { Permission } from "./permissions.ts";
 import { listCheckSecrets } from "./set_checks.ts";
 
@@ -18,8 +18,8 @@ const ROUTING_FIELDS: Readonly<Record<string, readonly string[]>> = {
 
 /** Returns `get` on each referenced Secret, if the write adds the reference or changes where its data ends up. */
 export function listSecretPermissions(kind: string, object: JsonObject, old: JsonObject | undefined): Permission[] {
-  const spec = objectField(object, "spec");
-  const before = objectField(old ?? {}, "spec");
+  const spec = getObject(object, "spec");
+  const before = getObject(old ?? {}, "spec");
   const isRerouted = ROUTING_FIELDS[kind]?.some((field) => !equalJson(spec[field], before[field])) ||
     objectItems(spec["mutations"]).some((m) => !objectItems(before["mutations"]).some((b) => equalJson(m, b)));
   const secrets = isRerouted ? listSecrets(kind, spec) : new Map<string, string>();
@@ -41,34 +41,34 @@ export function listSecretPermissions(kind: string, object: JsonObject, old: Jso
 function listSecrets(kind: string, spec: JsonObject): Map<string, string> {
   const found = new Map<string, string>();
   const add = (ref: JsonValue | undefined, field: string): void => {
-    const name = isObject(ref) ? stringField(ref, "name") : "";
+    const name = isObject(ref) ? getString(ref, "name") : "";
     if (name) found.set(hasExpression(name) ? "" : name, field);
   };
   const addRelease = (release: JsonObject, path: string): void => {
-    const render = objectField(release, "render");
+    const render = getObject(release, "render");
     for (const [section, list] of [["helm", "valuesFrom"], ["substitute", "variablesFrom"]] as const) {
-      for (const from of objectItems(objectField(render, section)[list])) {
+      for (const from of objectItems(getObject(render, section)[list])) {
         // A Secret on the target cluster is read with the Release's permissions there, like a chart's lookup.
         if ((from["kind"] === "Secret" || hasExpression(from["kind"])) && !isOnTarget(from)) {
           add(from, `${path}.render.${section}.${list}`);
         }
       }
     }
-    add(objectField(render, "decryption")["secretRef"], `${path}.render.decryption`);
+    add(getObject(render, "decryption")["secretRef"], `${path}.render.decryption`);
   };
   if (kind === "Release") addRelease(spec, "spec");
   else if (kind === "ReleaseSet") {
-    addRelease(objectField(objectField(spec, "template"), "spec"), "spec.template.spec");
+    addRelease(getObject(getObject(spec, "template"), "spec"), "spec.template.spec");
     objectItems(spec["overrides"]).forEach(({ spec, configMap }, i) => {
       if (isObject(spec)) addRelease(spec, `spec.overrides[${i}].spec`);
       if (isObject(configMap) && configMap["as"] !== "HelmValues") found.set("", `spec.overrides[${i}].configMap`);
     });
   } else for (const field of ["kubeconfigSecretRef", "secretRef"]) add(spec[field], `spec.${field}`);
-  add(objectField(spec, "pullRequests")["secretRef"], "spec.pullRequests.secretRef");
+  add(getObject(spec, "pullRequests")["secretRef"], "spec.pullRequests.secretRef");
   return found;
 }
 
 /** An expression of a ReleaseSet does not count, because its result may leave the field unset. */
 function isOnTarget(reference: JsonObject): boolean {
-  return /^[a-z0-9-]+$/.test(stringField(reference, "clusterNamespace"));
+  return /^[a-z0-9-]+$/.test(getString(reference, "clusterNamespace"));
 }

@@ -7,8 +7,9 @@ import {
   usesExpressions,
 } from "../../../shared/api/releaseset/mod.ts";
 import { compilePathPatterns, GlobError } from "../../../shared/base/globs/mod.ts";
+import { asArray, getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { asArray, type FieldError, objectField, objectItems } from "../../generic/mod.ts";
+import { type FieldError, invalidOmitted } from "../../generic/mod.ts";
 
 const MAX_EXPRESSIONS = 2000;
 const ENABLE = "set spec.variables, even to {}, to enable expressions";
@@ -24,9 +25,9 @@ export function enableExpressions(set: JsonObject, old: JsonObject = {}): void {
       : listExpressions([spec["template"] ?? null, spec["overrides"] ?? null], "").flatMap(([, text]) =>
         text.split("${{").slice(1)
       );
-  const spec = objectField(set, "spec");
+  const spec = getObject(set, "spec");
   const literals = listLiterals(spec);
-  if (literals.length === 0 || listLiterals(objectField(old, "spec")).length > 0) return;
+  if (literals.length === 0 || listLiterals(getObject(old, "spec")).length > 0) return;
   if (literals.every((text) => /^[^}]*(?<![\w.-])cluster[.[]/.test(text))) spec["variables"] = {};
 }
 
@@ -36,8 +37,8 @@ export function checkSetExpressions(spec: JsonObject): FieldError[] {
 
 /** The schema cannot tell whether expressions are enabled, so it accepts them in any set. */
 function checkLiterals(spec: JsonObject): FieldError[] {
-  const template = objectField(spec, "template");
-  const release = objectField(template, "spec");
+  const template = getObject(spec, "template");
+  const release = getObject(template, "spec");
   const unexpanded = new Set(listExpressions(release, "spec.template.spec").map(([field]) => field));
   const issues = unexpanded.size > 0 ? releaseSpec.safeParse(release).error?.issues ?? [] : [];
   const fields = issues.map(({ path }) =>
@@ -48,40 +49,42 @@ function checkLiterals(spec: JsonObject): FieldError[] {
   );
   return [
     ...new Set(fields.filter((field) => unexpanded.has(field))),
-    ...listExpressions(objectField(template, "metadata")["labels"], "spec.template.metadata.labels").map(([field]) =>
+    ...listExpressions(getObject(template, "metadata")["labels"], "spec.template.metadata.labels").map(([field]) =>
       field
     ),
     ...objectItems(spec["overrides"]).flatMap((o, i) => o["variables"] ? `spec.overrides[${i}].variables` : []),
     ...objectItems(spec["overrides"]).flatMap((o, i) => o["items"] ? `spec.overrides[${i}].items` : []),
-  ].map((field) => invalid(field, field.endsWith("].items") ? "requires spec.items" : ENABLE));
+  ].map((field) => invalidOmitted(field, field.endsWith("].items") ? "requires spec.items" : ENABLE));
 }
 
 function checkSyntax(spec: JsonObject): FieldError[] {
   const strings = [
     ...["template", "overrides", "variables", "where"].flatMap((key) => listExpressions(spec[key], `spec.${key}`)),
-    ...listExpressions(objectField(spec, "items")["name"], "spec.items.name"),
+    ...listExpressions(getObject(spec, "items")["name"], "spec.items.name"),
   ];
   if (strings.reduce((count, [, text]) => count + text.split("${{").length - 1, 0) > MAX_EXPRESSIONS) {
-    return [invalid("spec", `must not have more than ${MAX_EXPRESSIONS} expressions`)];
+    return [invalidOmitted("spec", `must not have more than ${MAX_EXPRESSIONS} expressions`)];
   }
   return strings.flatMap(([field, text]) => catchError(field, () => checkExpressions(text, field)));
 }
 
 function checkItems(spec: JsonObject): FieldError[] {
-  const items = objectField(spec, "items");
+  const items = getObject(spec, "items");
   const errors: FieldError[] = [];
   for (const [field, text] of [["spec.items.name", items["name"]], ["spec.where", spec["where"]]] as const) {
     if (typeof text === "string" && !hasExpression(text)) {
-      errors.push(invalid(field, "must contain an expression in ${{ }}"));
+      errors.push(invalidOmitted(field, "must contain an expression in ${{ }}"));
     }
   }
   objectItems(items["list"]).forEach(({ name }, i) => {
     if (items["name"] !== undefined || (typeof name === "string" && /[a-z0-9]/i.test(name))) return;
-    errors.push(invalid(`spec.items.list[${i}].name`, "must be a name such as web, unless spec.items.name is set"));
+    errors.push(
+      invalidOmitted(`spec.items.list[${i}].name`, "must be a name such as web, unless spec.items.name is set"),
+    );
   });
   for (const key of ["directories", "files", "exclude"]) {
     const field = `spec.items.git.${key}`;
-    const patterns = asArray(objectField(items, "git")[key]).slice(0, 100).map(String);
+    const patterns = asArray(getObject(items, "git")[key]).slice(0, 100).map(String);
     errors.push(...catchError(field, () => compilePathPatterns(patterns, field)));
   }
   return errors;
@@ -100,10 +103,6 @@ function catchError(field: string, check: () => void): FieldError[] {
     return [];
   } catch (error) {
     if (!(error instanceof ExpressionError || error instanceof GlobError)) throw error;
-    return [invalid(field, error instanceof ExpressionError ? error.problem : error.message)];
+    return [invalidOmitted(field, error instanceof ExpressionError ? error.problem : error.message)];
   }
-}
-
-function invalid(field: string, cause: string): FieldError {
-  return { field, type: "FieldValueInvalid", message: `Invalid value: ${cause}` };
 }

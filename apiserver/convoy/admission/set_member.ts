@@ -1,7 +1,8 @@
 /** Rejects a change that would make a Release deploy or stop deploying only until its ReleaseSet reverts it. @module */
 import { GROUP, RELEASE_SET, SET_ITEM } from "../../../shared/api/mod.ts";
+import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { type AdmissionRequest, forbidden, objectField, stringField } from "../../generic/mod.ts";
+import { type AdmissionRequest, forbidden } from "../../generic/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
 
 /** The field manager of the ReleaseSet controller, whose user name depends on the installation. */
@@ -21,20 +22,20 @@ export async function checkSetMember(
   old: JsonObject,
   { fieldManager, namespace, resource }: AdmissionRequest,
 ): Promise<void> {
-  const getLabels = (object: JsonObject) => objectField(objectField(object, "metadata"), "labels");
+  const getLabels = (object: JsonObject) => getObject(getObject(object, "metadata"), "labels");
   const labels = getLabels(release);
-  const set = stringField(labels, RELEASE_SET);
+  const set = getString(labels, RELEASE_SET);
   if (!set || set !== getLabels(old)[RELEASE_SET] || fieldManager === SET_MANAGER) return;
-  const spec = objectField(release, "spec");
-  const before = objectField(old, "spec");
+  const spec = getObject(release, "spec");
+  const before = getObject(old, "spec");
   const changed = SET_FIELDS.filter(([field, unset]) => (spec[field] ?? unset) !== (before[field] ?? unset));
   if (changed.length === 0 || !await hasSet(storage, `/${GROUP}/releasesets/${namespace}/`, set)) return;
-  const item = stringField(labels, SET_ITEM);
-  const cluster = stringField(objectField(spec, "cluster"), "name");
+  const item = getString(labels, SET_ITEM);
+  const cluster = getString(getObject(spec, "cluster"), "name");
   const values = changed.map(([field, unset]) => `${field}: ${spec[field] ?? unset}`).join(", ");
   throw forbidden(
     { group: GROUP, resource },
-    stringField(objectField(release, "metadata"), "name"),
+    getString(getObject(release, "metadata"), "name"),
     `ReleaseSet ${set} manages ${changed.map(([field]) => `spec.${field}`).join(" and ")} of this Release. ` +
       "Change the set's template, or append this entry to its spec.overrides: " +
       `{clusters: {names: [${cluster}]}, ${item ? `items: [${item}], ` : ""}spec: {${values}}}. ` +

@@ -1,7 +1,7 @@
 /** Keeps the approvals of a ReleaseSet consistent with its pins, and describes the requests of users. @module */
 import { describeStep, getFinalStep } from "../../../shared/api/state/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { objectField, objectItems } from "../../generic/mod.ts";
+import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { describeGateEdits } from "./gate_edits.ts";
 
 /**
@@ -9,8 +9,8 @@ import { describeGateEdits } from "./gate_edits.ts";
  * back would otherwise return without a review when the pin expires. The object is not validated yet.
  */
 export function voidPinnedApprovals(set: JsonObject, old: JsonObject | undefined): void {
-  const spec = objectField(set, "spec");
-  const pinned = listAdded(spec["pins"], objectField(old ?? {}, "spec")["pins"]).map(({ step }) => Number(step));
+  const spec = getObject(set, "spec");
+  const pinned = listAdded(spec["pins"], getObject(old ?? {}, "spec")["pins"]).map(({ step }) => Number(step));
   if (!old || pinned.length === 0 || !isObject(spec["approvals"])) return;
   // Parts of the object may be shared with a cache, so they are copied instead of changed.
   const approvals = { ...spec["approvals"] };
@@ -18,7 +18,7 @@ export function voidPinnedApprovals(set: JsonObject, old: JsonObject | undefined
   // This entry also approves the steps before its own, so those that keep their approval need an entry each.
   if (isObject(last) && pinned.some((step) => step <= Number(last["step"]))) {
     const entries = objectItems(approvals["steps"]);
-    const implied = objectItems(objectField(spec, "strategy")["steps"]).flatMap(({ approval }, i) =>
+    const implied = objectItems(getObject(spec, "strategy")["steps"]).flatMap(({ approval }, i) =>
       approval === "Required" && i < Number(last["step"]) && !entries.some(({ step }) => step === i + 1)
         ? { ...last, step: i + 1 }
         : []
@@ -40,8 +40,8 @@ export function describeSetRequests(
   old: JsonObject | undefined,
   user: string,
 ): { reason: string; message: string }[] {
-  const before = objectField(old ?? {}, "spec");
-  const after = objectField(set, "spec");
+  const before = getObject(old ?? {}, "spec");
+  const after = getObject(set, "spec");
   const events: { reason: string; message: string }[] = [];
   const add = (event: string, summary: string, reason?: JsonValue): void =>
     void events.push({ reason: event, message: `${user} ${summary}${reason ? `: ${reason}` : ""}` });
@@ -57,7 +57,7 @@ export function describeSetRequests(
   }
   const removed = listRemovedPins(set, old);
   if (removed.length > 0) add("Unpinned", `unpinned ${formatSteps(after, removed.map(({ step }) => step))}`);
-  const skips = listAdded(objectField(after, "approvals")["skips"], objectField(before, "approvals")["skips"]);
+  const skips = listAdded(getObject(after, "approvals")["skips"], getObject(before, "approvals")["skips"]);
   for (const { step, revision, check, reason } of skips) {
     const target = `${formatSteps(after, [step])} for revision ${revision}`;
     if (check === undefined) add("StepSkipped", `skipped ${target}`, reason);
@@ -69,8 +69,8 @@ export function describeSetRequests(
 }
 
 export function listRemovedPins(set: JsonObject, old: JsonObject | undefined): JsonObject[] {
-  const pinned = new Set(objectItems(objectField(set, "spec")["pins"]).map(({ step }) => step));
-  return objectItems(objectField(old ?? {}, "spec")["pins"]).filter(({ step }) => !pinned.has(step));
+  const pinned = new Set(objectItems(getObject(set, "spec")["pins"]).map(({ step }) => step));
+  return objectItems(getObject(old ?? {}, "spec")["pins"]).filter(({ step }) => !pinned.has(step));
 }
 
 function listAdded(list: JsonValue | undefined, before: JsonValue | undefined): JsonObject[] {
@@ -78,7 +78,7 @@ function listAdded(list: JsonValue | undefined, before: JsonValue | undefined): 
 }
 
 function formatSteps(spec: JsonObject, numbers: readonly (JsonValue | undefined)[]): string {
-  const set = { spec: { strategy: { steps: objectItems(objectField(spec, "strategy")["steps"]) } } } as never;
+  const set = { spec: { strategy: { steps: objectItems(getObject(spec, "strategy")["steps"]) } } } as never;
   const steps = numbers.map(Number);
   const count = getFinalStep(set);
   if (count > 1 && steps.filter((step) => step <= count).length === count) return "all steps";

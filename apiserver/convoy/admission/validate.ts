@@ -14,6 +14,7 @@ import {
 import { validateChecks } from "../../../shared/api/checks/mod.ts";
 import { parsePattern } from "../../../shared/cluster/drift/mod.ts";
 import { healthRuleError } from "../../../shared/cluster/health/mod.ts";
+import { asArray, getObject } from "../../../shared/base/json_fields/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
 import {
   hasExpression,
@@ -22,7 +23,7 @@ import {
   validateWindow,
 } from "../../../shared/api/releaseset/mod.ts";
 import { Range } from "../../../shared/base/semver/mod.ts";
-import { asArray, type FieldError, objectField } from "../../generic/mod.ts";
+import type { FieldError } from "../../generic/mod.ts";
 import { checkImage, checkImageVariables } from "./images.ts";
 import { checkPlanUpdate } from "./plan_erasure.ts";
 import { checkPlanFiles, checkPlanRef } from "./plan_fields.ts";
@@ -79,8 +80,8 @@ const CHECKS: Readonly<Record<string, readonly (readonly [string, Check])[]>> = 
 
 /** Checks that each ReleaseSet override yields a valid Release spec when merged into the template. */
 function checkOverrides(object: JsonObject): FieldError[] {
-  const spec = objectField(object, "spec");
-  const template = objectField(spec, "template")["spec"];
+  const spec = getObject(object, "spec");
+  const template = getObject(spec, "template")["spec"];
   return asArray(spec["overrides"]).flatMap((override, i) => {
     const patch = isObject(override) ? override["spec"] : undefined;
     if (!isObject(patch)) return [];
@@ -92,8 +93,8 @@ function checkOverrides(object: JsonObject): FieldError[] {
 
 /** An observe-only Release cannot carry out a lifecycle request, which would otherwise take effect at the takeover. */
 function checkObserveOnly(object: JsonObject, old: JsonObject | undefined): FieldError[] {
-  const spec = objectField(object, "spec");
-  const before = objectField(old ?? {}, "spec");
+  const spec = getObject(object, "spec");
+  const before = getObject(old ?? {}, "spec");
   if (spec["observeOnly"] !== true || (!old && getRestoreState(object as unknown as Release))) return [];
   const message = "Forbidden: may not be requested while spec.observeOnly is true; remove that field first";
   // A copy of a Release has the record of its last action.
@@ -104,7 +105,7 @@ function checkObserveOnly(object: JsonObject, old: JsonObject | undefined): Fiel
 
 /** The Releases of a set cannot change their Cluster. */
 function checkClusterNamespace(object: JsonObject, old: JsonObject | undefined): FieldError[] {
-  const get = (set: JsonObject) => objectField(objectField(set, "spec"), "clusters")["namespace"] ?? "";
+  const get = (set: JsonObject) => getObject(getObject(set, "spec"), "clusters")["namespace"] ?? "";
   if (!old || get(old) === get(object)) return [];
   return [invalid("spec.clusters.namespace", get(object), "cannot change: create another ReleaseSet")];
 }
@@ -113,7 +114,7 @@ function checkClusterNamespace(object: JsonObject, old: JsonObject | undefined):
 function checkInventoryOwner(object: JsonObject, old: JsonObject | undefined): FieldError[] {
   const owners = getOwners(object);
   if (old && equalJson(owners, getOwners(old))) return [];
-  const name = objectField(object, "metadata")["name"] ?? "";
+  const name = getObject(object, "metadata")["name"] ?? "";
   return owners.flatMap((owner, i) => {
     if (!isObject(owner) || owner["kind"] !== "Release" || owner["name"] === name) return [];
     if (!String(owner["apiVersion"]).startsWith(`${GROUP}/`)) return [];
@@ -123,7 +124,7 @@ function checkInventoryOwner(object: JsonObject, old: JsonObject | undefined): F
 }
 
 function getOwners(object: JsonObject): JsonValue[] {
-  return asArray(objectField(object, "metadata")["ownerReferences"]);
+  return asArray(getObject(object, "metadata")["ownerReferences"]);
 }
 
 /** Returns the additional validation for a kind, or undefined if the kind has none. */
@@ -137,7 +138,7 @@ export function createValidator(
     if (old && kind === "Plan") return checkPlanUpdate(object, old);
     if (old && equalJson(object["spec"], old["spec"])) return [];
     const errors: FieldError[] = [];
-    const spec = objectField(object, "spec");
+    const spec = getObject(object, "spec");
     const isExpanded = kind === "ReleaseSet" && usesExpressions(spec);
     for (const [path, check] of checks) {
       visitChanged(object, old, path.split("."), "", (value, field) => {

@@ -1,8 +1,8 @@
 /** Parses push payloads from GitHub, GitLab, Gitea, Bitbucket, Azure DevOps and generic clients. @module */
 import { unescape } from "node:querystring";
+import { asArray, getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
-import { asArray, objectField, objectItems } from "../../generic/mod.ts";
 
 export interface Push {
   /** The repository's URLs as lowercase `host/path`. The host is `*` if the payload omits it. */
@@ -40,9 +40,9 @@ export function readJsonText(text: string, contentType: string | undefined): str
 
 export function readPush(event: JsonObject): Push {
   // Azure DevOps wraps the push in "resource".
-  const body = isObject(objectField(event, "resource")["repository"]) ? objectField(event, "resource") : event;
+  const body = isObject(getObject(event, "resource")["repository"]) ? getObject(event, "resource") : event;
   // GitLab uses "project", other providers use "repository", and generic clients send "url" at the top level.
-  const [repository, project] = [objectField(body, "repository"), objectField(body, "project")];
+  const [repository, project] = [getObject(body, "repository"), getObject(body, "project")];
   const addresses = new Set<string>();
   for (const url of [...collectUrls(repository), ...collectUrls(project), ...collectUrls(body)]) {
     const address = normalizeGitUrl(url);
@@ -77,14 +77,14 @@ const URL_FIELDS = [
 ];
 
 function collectUrls(object: JsonObject): string[] {
-  const links = objectField(object, "links");
+  const links = getObject(object, "links");
   const linked = [links["html"], links["clone"], links["self"]].flat().map((link) => isObject(link) && link["href"]);
   return [...URL_FIELDS.map((key) => object[key]), ...linked].filter((url) => typeof url === "string");
 }
 
 /** Builds URLs from a Bitbucket Data Center project key and slug. Its payloads include the host only in links. */
 function dataCenterAddresses(repository: JsonObject, addresses: ReadonlySet<string>): string[] {
-  const key = nonEmptyString(objectField(repository, "project")["key"])?.toLowerCase();
+  const key = nonEmptyString(getObject(repository, "project")["key"])?.toLowerCase();
   const slug = nonEmptyString(repository["slug"])?.toLowerCase();
   if (!key || !slug) return [];
   const hosts = new Set([...addresses].map((address) => address.split("/")[0]!));
@@ -94,7 +94,7 @@ function dataCenterAddresses(repository: JsonObject, addresses: ReadonlySet<stri
 
 /** Azure DevOps accepts the name or the ID of a project and a repository, and no project if their names are equal. */
 function azureAddresses(repository: JsonObject): string[] {
-  const [projects, names] = [objectField(repository, "project"), repository].map((object) =>
+  const [projects, names] = [getObject(repository, "project"), repository].map((object) =>
     [object["name"], object["id"]].flatMap((text) => nonEmptyString(text) ?? [])
       .map((text) => encodeURIComponent(text.toWellFormed()).toLowerCase())
   ) as [string[], string[]];
@@ -124,14 +124,14 @@ function collectRefs(body: JsonObject): Set<string> | undefined {
   // Azure DevOps uses "refUpdates".
   for (const update of objectItems(body["refUpdates"])) add(update["name"]);
   // Bitbucket Data Center uses "changes", and Bitbucket Cloud uses "push.changes".
-  for (const change of objectItems(body["changes"])) add(objectField(change, "ref")["id"] ?? change["ref"]);
-  for (const change of asArray(objectField(body, "push")["changes"])) {
-    const moved = isObject(change) ? objectField(change, isObject(change["new"]) ? "new" : "old") : {};
+  for (const change of objectItems(body["changes"])) add(getObject(change, "ref")["id"] ?? change["ref"]);
+  for (const change of asArray(getObject(body, "push")["changes"])) {
+    const moved = isObject(change) ? getObject(change, isObject(change["new"]) ? "new" : "old") : {};
     add(moved["name"], moved["type"] ?? "branch");
   }
   const number = isObject(body["pull_request"]) ? body["number"] : body["pullRequestId"];
   if (typeof number === "number") { for (const end of ["head", "merge"]) refs.add(`refs/pull/${number}/${end}`); }
-  const request = body["object_kind"] === "merge_request" ? objectField(body, "object_attributes")["iid"] : undefined;
+  const request = body["object_kind"] === "merge_request" ? getObject(body, "object_attributes")["iid"] : undefined;
   if (typeof request === "number") {
     for (const end of ["head", "merge"]) refs.add(`refs/merge-requests/${request}/${end}`);
   }

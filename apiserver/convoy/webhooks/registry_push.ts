@@ -1,6 +1,6 @@
 /** Parses the notifications of OCI registries. Only the repository is read: the registry itself states its tags. @module */
+import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { objectField, objectItems } from "../../generic/mod.ts";
 
 const HARBOR_CHANGES: readonly JsonValue[] = [
   "PUSH_ARTIFACT",
@@ -28,7 +28,7 @@ export function normalizeRepository(reference: string): string {
 function listReferences(body: JsonObject): (JsonValue | undefined)[] | undefined {
   if (Array.isArray(body["events"])) return objectItems(body["events"]).flatMap(readDistributionEvent);
   // Docker Hub
-  const name = objectField(body, "repository")["repo_name"];
+  const name = getObject(body, "repository")["repo_name"];
   if (typeof name === "string") return [`docker.io/${name.includes("/") ? "" : "library/"}${name}`];
   // Harbor, in its default format and as CloudEvents
   const harbor = body["specversion"] === undefined ? body["event_data"] : body["data"];
@@ -38,7 +38,7 @@ function listReferences(body: JsonObject): (JsonValue | undefined)[] | undefined
   }
   // GitHub Packages
   const published = body["package"] ?? body["registry_package"];
-  if (isObject(published)) return [objectField(published, "package_version")["package_url"]];
+  if (isObject(published)) return [getObject(published, "package_version")["package_url"]];
   // Quay
   if (body["docker_url"] !== undefined) return [body["docker_url"]];
   return typeof body["url"] === "string" && /^oci:\/\//i.test(body["url"]) ? [body["url"]] : undefined;
@@ -46,13 +46,13 @@ function listReferences(body: JsonObject): (JsonValue | undefined)[] | undefined
 
 /** An image's layers are pushed before its manifest, and change no tag. */
 function readDistributionEvent(event: JsonObject): string[] {
-  const { repository, url } = objectField(event, "target");
+  const { repository, url } = getObject(event, "target");
   const target = typeof url === "string" ? URL.parse(url) : null;
   const isBlob = /\/blobs\/[^/]+$/.test(target?.pathname ?? "");
   if (typeof repository !== "string" || isBlob || (event["action"] !== "push" && event["action"] !== "delete")) {
     return [];
   }
   // Behind a proxy, the registry's own name can differ from the one that the client used.
-  const hosts = [objectField(event, "request")["host"], target?.host].filter((host) => typeof host === "string");
+  const hosts = [getObject(event, "request")["host"], target?.host].filter((host) => typeof host === "string");
   return hosts.map((host) => `${host}/${repository}`);
 }

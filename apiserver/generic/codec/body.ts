@@ -1,7 +1,7 @@
 /** Checks the size and media type of request bodies and parses them. @module */
 import type { JsonPatchOp } from "../../../shared/kube/patch/mod.ts";
 import { isObject, type JsonObject, type JsonValue, parseJson } from "../../../shared/base/json/mod.ts";
-import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
+import { parseYaml, startsLikeJson, YamlError } from "../../../shared/base/yaml/mod.ts";
 import { badRequest, tooLarge, unsupportedMediaType } from "../errors.ts";
 import { checkJsonSize, checkValueSize } from "./body_size.ts";
 import { findJsonSyntaxError, GoJsonError, replaceLoneSurrogates, scanJson } from "./go_json.ts";
@@ -18,12 +18,8 @@ export function readBodyText(body: Uint8Array | string | undefined, max: number)
   const size = typeof body === "string" ? byteLength(body) : body.byteLength;
   if (size > max) throw tooLarge(`limit is ${max}`);
   const text = typeof body === "string" ? body : new TextDecoder().decode(body);
-  if (looksLikeJson(text)) checkJsonSize(text);
+  if (startsLikeJson(text)) checkJsonSize(text);
   return text;
-}
-
-function looksLikeJson(text: string): boolean {
-  return /^\s*[{[]/.test(text);
 }
 
 /** Returns the media type of a Content-Type header in lower case, without parameters. */
@@ -63,7 +59,7 @@ export function parseJsonBody(text: string): ParsedBody {
 
 /** Parses YAML or JSON text by the rules of YAML, which forbid escaped UTF-16 surrogates. @throws YamlError */
 function readYaml(text: string): ReturnType<typeof parseYaml> {
-  if (looksLikeJson(text) && /\\u[dD][89a-fA-F]/.test(text)) {
+  if (startsLikeJson(text) && /\\u[dD][89a-fA-F]/.test(text)) {
     for (const { 1: surrogate, index } of text.matchAll(/\\(u[dD][89a-fA-F])?./gs)) {
       if (surrogate) throw new YamlError(SURROGATE_ESCAPE_MESSAGE, "", text.slice(0, index).split("\n").length, 1);
     }
@@ -75,7 +71,7 @@ function readYaml(text: string): ReturnType<typeof parseYaml> {
 export function parseYamlBody(text: string): ParsedBody {
   try {
     const { value, duplicates } = readYaml(text);
-    if (!looksLikeJson(text)) checkValueSize(value);
+    if (!startsLikeJson(text)) checkValueSize(value);
     return { value, duplicates };
   } catch (error) {
     if (error instanceof YamlError) throw new GoJsonError(formatGoYamlError(text, error));
@@ -93,7 +89,7 @@ export function parseApplyBody(text: string): { config: JsonObject; duplicates: 
     if (!(error instanceof YamlError)) throw error;
     throw badRequest(`error decoding YAML: ${formatGoYamlError(text, error)}`);
   }
-  if (!looksLikeJson(text)) checkValueSize(value);
+  if (!startsLikeJson(text)) checkValueSize(value);
   if (value === null) value = {};
   if (!isObject(value)) {
     throw badRequest(

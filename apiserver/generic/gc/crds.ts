@@ -1,4 +1,5 @@
 /** Registers the kinds of CustomResourceDefinitions, and deletes the custom resources of a terminating CRD. @module */
+import { asArray, asRecord } from "../../../shared/base/json_fields/mod.ts";
 import { equalJson, isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import type { Condition } from "../../../shared/kube/client/mod.ts";
 import { setCondition } from "../../../shared/kube/controller/mod.ts";
@@ -9,7 +10,6 @@ import type { GcHost } from "./gc.ts";
 import type { KeyQueue } from "./key_queue.ts";
 import { dropFinalizer, editStored } from "./store_edit.ts";
 import { ensureMetadata, getMetaString, listPages } from "../stored.ts";
-import { asArray, asRecord } from "../json_fields.ts";
 
 const PREFIX = "/apiextensions.k8s.io/customresourcedefinitions/";
 

@@ -3,6 +3,7 @@
  * deleted with foreground or orphan propagation remains until its dependents have been processed.
  * @module
  */
+import { asArray, asString } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { deleteObject, FOREGROUND, ORPHAN } from "../handlers/delete.ts";
 import { StatusError } from "../errors.ts";
@@ -11,7 +12,6 @@ import { buildStorageKey, type Registry, type ServedResource } from "../registry
 import { dropFinalizer, editStored } from "./store_edit.ts";
 import { ensureMetadata, getMetaString } from "../stored.ts";
 import type { WriteHost } from "../handlers/write.ts";
-import { asArray, asString } from "../json_fields.ts";
 
 export interface GcHost extends WriteHost {
   registry: Registry;

@@ -1,4 +1,5 @@
 /** Decodes request bodies: normalizes, prunes and defaults the object, and collects strict decoding errors. @module */
+import { asString } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { formatOverflowError, type ParsedBody, parseJsonBody, parseYamlBody, summarizeBody } from "../codec/body.ts";
 import { compileSchema, formatObjectIdentity, type Obj } from "../../../shared/kube/ssa/mod.ts";
@@ -14,7 +15,6 @@ import { getGoSchema } from "../schema/go_schema.ts";
 import { DecodeError, formatNonObjectError, goValueName, normalizeBuiltin } from "../schema/normalize_builtin.ts";
 import { normalizeObjectMeta } from "../schema/normalize_metadata.ts";
 import { prune, pruneNulls } from "../schema/prune.ts";
-import { asString } from "../json_fields.ts";
 
 /** Longer lists of unknown fields are left unsorted, since the warnings are truncated anyway. */
 const MAX_SORTED = 10_000;

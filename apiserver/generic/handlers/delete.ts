@@ -1,4 +1,5 @@
 /** Parses DeleteOptions and deletes single objects. @module */
+import { asArray, asRecord } from "../../../shared/base/json_fields/mod.ts";
 import { cloneJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { type ParsedBody, parseJsonBody, parseYamlBody } from "../codec/body.ts";
@@ -15,7 +16,6 @@ import { ensureMetadata, getMetaString, parseStored, toStored } from "../stored.
 import { formatNonObjectError, goValueName } from "../schema/normalize_builtin.ts";
 import { invalidValue, notSupported } from "../field_error.ts";
 import type { WriteHost } from "./write.ts";
-import { asArray, asRecord } from "../json_fields.ts";
 
 /** Finalizers that a propagation policy adds and the garbage collector removes. */
 export const FOREGROUND = "foregroundDeletion";

@@ -9,6 +9,7 @@ import {
   strategicMerge,
 } from "../../../shared/kube/patch/mod.ts";
 import { badRequest, conflict, failure, tooLarge, unprocessablePatch, unsupportedMediaType } from "../errors.ts";
+import { asString } from "../../../shared/base/json_fields/mod.ts";
 import { cloneJson, isObject, type JsonObject, type JsonValue, parseJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { applyPatch, ConflictError, goText, type Obj, TypedError } from "../../../shared/kube/ssa/mod.ts";
@@ -33,7 +34,6 @@ import {
   type WriteResult,
 } from "./write.ts";
 import { checkObjectName, checkObjectNamespace, missingNameError } from "./write_rules.ts";
-import { asString } from "../json_fields.ts";
 import { ENTRY_STRING_FIELDS } from "../schema/normalize_metadata.ts";
 
 export type PatchType = "json" | "merge" | "strategic" | "apply";

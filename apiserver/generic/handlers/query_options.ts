@@ -1,7 +1,7 @@
 /** Parses and validates the query parameters of write requests as kube-apiserver does. @module */
 import type { FieldError } from "../contract.ts";
 import { invalid } from "../errors.ts";
-import { byteLength, isPrintable } from "../go_text.ts";
+import { byteLength, PRINTABLE } from "../go_text.ts";
 import { isTrue } from "../request_info.ts";
 import { forbiddenField, invalidValue, MAX_ERRORS, notSupported, required, tooLongBytes } from "../field_error.ts";
 
@@ -50,7 +50,7 @@ function managerErrors(manager: string): FieldError[] {
   for (const ch of manager) {
     // Each error quotes the entire name, so limit their number.
     if (errors.length >= MAX_ERRORS) break;
-    if (!isPrintable(ch)) {
+    if (!PRINTABLE.test(ch)) {
       const code = ch.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0");
       errors.push(invalidValue("fieldManager", manager, `invalid character U+${code} (at position ${offset})`));
     }

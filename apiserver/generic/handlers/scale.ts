@@ -1,4 +1,5 @@
 /** Implements the scale subresource, which exposes an object's replica counts as an autoscaling/v1 Scale. @module */
+import { asArray, asRecord, valueAt } from "../../../shared/base/json_fields/mod.ts";
 import {
   cloneJson,
   isObject,
@@ -7,7 +8,6 @@ import {
   setKey,
   stringifyJson,
 } from "../../../shared/base/json/mod.ts";
-import { asArray, asRecord, valueAt } from "../json_fields.ts";
 import { decodeObject } from "./decode.ts";
 import { parseApplyBody, parseJsonBody } from "../codec/body.ts";
 import { badRequest, failure, internal } from "../errors.ts";

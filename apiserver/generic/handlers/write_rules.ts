@@ -1,4 +1,5 @@
 /** Checks and adjustments in the write path that need no storage access. @module */
+import { asArray, asRecord, asString } from "../../../shared/base/json_fields/mod.ts";
 import {
   canonicalJson,
   cloneJson,
@@ -13,7 +14,6 @@ import { byteLength } from "../go_text.ts";
 import type { ServedResource } from "../registry.ts";
 import { ensureMetadata, getMetaString, toStored } from "../stored.ts";
 import { invalidValue } from "../field_error.ts";
-import { asArray, asRecord, asString } from "../json_fields.ts";
 
 /** Defaults the namespace of an object from the URL. @throws StatusError 400 if they differ. */
 export function checkObjectNamespace(object: JsonObject, served: ServedResource, namespace: string): void {

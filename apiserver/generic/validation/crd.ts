@@ -1,4 +1,5 @@
 /** Validates the names, versions and structural schemas of a CustomResourceDefinition. @module */
+import { asArray, asRecord, asString } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import type { FieldError } from "../contract.ts";
 import { isJsonPath } from "../jsonpath.ts";
@@ -7,7 +8,6 @@ import { celRuleError } from "./cel.ts";
 import { duplicate, forbiddenField, invalidValue, notSupported, required } from "../field_error.ts";
 import { dns1035Errors, subdomainErrors } from "./names.ts";
 import { isValidPattern } from "./value.ts";
-import { asArray, asRecord, asString } from "../json_fields.ts";
 
 const TYPES = ["array", "boolean", "integer", "number", "object", "string"];
 /** Maximum nesting depth of a schema. It prevents stack overflows in code that traverses schemas. */

@@ -1,6 +1,6 @@
 /** Validates an object against its schema, its CEL rules and the strategy of its kind. @module */
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { valueAt } from "../json_fields.ts";
+import { valueAt } from "../../../shared/base/json_fields/mod.ts";
 import type { SchemaNode } from "../../../shared/kube/ssa/mod.ts";
 import type { FieldError } from "../contract.ts";
 import type { ServedResource } from "../registry.ts";

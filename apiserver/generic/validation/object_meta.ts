@@ -1,4 +1,5 @@
 /** Validation of ObjectMeta on create and update, as k8s.io/apimachinery/pkg/api/validation does it. @module */
+import { asString, asStrings } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import {
   dns1123LabelErrors,
@@ -11,7 +12,6 @@ import {
 import type { FieldError } from "../contract.ts";
 import { byteLength, goQuote } from "../go_text.ts";
 import { addErrors, forbiddenField, invalidValue, MAX_ERRORS, required, tooLongBytes } from "../field_error.ts";
-import { asString, asStrings } from "../json_fields.ts";
 
 const MAX_ANNOTATION_BYTES = 256 * 1024;
 /** Maximum number of errors for extra controller references, because each error quotes all owner references. */

@@ -4,7 +4,7 @@
  * @module
  */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { objectItems } from "../../generic/mod.ts";
+import { objectItems } from "../../../shared/base/json_fields/mod.ts";
 
 const BACKOFF_MS = 10_000;
 

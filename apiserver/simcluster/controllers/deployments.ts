@@ -1,4 +1,5 @@
 /** Simulates the Deployment controller: writes the status and optionally manages ReplicaSets. @module */
+import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Rollout, SimContext, SimController } from "./contract.ts";
 import {
@@ -7,12 +8,9 @@ import {
   countReady,
   getControllerRef,
   getGeneration,
-  getItems,
   getName,
   getNamespace,
   getNumber,
-  getObject,
-  getString,
   getUid,
   requeueDelay,
   trackRollout,

@@ -1,26 +1,10 @@
 /** Field accessors and rollout tracking shared by the simulated controllers. @module */
-import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { canonicalJson, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { readBehavior } from "./behavior.ts";
 import type { Rollout, SimContext } from "./contract.ts";
 import { setCondition } from "../../../shared/kube/controller/mod.ts";
-import { objectItems } from "../../generic/mod.ts";
-
-/** Returns the nested object at a path, or an empty object if there is none. */
-export function getObject(object: JsonObject | undefined, ...path: string[]): JsonObject {
-  let value: JsonValue | undefined = object;
-  for (const name of path) value = isObject(value) ? value[name] : undefined;
-  return isObject(value) ? value : {};
-}
-
-export function getItems(object: JsonObject, field: string): JsonObject[] {
-  return objectItems(object[field]);
-}
-
-export function getString(object: JsonObject, field: string): string {
-  const value = object[field];
-  return typeof value === "string" ? value : "";
-}
 
 export function getNumber(object: JsonObject, field: string, fallback = 0): number {
   const value = object[field];

@@ -1,18 +1,9 @@
 /** Simulates the Job controller. @module */
+import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { createTimedRollout, type SimController } from "./contract.ts";
-import {
-  buildCondition,
-  getItems,
-  getName,
-  getNamespace,
-  getNumber,
-  getObject,
-  getString,
-  getUid,
-  hasBrokenImage,
-} from "./fields.ts";
+import { buildCondition, getName, getNamespace, getNumber, getUid, hasBrokenImage } from "./fields.ts";
 import { RESOURCES } from "./resources.ts";
 import { podNames, syncPods } from "./pods.ts";
 

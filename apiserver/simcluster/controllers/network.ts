@@ -2,20 +2,11 @@
  * Simulated controllers for Services, Ingresses, Namespaces, ServiceAccounts, PodDisruptionBudgets and APIServices.
  * @module
  */
+import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { selectorMatches } from "../../builtin/mod.ts";
 import { createTimedRollout, type SimContext, type SimController } from "./contract.ts";
-import {
-  buildCondition,
-  getGeneration,
-  getItems,
-  getName,
-  getNamespace,
-  getObject,
-  getString,
-  getUid,
-  hashSuffix,
-} from "./fields.ts";
+import { buildCondition, getGeneration, getName, getNamespace, getUid, hashSuffix } from "./fields.ts";
 import { isReady } from "./pods.ts";
 import { RESOURCES } from "./resources.ts";
 

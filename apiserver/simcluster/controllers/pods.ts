@@ -1,4 +1,5 @@
 /** Simulates the scheduler and the kubelet. @module */
+import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { type Behavior, readBehavior } from "./behavior.ts";
@@ -7,11 +8,8 @@ import {
   buildCondition,
   childMeta,
   getControllerRef,
-  getItems,
   getName,
   getNamespace,
-  getObject,
-  getString,
   getUid,
   hasBrokenImage,
   hashSuffix,

@@ -1,16 +1,14 @@
 /** Simulated controllers for StatefulSets, DaemonSets, ReplicaSets and ReplicationControllers. @module */
+import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Rollout, SimContext, SimController } from "./contract.ts";
 import {
   countReady,
   getControllerRef,
   getGeneration,
-  getItems,
   getName,
   getNamespace,
   getNumber,
-  getObject,
-  getString,
   getUid,
   hashSuffix,
   requeueDelay,

@@ -1,7 +1,7 @@
 /** Simulates the token controller. @module */
 import type { SimController } from "./contract.ts";
-import { getObject, getString } from "./fields.ts";
 import { RESOURCES } from "./resources.ts";
+import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 
 /** Fills in the token of a ServiceAccount's Secret. */
 export const tokenSecrets: SimController = {

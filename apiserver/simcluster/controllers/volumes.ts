@@ -1,10 +1,10 @@
 /** Simulates dynamic provisioning and binding of persistent volumes. @module */
+import { asArray, getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { createTimedRollout, type SimContext, type SimController } from "./contract.ts";
-import { getItems, getName, getNamespace, getObject, getString, getUid } from "./fields.ts";
+import { getName, getNamespace, getUid } from "./fields.ts";
 import { RESOURCES } from "./resources.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
-import { asArray } from "../../generic/mod.ts";
 
 const PVC_PROTECTION = "kubernetes.io/pvc-protection";
 const PV_PROTECTION = "kubernetes.io/pv-protection";

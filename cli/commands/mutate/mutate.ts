@@ -221,7 +221,7 @@ function applyIfValid(objects: readonly Unstructured[], release: Release, now: n
 
 function orUnavailable<T>(read: Promise<T>): Promise<T | StatusError> {
   return read.catch((error) => {
-    if (hasReason(error, "Forbidden") || hasReason(error, "NotFound") || hasReason(error, "InternalError")) {
+    if (hasReason(error, "Forbidden", "NotFound", "InternalError")) {
       return error as StatusError;
     }
     throw error;

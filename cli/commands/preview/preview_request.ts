@@ -5,7 +5,7 @@ import { activePin, pickRevisions, readReleaseState } from "../../../shared/api/
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { TargetError } from "../../../shared/cluster/target/mod.ts";
-import { hasReason, StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
+import { hasReason, ignoreForbidden, StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
 import { type CommandIo, releasePath } from "../shared.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { connectToLiveCluster, type LiveCluster } from "../../target/live_cluster.ts";
@@ -103,9 +103,7 @@ export async function printRequestPreview(api: ApiConnection, release: Release, 
 /** The hub previews the stored Release, so the request must not change how the Render `to` is rolled out. */
 async function canHubPreview({ client, clock }: ApiConnection, planned: Release, to: string): Promise<boolean> {
   const { namespace = "", name, annotations } = planned.metadata;
-  const stored = await client.get<Release>(RELEASES, { namespace, name }).catch((error) => {
-    if (!hasReason(error, "Forbidden")) throw error;
-  });
+  const stored = await ignoreForbidden(client.get<Release>(RELEASES, { namespace, name }));
   if (!stored) return false;
   const now = clock.now();
   // A pin makes the rollout of the pending Render a rollback, which has other hooks.

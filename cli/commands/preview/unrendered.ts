@@ -15,7 +15,7 @@ import {
   haveSameRevisions,
   isCurrent,
 } from "../../../shared/api/state/mod.ts";
-import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ifReadable, type KubeClient } from "../../../shared/kube/client/mod.ts";
 
 /** Describes what is newer than the Release's latest Render and how to see it, or returns undefined if nothing is. */
 export async function describeUnrendered(client: KubeClient, release: Release): Promise<string | undefined> {
@@ -30,9 +30,7 @@ export async function describeUnrendered(client: KubeClient, release: Release): 
   const deployed = status.source?.revision;
   const setName = labels?.[RELEASE_SET];
   const set = setName
-    ? await client.get<ReleaseSet>(RELEASE_SETS, { namespace, name: setName }).catch((error) => {
-      if (!hasReason(error, "Forbidden") && !hasReason(error, "NotFound")) throw error;
-    })
+    ? await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name: setName }))
     : undefined;
   const { clusters, startedAt = "", sources = [] } = set?.status ?? {};
   if (clusters && clusters.updated < clusters.total) {

@@ -20,13 +20,12 @@ import {
   type StepPin,
 } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { sendAction } from "../change.ts";
 import { parseExpiry } from "../requests.ts";
 import type { CommandIo } from "../shared.ts";
 import { UsageError } from "../../common/output.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
-import { ignoreForbidden } from "../../common/forbidden.ts";
 import type { Selection } from "../../common/targets.ts";
 import { poll, type Progress } from "../../wait/poll.ts";
 import { listMembers, requestSetSync, rereadSet, setPath } from "../../set/client.ts";

@@ -5,6 +5,7 @@ import { removeCredentials } from "../credentials.ts";
 import type { Fields } from "../fields.ts";
 import { createName, Names } from "../names.ts";
 import { findEntry, ignoreSecretType, readEntry, SECRET_TYPE_LABEL } from "./secret_data.ts";
+import type { Destination } from "../../common/argocd_destination.ts";
 
 export const IN_CLUSTER = { name: "in-cluster", server: "https://kubernetes.default.svc" };
 
@@ -21,11 +22,6 @@ export interface KnownCluster {
   server: string;
   labels: Record<string, string>;
   annotations: Record<string, string>;
-}
-
-export interface Destination {
-  server?: string | undefined;
-  name?: string | undefined;
 }
 
 export class Clusters {

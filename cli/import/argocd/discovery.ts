@@ -1,5 +1,6 @@
 /** Finds the objects to convert as Argo CD receives them: built by their overlays, charts and parents. @module */
 import { resolve } from "node:path";
+import { asArray, getField } from "../../../shared/base/json_fields/mod.ts";
 import { canonicalJson, equalJson, isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { RenderError, type RenderSettings } from "../../../shared/render/pipeline/mod.ts";
 import { type BuiltFolder, describePath, type InputObject } from "../checkout.ts";
@@ -10,7 +11,6 @@ import { isRemote } from "../local_kustomization.ts";
 import { previewApplication } from "./application.ts";
 import { getConfigurationType, isReplaced } from "./kinds.ts";
 import { findKustomization, isFile, readYamlMap } from "./local_files.ts";
-import { dig, toList } from "./values.ts";
 import { isWithin, type LocalFolders } from "./local_folders.ts";
 
 interface FoundObject extends InputObject {
@@ -260,8 +260,8 @@ export class Discovery {
       group === "argoproj.io" ? this.find({ kind: kind!, metadata: { namespace, name } }) : []
     );
     // Only the result of the last sync lists hooks.
-    const synced = toList(dig(entry.object, "status", "operationState", "syncResult", "resources"));
-    const hasOthers = resources.length > children.length || synced.some((resource) => dig(resource, "hookType"));
+    const synced = asArray(getField(entry.object, "status", "operationState", "syncResult", "resources"));
+    const hasOthers = resources.length > children.length || synced.some((resource) => getField(resource, "hookType"));
     if (children.length > 0) entry.contents.set("*", { children, hasOthers });
   }
 }

@@ -3,6 +3,7 @@ import { isObject, type JsonObject, type JsonValue, setKey } from "../../../shar
 import type { Expand } from "./build_environment.ts";
 import type { Fields } from "../fields.ts";
 import { isSet } from "./values.ts";
+import { removeEscapes } from "../../../shared/render/pipeline/mod.ts";
 
 /** Helm's limit. */
 const MAX_INDEX = 65_536;
@@ -12,7 +13,8 @@ export function applyParameters(helm: Fields, values: JsonObject, expand: Expand
   const isString = (parameter: Fields): number => Number(parameter.boolean("forceString") ?? false);
   for (const parameter of helm.items("parameters").toSorted((a, b) => isString(a) - isString(b))) {
     const text = expand(parameter.at("value"));
-    const parse = (item: string): JsonValue => isString(parameter) ? unescape(item) : typed(unescape(item), parameter);
+    const parse = (item: string): JsonValue =>
+      isString(parameter) ? removeEscapes(item) : typed(removeEscapes(item), parameter);
     const value = /^\{.*\}$/s.test(text) ? split(text.slice(1, -1), ",").map(parse) : parse(text);
     const steps = parseName(parameter);
     let parent: JsonObject | JsonValue[] = values;
@@ -43,7 +45,7 @@ function parseName(parameter: Fields): (string | number)[] {
     if (key === undefined || numbers.some((index) => index > MAX_INDEX)) {
       parameter.fail("name", "must be a path such as image.tag or args[0]");
     }
-    return [unescape(key), ...numbers];
+    return [removeEscapes(key), ...numbers];
   });
 }
 
@@ -55,10 +57,6 @@ function split(text: string, separator: string): string[] {
     else parts[parts.length - 1] += token;
   }
   return parts;
-}
-
-function unescape(text: string): string {
-  return text.replace(/\\(.)/gs, "$1");
 }
 
 function typed(text: string, parameter: Fields): JsonValue {

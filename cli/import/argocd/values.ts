@@ -22,16 +22,3 @@ export function compact(map: Record<string, unknown>): JsonObject {
     value !== undefined && (typeof value !== "object" || value === null || Object.keys(value).length > 0);
   return Object.fromEntries(Object.entries(map).filter(([, value]) => hasContent(value))) as JsonObject;
 }
-
-/** Returns the value at a path, or undefined if the input has another structure. */
-export function dig(value: JsonValue | undefined, ...path: string[]): JsonValue | undefined {
-  return path.reduce((at, key) => isObject(at) && Object.hasOwn(at, key) ? at[key] : undefined, value);
-}
-
-export function toMap(value: JsonValue | undefined): JsonObject {
-  return isObject(value) ? value : {};
-}
-
-export function toList(value: JsonValue | undefined): JsonValue[] {
-  return Array.isArray(value) ? value : [];
-}

@@ -1,10 +1,10 @@
 /** Reconstructs the tree from objects that were read from a cluster, using Flux's labels and inventories. @module */
 import { Buffer } from "node:buffer";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { InputObject } from "../checkout.ts";
 import { getKey } from "../input.ts";
 import { isInstallationId } from "./controllers.ts";
-import { get } from "./entry_points.ts";
 import { deploys, FLUX_GROUPS, type FluxCluster, type FluxNode, isFluxObject } from "./objects.ts";
 
 /** Shorter values occur by chance, and Convoy does not redact them elsewhere either. */
@@ -13,9 +13,9 @@ const MIN_SECRET_LENGTH = 4;
 /** Lists the Secrets whose values Flux may have substituted into these objects. */
 export function listSubstitutedSecrets(objects: readonly JsonObject[]): { namespace: string; name: string }[] {
   return objects.filter(isFluxObject).flatMap((object) => {
-    const from = get(object, "spec", "postBuild", "substituteFrom");
-    return (Array.isArray(from) ? from : []).filter((item) => get(item, "kind") === "Secret")
-      .map((item) => ({ namespace: getKey(object).namespace, name: String(get(item, "name")) }));
+    const from = getField(object, "spec", "postBuild", "substituteFrom");
+    return (Array.isArray(from) ? from : []).filter((item) => getField(item, "kind") === "Secret")
+      .map((item) => ({ namespace: getKey(object).namespace, name: String(getField(item, "name")) }));
   });
 }
 
@@ -42,7 +42,7 @@ export function linkAppliedObjects(cluster: FluxCluster, input: readonly InputOb
     } else if (chart && (node.kind === "Kustomization" || node.kind === "HelmRelease")) {
       node.problem = `the chart of HelmRelease ${chart} renders it, so it stays with Flux: move it out of the chart`;
     }
-    const set = get(node.object, "metadata", "labels", "resourceset.fluxcd.controlplane.io/name");
+    const set = getField(node.object, "metadata", "labels", "resourceset.fluxcd.controlplane.io/name");
     if (set && deploys(node)) {
       node.problem = `ResourceSet ${set} generates it, so it stays with Flux: create a ReleaseSet instead`;
     }
@@ -65,7 +65,7 @@ export function linkAppliedObjects(cluster: FluxCluster, input: readonly InputOb
 
 function readOwner({ object }: FluxNode, controller: string): string | undefined {
   const [namespace, name] = ["namespace", "name"]
-    .map((key) => get(object, "metadata", "labels", `${controller}.toolkit.fluxcd.io/${key}`));
+    .map((key) => getField(object, "metadata", "labels", `${controller}.toolkit.fluxcd.io/${key}`));
   return name ? `${namespace}/${name}` : undefined;
 }
 
@@ -90,10 +90,10 @@ function listScalars(value: JsonValue): string[] {
 }
 
 function readInventory(node: FluxNode): void {
-  const entries = get(node.object, "status", "inventory", "entries");
+  const entries = getField(node.object, "status", "inventory", "entries");
   if (node.content || !Array.isArray(entries)) return;
-  const ids = entries.map((entry) => String(get(entry, "id")));
-  const isLocal = !get(node.object, "spec", "kubeConfig");
+  const ids = entries.map((entry) => String(getField(entry, "id")));
+  const isLocal = !getField(node.object, "spec", "kubeConfig");
   const isFlux = (id: string): boolean => isLocal && FLUX_GROUPS.includes(id.split("_").at(-2)!);
   const hasFluxControllers = isLocal &&
     ids.some((id) => /_(source-controller_apps_Deployment|fluxcd\.controlplane\.io_FluxInstance)$/.test(id));

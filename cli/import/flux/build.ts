@@ -4,12 +4,11 @@ import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../
 import { decodeText, TextError } from "../../../shared/base/text/mod.ts";
 import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
 import { resolvePath } from "../../../shared/render/artifact/mod.ts";
-import type { ManifestFile } from "../../../shared/render/pipeline/mod.ts";
+import { KUSTOMIZATION_NAMES, type ManifestFile } from "../../../shared/render/pipeline/mod.ts";
 import type { BuiltFolder, Checkout, InputObject } from "../checkout.ts";
 import { ConversionError, Fields } from "../fields.ts";
 import { readImages, readPatches, readStrings } from "./overlay.ts";
 
-const KUSTOMIZATION_NAMES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 const ORIGIN = "config.kubernetes.io/origin";
 
 export function findKustomization(checkout: Checkout, folder: string): ManifestFile | undefined {

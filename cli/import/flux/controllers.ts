@@ -1,8 +1,8 @@
 /** Recognizes the objects of Flux's installation, and reads the flags of its controllers. @module */
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { getGroupKind, getKey } from "../input.ts";
 import type { Report } from "../report.ts";
-import { get } from "./entry_points.ts";
 import { deploys, type FluxCluster, isFluxObject } from "./objects.ts";
 
 const CONTROLLER_KINDS = new Map([["kustomize-controller", "Kustomization"], ["helm-controller", "HelmRelease"]]);
@@ -44,7 +44,7 @@ export function isControllerDeployment(object: JsonObject): boolean {
 /** `flux bootstrap` and `flux install` set this label on all objects of the installation. */
 export function isFluxController(object: JsonObject): boolean {
   return getGroupKind(object) === INSTANCE ||
-    (get(object, "metadata", "labels", "app.kubernetes.io/part-of") === "flux" && !isFluxObject(object));
+    (getField(object, "metadata", "labels", "app.kubernetes.io/part-of") === "flux" && !isFluxObject(object));
 }
 
 /** Records the flags of a controller's Deployment, or those that a FluxInstance sets. Other objects are ignored. */
@@ -56,19 +56,21 @@ export function readController(cluster: FluxCluster, object: JsonObject): void {
   // The chart that creates a FluxInstance has its spec in the value `instance`.
   const spec = getGroupKind(object) === INSTANCE
     ? object.spec
-    : isFluxObject(object) && get(object, "spec", "values", "instance");
-  if (!spec || !["distribution", "cluster", "sync", "kustomize"].some((key) => get(spec, key))) return;
-  const account = get(spec, "cluster", "tenantDefaultServiceAccount") ?? "default";
+    : isFluxObject(object) && getField(object, "spec", "values", "instance");
+  if (!spec || !["distribution", "cluster", "sync", "kustomize"].some((key) => getField(spec, key))) return;
+  const account = getField(spec, "cluster", "tenantDefaultServiceAccount") ?? "default";
   const lockdown = `--default-service-account=${account} --no-cross-namespace-refs=true --no-remote-bases=true`;
-  const patches = get(spec, "kustomize", "patches");
+  const patches = getField(spec, "kustomize", "patches");
   for (const controller of CONTROLLER_KINDS.keys()) {
     const own = (Array.isArray(patches) ? patches : []).filter((patch) =>
-      String(get(patch, "target", "name") ?? controller).includes(controller)
+      String(getField(patch, "target", "name") ?? controller).includes(controller)
     );
     addFlags(
       cluster,
       controller,
-      [get(spec, "cluster", "multitenant") ? lockdown : "", ...own.map((patch) => get(patch, "patch"))].join(" "),
+      [getField(spec, "cluster", "multitenant") ? lockdown : "", ...own.map((patch) => getField(patch, "patch"))].join(
+        " ",
+      ),
     );
   }
 }

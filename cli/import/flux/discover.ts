@@ -1,5 +1,6 @@
 /** Determines which Flux objects are on which cluster. @module */
 import { dirname, join, relative, resolve } from "node:path";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { UsageError } from "../../common/output.ts";
@@ -9,7 +10,7 @@ import { getGroupKind, getKey, type Input } from "../input.ts";
 import { linkAppliedObjects } from "./applied.ts";
 import { buildLikeFlux, findKustomization } from "./build.ts";
 import { readController } from "./controllers.ts";
-import { type EntryPoint, findEntryPoints, get, getClusterName } from "./entry_points.ts";
+import { type EntryPoint, findEntryPoints, getClusterName } from "./entry_points.ts";
 import { createIgnoreCheck } from "./ignore.ts";
 import { toSourcePath } from "./locate.ts";
 import { deploys, FLUX_NAMESPACE, FluxCluster, FluxNode, isFluxObject, OTHER_KINDS } from "./objects.ts";
@@ -143,7 +144,7 @@ function isWithin(folder: string, path: string): boolean {
 
 /** Returns the absolute folder that a Kustomization's path has in a checkout. */
 function resolveFolder({ root }: Checkout, object: JsonObject): string | undefined {
-  const path = get(object, "spec", "path");
+  const path = getField(object, "spec", "path");
   return object.kind === "Kustomization" && typeof path === "string"
     ? resolve(join(root, toSourcePath(path)))
     : undefined;
@@ -159,7 +160,7 @@ async function dropNestedEntries(
     const folder = resolve(entry.checkout.root, entry.path);
     // With kubeConfig, the folder goes to another cluster, which has its own Flux.
     const users = written.filter(({ object, file }) =>
-      file && !isWithin(folder, file) && !get(object, "spec", "kubeConfig") &&
+      file && !isWithin(folder, file) && !getField(object, "spec", "kubeConfig") &&
       isWithin(folder, resolveFolder(entry.checkout, object) ?? "")
     );
     if (users.length === 0) continue;
@@ -193,7 +194,7 @@ function linkUnbuiltFolders(cluster: FluxCluster, files: Map<FluxNode, string>, 
 /** Whether an object can only be a patch, or needs one. */
 function isFragment(object: JsonObject): boolean {
   const paths = [["sourceRef"], ["chartRef"], ["chart", "spec", "sourceRef"]];
-  return deploys(object) && !paths.some((path) => get(object, "spec", ...path));
+  return deploys(object) && !paths.some((path) => getField(object, "spec", ...path));
 }
 
 /** Returns the Kustomization that applies an entry point. If the folder does not contain it, it is implied. */

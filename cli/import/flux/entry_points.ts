@@ -1,5 +1,6 @@
 /** Finds the folders from which Flux starts on each cluster. @module */
 import { dirname, join, relative, resolve } from "node:path";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
@@ -51,7 +52,7 @@ export async function findEntryPoints(
       : [];
   });
   for (const { object, location, checkout, path: file, isIgnored } of located) {
-    const path = get(object, "spec", "path");
+    const path = getField(object, "spec", "path");
     const { name } = getKey(object);
     const sync = await findSync(object, checkout, dirname(file));
     if (sync) {
@@ -62,11 +63,11 @@ export async function findEntryPoints(
     } else if (isFluxObject(object) && object.kind === "Kustomization" && typeof path === "string" && !object.status) {
       const folder = toSourcePath(path);
       const appliesItself = folder !== "" && file.startsWith(`${folder}/`) && !findKustomization(checkout, folder);
-      if (name === FLUX_NAMESPACE && get(object, "spec", "sourceRef", "kind") === "OCIRepository") {
+      if (name === FLUX_NAMESPACE && getField(object, "spec", "sourceRef", "kind") === "OCIRepository") {
         addArtifact(checkout, file, folder, { root: name });
       } else if (
         name === FLUX_NAMESPACE ||
-        (!isIgnored && appliesItself && get(object, "spec", "sourceRef", "name") === FLUX_NAMESPACE)
+        (!isIgnored && appliesItself && getField(object, "spec", "sourceRef", "name") === FLUX_NAMESPACE)
       ) {
         add(checkout, folder, { root: name });
       }
@@ -103,19 +104,21 @@ async function findSync(object: JsonObject, checkout: Checkout, folder: string):
   const kind = getGroupKind(object);
   const candidates: (JsonValue | undefined)[] = [];
   const texts = object.kind === "ConfigMap" && isObject(object.data) ? Object.values(object.data) : [];
-  if (kind === "fluxcd.controlplane.io/FluxInstance") candidates.push(get(object, "spec", "sync"));
-  if (isFluxObject(object)) candidates.push(get(object, "spec", "values", "instance", "sync"));
-  for (const resource of kind === "fluxcd.controlplane.io/ResourceSet" ? list(get(object, "spec", "resources")) : []) {
+  if (kind === "fluxcd.controlplane.io/FluxInstance") candidates.push(getField(object, "spec", "sync"));
+  if (isFluxObject(object)) candidates.push(getField(object, "spec", "values", "instance", "sync"));
+  for (
+    const resource of kind === "fluxcd.controlplane.io/ResourceSet" ? list(getField(object, "spec", "resources")) : []
+  ) {
     if (isObject(resource)) candidates.push(await findSync(resource, checkout, folder));
   }
-  for (const file of list(object.configMapGenerator).flatMap((generator) => list(get(generator, "files")))) {
+  for (const file of list(object.configMapGenerator).flatMap((generator) => list(getField(generator, "files")))) {
     const path = resolvePath(cleanPath(folder), String(file).split("=").at(-1)!);
     const data = path ? await checkout.file(path)?.read() : undefined;
     texts.push((data && tryDecodeText(data)) ?? "");
   }
   for (const text of texts.map(String).filter((text) => /\bsync"?:/.test(text))) {
     try {
-      candidates.push(get(parseYaml(text).value, "instance", "sync"));
+      candidates.push(getField(parseYaml(text).value, "instance", "sync"));
     } catch (error) {
       // A ConfigMap may hold any text.
       if (!(error instanceof YamlError)) throw error;
@@ -138,9 +141,4 @@ function createSyncSource({ kind, name, url, ref, interval, pullSecret, provider
     metadata: { name: name ?? FLUX_NAMESPACE, namespace: FLUX_NAMESPACE },
     spec: Object.fromEntries(Object.entries(spec).filter(([, value]) => value)) as JsonObject,
   };
-}
-
-/** Unlike Fields, this tolerates any type, because the object may be an unrelated fragment. */
-export function get(value: JsonValue | undefined, ...keys: string[]): JsonValue | undefined {
-  return keys.reduce((parent, key) => isObject(parent) ? parent[key] : undefined, value);
 }

@@ -1,10 +1,10 @@
 /** Decides how a Release can set a field that a Flux marker updates. @module */
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { normalizeImageName } from "../../../shared/render/pipeline/mod.ts";
 import type { Spec } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { formatPath } from "../markers.ts";
-import { get } from "./entry_points.ts";
 import type { Policy } from "./image_policies.ts";
 import { type FileMarker, listStrings, removeVersion, type Tracer, type Use } from "./trace.ts";
 
@@ -89,7 +89,7 @@ function findContainers({ node }: Use, format: string, policy: Policy, toFormat:
 }
 
 function findRange({ node, path }: Use, format: string, { image, selection }: Policy): Target {
-  const holder = get(node.object, ...path.slice(0, -1) as string[]) as JsonObject;
+  const holder = getField(node.object, ...path.slice(0, -1) as string[]) as JsonObject;
   const isArtifact = node.kind === "OCIRepository";
   const chart = node.kind === "HelmRelease" ? node.spec.at("chart.spec") : node.spec;
   const url = isArtifact

@@ -1,5 +1,6 @@
 /** Converts a Kustomization. @module */
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { finishObjects, hasHookAnnotation, type RenderSettings } from "../../../shared/render/pipeline/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
@@ -8,7 +9,6 @@ import { type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, type Fields } from "../fields.ts";
 import { getKey } from "../input.ts";
 import { findKustomization, readComponents } from "./build.ts";
-import { get } from "./entry_points.ts";
 import { readSourcePath } from "./locate.ts";
 import { type Content, deploys, FLUX_GROUPS, FLUX_NAMESPACE, type FluxNode } from "./objects.ts";
 import { type Patch, readImages, readPatches, readStrings } from "./overlay.ts";
@@ -62,7 +62,9 @@ export async function convertKustomization(context: ReleaseContext): Promise<Spe
     );
   }
   if (content?.hasFluxControllers) conversion.note("Flux's own controllers are left out of the Release", "Minor");
-  const hooks = content?.folder?.objects.filter((object) => hasHookAnnotation(get(object, "metadata", "annotations")));
+  const hooks = content?.folder?.objects.filter((object) =>
+    hasHookAnnotation(getField(object, "metadata", "annotations"))
+  );
   if (hooks?.length) spec.report("spec.path", `${listObjects(hooks)} will run as hooks, which Flux applies as objects`);
 
   const prune = spec.boolean("prune") ?? false;

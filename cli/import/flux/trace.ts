@@ -4,6 +4,7 @@
  * @module
  */
 import { join } from "node:path";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { expandLists } from "../../local/object_files.ts";
@@ -13,7 +14,6 @@ import { getKey, type Input } from "../input.ts";
 import { type FieldPath, type Marker, readMarkedText, replaceMarkedValues } from "../markers.ts";
 import { Report } from "../report.ts";
 import { discover } from "./discover.ts";
-import { get } from "./entry_points.ts";
 import { isOmitted } from "./kustomization.ts";
 import { findCheckout, toSourcePath } from "./locate.ts";
 import { type FluxCluster, type FluxNode, isFluxObject } from "./objects.ts";
@@ -155,8 +155,10 @@ function listIds(text: string): number[] {
 function listFiles(node: FluxNode, checkouts: readonly Checkout[]): string[] {
   const { file, parent, content, object, cluster } = node;
   const files = new Set([...content?.folder?.files ?? [], ...file && !parent?.content?.folder ? [file] : []]);
-  const [chart, source] = ["chart", "sourceRef"].map((key) => get(object, "spec", "chart", "spec", key));
-  const key = `${get(source, "kind")} ${get(source, "namespace") ?? node.namespace}/${get(source, "name")}`;
+  const [chart, source] = ["chart", "sourceRef"].map((key) => getField(object, "spec", "chart", "spec", key));
+  const key = `${getField(source, "kind")} ${getField(source, "namespace") ?? node.namespace}/${
+    getField(source, "name")
+  }`;
   const checkout = typeof chart === "string" ? findCheckout(cluster, key, checkouts) : undefined;
   if (checkout?.isFolder(toSourcePath(String(chart)))) {
     for (const { path } of checkout.listFiles(toSourcePath(String(chart)))) files.add(join(checkout.root, path));

@@ -1,6 +1,6 @@
 /** The fields of Argo CD's objects that a switch reads and writes. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { keyOf, type KubeClient, type KubeObject, type Resource } from "../../../shared/kube/client/mod.ts";
+import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
 import { readDestination, STOPPED_DESTINATION } from "../../common/argocd_destination.ts";
 import { readRecord } from "../record.ts";
@@ -77,10 +77,6 @@ export interface Installation {
   sets: ApplicationSet[];
   /** Whether the Application deploys to this cluster. */
   isLocal(application: Application): boolean;
-}
-
-export function formatTitle(object: KubeObject): string {
-  return `${object.kind} ${keyOf(object)}`;
 }
 
 export function listResources({ status }: Application): (ManagedResource & EntryKey)[] {

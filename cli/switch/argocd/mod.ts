@@ -1,7 +1,7 @@
 /** Stops, resumes and removes Argo CD's Applications for `convoy switch`. @module */
 import { Buffer } from "node:buffer";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
-import { hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { formatTitle, ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { entryKey } from "../../../shared/status/inventory/mod.ts";
 import { readDestination } from "../../common/argocd_destination.ts";
 import { listAll } from "../../common/list_all.ts";
@@ -11,7 +11,6 @@ import {
   APPLICATION_SETS,
   APPLICATIONS,
   type ApplicationSet,
-  formatTitle,
   type Installation,
   listResources,
 } from "./application.ts";
@@ -51,10 +50,7 @@ export const argocd: Adapter = {
 /** Returns the names and addresses in Argo CD's cluster Secrets, if the user may list them. */
 async function listClusters(client: KubeClient): Promise<Destination[]> {
   const labelSelector = "argocd.argoproj.io/secret-type=cluster";
-  const secrets = await Array.fromAsync(listAll<Secret>(client, SECRETS, { labelSelector })).catch((error) => {
-    if (!hasReason(error, "Forbidden")) throw error;
-    return [];
-  });
+  const secrets = await ignoreForbidden(Array.fromAsync(listAll<Secret>(client, SECRETS, { labelSelector }))) ?? [];
   const decode = (text: string | undefined): string | undefined => text && Buffer.from(text, "base64").toString();
   return secrets.map(({ data }) => ({ name: decode(data?.["name"]), server: decode(data?.["server"]) }));
 }

@@ -1,13 +1,12 @@
 /** Finds what manages an Application, and what it would revert. @module */
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { formatTitle, keyOf } from "../../../shared/kube/client/mod.ts";
 import { SWITCH_RECORD } from "../record.ts";
 import {
   type Application,
   APPLICATIONS,
   type ApplicationSet,
   findUnusedDestinationField,
-  formatTitle,
   type Installation,
   isStopped,
   listCascadeFinalizers,

@@ -1,10 +1,9 @@
 /** Deletes a stopped Application without a cascade or a delete hook. @module */
-import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { formatTitle, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import {
   type Application,
   APPLICATIONS,
-  formatTitle,
   hasHarmfulFinalizers,
   type Installation,
   isSkipped,

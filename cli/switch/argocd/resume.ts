@@ -1,13 +1,12 @@
 /** Returns an Application to Argo CD, after Argo CD has shown that its sync would delete nothing. @module */
 import { formatNames } from "../../../shared/base/format/mod.ts";
-import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { formatTitle, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { entryId, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import { SWITCH_RECORD } from "../record.ts";
 import {
   type Application,
   APPLICATIONS,
-  formatTitle,
   hasOperation,
   type Installation,
   isDisconnected,

@@ -5,14 +5,13 @@
  * already scheduled still runs, and would carry out a sync or a cascading deletion.
  * @module
  */
-import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { formatTitle, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { Progress } from "../../wait/poll.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import { formatRecord, SWITCH_RECORD } from "../record.ts";
 import {
   type Application,
   APPLICATIONS,
-  formatTitle,
   hasHarmfulFinalizers,
   hasOperation,
   type Installation,

@@ -2,10 +2,16 @@
 import { CONFIG_MAPS, type ConfigMap } from "../../../shared/api/mod.ts";
 import { formatNames, formatObjectRef } from "../../../shared/base/format/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
-import { createRestMapper, hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import {
+  createRestMapper,
+  formatTitle,
+  hasReason,
+  ignoreNotFound,
+  type KubeClient,
+} from "../../../shared/kube/client/mod.ts";
 import { listAll } from "../../common/list_all.ts";
 import type { SwitchContext } from "../adapter.ts";
-import { type Application, formatTitle } from "./application.ts";
+import type { Application } from "./application.ts";
 
 const SYNC_OPTIONS = "argocd.argoproj.io/sync-options";
 

@@ -3,11 +3,11 @@
  * put removed objects back into the inventory.
  * @module
  */
-import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
+import { formatTitle, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { Progress } from "../../wait/poll.ts";
 import type { Step } from "../adapter.ts";
 import type { Address, Connection } from "./connection.ts";
-import { findCondition, type FluxNode, type FluxObject, formatTitle } from "./objects.ts";
+import { findCondition, type FluxNode, type FluxObject } from "./objects.ts";
 import { inOrder, type RequestOptions, requestReconcile } from "./request.ts";
 
 /** After these results the inventory is up to date. An unhealthy application must be able to go back too. */

@@ -1,6 +1,6 @@
 /** The fields of Kustomizations and HelmReleases that a switch reads. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { type Condition, keyOf, type KubeObject, type Resource } from "../../../shared/kube/client/mod.ts";
+import type { Condition, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { SWITCH_RECORD } from "../record.ts";
 
@@ -47,10 +47,6 @@ export interface FluxNode {
   resource: Resource;
   object: FluxObject;
   inventory: EntryKey[];
-}
-
-export function formatTitle(object: KubeObject): string {
-  return `${object.kind} ${keyOf(object)}`;
 }
 
 export function isKustomization({ object }: FluxNode): boolean {

@@ -1,10 +1,10 @@
 /** Plans the first reconciliation of a HelmRelease after a switch. @module */
 import { activeRender } from "../../../shared/api/mod.ts";
-import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { formatTitle, keyOf } from "../../../shared/kube/client/mod.ts";
 import type { Progress } from "../../wait/poll.ts";
 import type { Part, SwitchContext } from "../adapter.ts";
 import type { Connection } from "./connection.ts";
-import { findCondition, type FluxNode, type FluxObject, formatTitle } from "./objects.ts";
+import { findCondition, type FluxNode, type FluxObject } from "./objects.ts";
 import { requestReconcile } from "./request.ts";
 import { toResumed } from "./suspend.ts";
 

@@ -1,5 +1,5 @@
 /** Suspends a Flux object, and turns off the settings with which Flux would delete data when it resumes. @module */
-import { getOwn } from "../../../shared/cluster/drift/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { Step, SwitchContext } from "../adapter.ts";
 import { formatRecord, readRecord, SWITCH_RECORD } from "../record.ts";
@@ -69,7 +69,7 @@ export function suspend(
 function invert(patch: JsonObject, before: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(patch).map(([key, value]): [string, JsonValue] => {
-      const old = getOwn(before, key);
+      const old = getField(before, key);
       return [key, isObject(value) && isObject(old) ? invert(value, old) : old ?? null];
     }),
   );

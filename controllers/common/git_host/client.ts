@@ -4,9 +4,9 @@ import * as z from "zod";
 import type { GitHostType } from "../../../shared/api/mod.ts";
 import {
   formatByteLimit,
-  hasMoreValues,
   HostDeniedError,
   type HttpResponse,
+  parseLimitedJson,
   ResponseTooLargeError,
   sendRequest,
   type SessionOptions,
@@ -132,7 +132,7 @@ export class GitHostClient {
       const delay = getRequestedDelay(response, this.options.clock.now());
       throw new GitHostError(`The ${this.type} endpoint responded with status ${status}`, status, delay);
     }
-    const result = schema.safeParse(tryParseJson(text));
+    const result = schema.safeParse(parseLimitedJson(text, MAX_VALUES));
     if (result.success) return result.data;
     throw new GitHostError(`The response of the ${this.type} endpoint is incomplete or has an unexpected format`);
   }
@@ -149,13 +149,5 @@ export class GitHostClient {
     if (etag && (next !== undefined || value.length < PAGE_SIZE)) pages.set(path, { etag, value, next });
     else pages.delete(path);
     return { value, next };
-  }
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return hasMoreValues(text, MAX_VALUES) ? undefined : JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

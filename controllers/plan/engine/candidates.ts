@@ -2,7 +2,7 @@
 import { parseCommit, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { followsSource, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import type { PlanSide } from "../../common/mod.ts";
+import type { PlanSide } from "../../sources/plan/mod.ts";
 import type { PlannedFleet, ReleaseChange, ReleaseSide } from "../predict/types.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { readsChangedRepository } from "./inputs.ts";

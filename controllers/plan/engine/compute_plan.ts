@@ -2,7 +2,7 @@
 import type { Plan } from "../../../shared/api/mod.ts";
 import type { PlanReport } from "../../../shared/api/plan/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
-import type { ChangeCommits, PlanSources } from "../../common/mod.ts";
+import type { ChangeCommits, PlanSources } from "../../sources/plan/mod.ts";
 import { createAccessCheck } from "./access.ts";
 import { reportFailure } from "./failures.ts";
 import { PlanSides } from "./plan_sides.ts";

@@ -13,7 +13,7 @@ import { sha256 } from "../../../shared/hub/mod.ts";
 import { hasPlaceholder } from "../predict/placeholders/placeholder.ts";
 import type { Prediction, RenderedChange } from "../predict/types.ts";
 import { isRejection } from "./failures.ts";
-import { withGeneratedChanges } from "./generated_changes.ts";
+import { type ManifestChange, withGeneratedChanges } from "./generated_changes.ts";
 import { editId, FOLLOWED_RESOURCES, type PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
@@ -32,13 +32,6 @@ export interface EditSource {
 export interface FoundEdits {
   edits: Edit[];
   notChecked: Omit<NotChecked, "subject">[];
-}
-
-interface ManifestChange {
-  object: PlanObject;
-  before?: Unstructured;
-  after?: Unstructured;
-  isDeleted?: boolean;
 }
 
 export class EditFinder {

@@ -4,15 +4,8 @@ import type { PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getStableName, removeHashSuffix } from "../../../shared/render/inputs/mod.ts";
 
-interface Change {
-  object: PlanObject;
-  before?: Unstructured;
-  after?: Unstructured;
-  isDeleted?: boolean;
-}
-
 /** Adds the changes as entries with `generatedBy` see them: under their stable names, and regardless of pruning. */
-export function withGeneratedChanges(generator: Release, changes: readonly Change[]): Change[] {
+export function withGeneratedChanges(generator: Release, changes: readonly ManifestChange[]): ManifestChange[] {
   const renamed = changes.filter(({ object }) => object.group === "").map(({ object, ...change }) => {
     const reference = { name: removeHashSuffix(object.name), generatedBy: generator.metadata.name };
     return { ...change, object: { ...object, name: getStableName(generator, reference) } };
@@ -20,7 +13,7 @@ export function withGeneratedChanges(generator: Release, changes: readonly Chang
   const groups = Map.groupBy(renamed, ({ object: { kind, namespace, name } }) => `${kind} ${namespace}/${name}`);
   return [
     ...changes,
-    ...groups.values().map((group): Change => {
+    ...groups.values().map((group): ManifestChange => {
       const before = group.find((change) => change.before)?.before;
       const [after, ...rivals] = group.flatMap((change) => change.after ?? []);
       // An ambiguous name provides no data.
@@ -31,4 +24,11 @@ export function withGeneratedChanges(generator: Release, changes: readonly Chang
       };
     }),
   ];
+}
+
+export interface ManifestChange {
+  object: PlanObject;
+  before?: Unstructured;
+  after?: Unstructured;
+  isDeleted?: boolean;
 }

@@ -12,7 +12,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { getStableName } from "../../../shared/render/inputs/mod.ts";
-import type { OpenChange, PlanSide } from "../../common/mod.ts";
+import type { OpenChange, PlanSide } from "../../sources/plan/mod.ts";
 import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import type { Edit } from "./types.ts";

@@ -22,7 +22,7 @@ import {
   type Resource,
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
-import type { EditedSources, PlanSide, SourceObject } from "../../common/mod.ts";
+import type { EditedSources, PlanSide, SourceObject } from "../../sources/plan/mod.ts";
 import { HubChanges, type HubView, viewHub } from "../../../shared/releaseset/resolve/mod.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";

@@ -21,6 +21,8 @@ import type { ReportBuilder } from "./report.ts";
 import { listOverrideMaps } from "./sets.ts";
 import { isParent, SubjectSelector } from "./subjects.ts";
 import { type Edit, getRelease, type PlanContext, PlanLimitError, type Subject } from "./types.ts";
+import { summarizeEdits } from "../predict/cluster_reads.ts";
+import { listPeerChanges } from "../predict/planned_peers.ts";
 
 /** The Releases that are in progress at the same time. The predictor limits how many of them use the processor. */
 const CONCURRENCY = 32;
@@ -148,7 +150,7 @@ export class Planner {
       report.addChangedRead(subject, { message, isTransient: false });
     }
     const planned = new Set(renderable.map(({ subject }) => subject.key));
-    this.#readers = selectReaders(this.ctx.predictor, view, subjects, planned, located);
+    this.#readers = selectReaders(view, subjects, planned, located);
     return edits;
   }
 
@@ -213,7 +215,7 @@ export class Planner {
         edits.push(...await this.#predict(candidate, rendered, peers, referenced));
       }));
     for (const { subject } of candidates) if (!isParent(subject)) this.#loaded.delete(subject.key);
-    return { edits, visible: this.ctx.predictor.summarizeEdits(peers) };
+    return { edits, visible: summarizeEdits(listPeerChanges(peers)) };
   }
 
   async #predict(

@@ -1,9 +1,10 @@
 /** Selects the Releases that may read edits which their own prediction, if they have one, has not seen. @module */
 import { isHubOnly, type Release } from "../../../shared/api/mod.ts";
-import type { ClusterEdits, Predictor } from "../predict/types.ts";
+import type { ClusterEdits } from "../predict/types.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import { getRelease, type Subject } from "./types.ts";
+import { mayRead } from "../predict/check_reader.ts";
 
 /** The edits of the planned Releases at one location. */
 export interface LocatedEdits extends ClusterEdits {
@@ -18,7 +19,6 @@ export interface Reader {
 
 /** @param planned the keys of the Releases that have a prediction */
 export function selectReaders(
-  predictor: Predictor,
   view: PlanSides,
   subjects: readonly Subject[],
   planned: ReadonlySet<string>,
@@ -39,8 +39,8 @@ export function selectReaders(
     const edits = combined.get(`${isPlanned} ${location}`, [], () =>
       // A Cluster without an ID may point to any cluster.
       combine(located.filter((one) => one.location === location ? !isPlanned : !isIdentified || !one.isIdentified)));
-    const mayRead = isPlanned ? edits.objects.length > 0 : predictor.mayRead(release, edits);
-    return mayRead ? [{ subject, edits }] : [];
+    const isReader = isPlanned ? edits.objects.length > 0 : mayRead(release, edits);
+    return isReader ? [{ subject, edits }] : [];
   });
 }
 

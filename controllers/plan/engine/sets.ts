@@ -11,7 +11,7 @@ import {
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import type { NotFetched, PlanSide } from "../../common/mod.ts";
+import type { NotFetched, PlanSide } from "../../sources/plan/mod.ts";
 import { type PreviewedMember, type PreviewedSet, previewSet } from "../predict/set.ts";
 import { resolveSet } from "../../../shared/releaseset/resolve/mod.ts";
 import { listFollowed } from "../../../shared/releaseset/order/mod.ts";

@@ -1,7 +1,7 @@
 /** Selects the Releases that a change may affect, given the edits that are known so far. @module */
 import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
-import type { NotFetched } from "../../common/mod.ts";
+import type { NotFetched } from "../../sources/plan/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { findChangedAccess, listInputEdits, readsChangedRepository } from "./inputs.ts";
 import { Memo } from "./memo.ts";

@@ -4,8 +4,8 @@ import type { Consequence } from "../../../shared/api/plan/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import type { ParentDeps } from "../../../shared/hub/parent/mod.ts";
-import type { OpenChange, PlanSide } from "../../common/mod.ts";
-import type { Predictor } from "../predict/types.ts";
+import type { OpenChange, PlanSide } from "../../sources/plan/mod.ts";
+import type { Predictor } from "../predict/predictor.ts";
 
 export interface PlanLimits {
   /** The most Releases with changed inputs. A larger plan is refused. */

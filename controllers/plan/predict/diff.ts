@@ -12,9 +12,10 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { createCounterpartFinder } from "../../../shared/render/pipeline/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
 import type { Prediction } from "./types.ts";
-import { type Findings, toPlanObject } from "./findings.ts";
+import type { Findings } from "./findings.ts";
 import type { RenderFacts } from "../../../shared/masking/mod.ts";
 import { compareRenders } from "../../../shared/release/diff/mod.ts";
+import { entryKey } from "../../../shared/status/inventory/mod.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -37,7 +38,7 @@ export function toDiff({ from, to, changes }: DiffContent): Prediction["diff"] {
   const entries = [...toReportEntries(changes)];
   return {
     key: sha256(canonicalJson([entries, added])),
-    objects: entries.map((entry) => ({ ...toPlanObject(entry), change: entry.change })),
+    objects: entries.map((entry) => ({ ...entryKey(entry), change: entry.change })),
     text: text.slice(0, text.lastIndexOf("\n", MAX_TEXT_LENGTH) + 1),
     ...text.length > MAX_TEXT_LENGTH + 1 && { truncated: true },
   };

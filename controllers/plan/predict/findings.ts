@@ -1,5 +1,6 @@
 import type { Consequence, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Prediction } from "./types.ts";
+import { entryKey } from "../../../shared/status/inventory/mod.ts";
 
 const POSSIBILITIES: Partial<Record<Consequence["type"], string>> = {
   Delete: "it may be deleted",
@@ -26,7 +27,7 @@ export class Findings {
     if (possible) return this.addNotChecked(object, message ? `${possible}: ${message}` : possible);
     this.prediction.consequences.push({
       type,
-      ...object && { object: toPlanObject(object) },
+      ...object && { object: entryKey(object) },
       ...message && { message },
     });
   }
@@ -38,12 +39,7 @@ export class Findings {
   }
 
   addNotChecked(object: PlanObject | undefined, message: string, isTransient = false): void {
-    this.prediction.notChecked.push({ ...object && { object: toPlanObject(object) }, message });
+    this.prediction.notChecked.push({ ...object && { object: entryKey(object) }, message });
     this.prediction.isTransient ||= isTransient;
   }
-}
-
-/** Drops all other fields, such as a manifest. */
-export function toPlanObject({ group, kind, namespace, name }: PlanObject): PlanObject {
-  return { group, kind, namespace, name };
 }

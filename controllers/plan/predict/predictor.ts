@@ -5,15 +5,15 @@ import { createBackgroundTargets, createTargets } from "../../../shared/cluster/
 import { createEngines, MissingDependencyCache, RenderGate } from "../../../shared/render/pipeline/mod.ts";
 import { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
-import type { Predictor, ReleaseSide } from "./types.ts";
+import type { ChangedRead, ClusterEdits, ReleaseChange, ReleaseSide, RenderedChange } from "./types.ts";
 import { addIndexes } from "../../../shared/release/common/indexes.ts";
 import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
-import { checkReader, mayRead } from "./check_reader.ts";
-import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
+import { checkReader } from "./check_reader.ts";
+import { explainChangedRead } from "./cluster_reads.ts";
 import type { PlanContext } from "./context.ts";
 import { Pacer } from "./pacer.ts";
 import { findEdited } from "./placeholders/references.ts";
-import { listPeerChanges, recordBase } from "./planned_peers.ts";
+import { recordBase } from "./planned_peers.ts";
 import { predict } from "./predict.ts";
 import { renderChange } from "./render_change.ts";
 import { findSideSource, RenderFailure } from "./side_renderer.ts";
@@ -23,38 +23,52 @@ import { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 /** The owner label of a dry run needs a UID, also for a Release that does not exist yet. */
 const PLANNED_UID = "00000000-0000-0000-0000-000000000000";
 
-export function createPredictor(role: RoleContext): Predictor {
-  const cleanup = new DisposableStack();
-  let started: Promise<PlanContext> | undefined;
-  // A shard caches only its own inventories until the first plan.
-  const start = () => started ??= createContext(role, cleanup);
-  return {
-    hasChangedInputs: async (before, after) =>
-      await hasChangedInputs(await start(), normalize(before), normalize(after)),
-    async render({ before, after }, signal) {
-      const ctx = await start();
-      const change = { before: before && normalize(before), after: after && normalize(after) };
-      const sides = await renderChange({ ...ctx, signal }, change);
-      const [from, to] = [sides.base, sides.merged].map((side) =>
-        side instanceof RenderFailure ? undefined : side?.shown
-      );
-      if (sides.base && !(sides.base instanceof RenderFailure)) recordBase(sides.base);
-      return {
-        before: from,
-        after: to,
-        readsCluster: sides.lookups.length > 0 || sides.readsCapabilities,
-        predict: (peers, signal, fleet) => predict({ ...ctx, fleet, signal }, change, sides, peers),
-        async checkReads(edits, signal) {
-          const message = await explainChangedRead({ ...ctx, signal }, change, sides, () => edits);
-          return message ? { message } : undefined;
-        },
-      };
-    },
-    summarizeEdits: (peers) => summarizeEdits(listPeerChanges(peers)),
-    mayRead,
-    checkReader: async (base, edits, signal) => await checkReader({ ...await start(), signal }, normalize(base), edits),
-    close: () => cleanup.dispose(),
-  };
+/** Predicts the effect of a change on one Release. It writes nothing, and limits its own use of the processor. */
+export class Predictor {
+  readonly #cleanup = new DisposableStack();
+  #started: Promise<PlanContext> | undefined;
+
+  constructor(private readonly role: RoleContext) {}
+
+  /** Whether the spec, the files or the hub objects that the Release reads differ. True if that is unknown. */
+  async hasChangedInputs(before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
+    return await hasChangedInputs(await this.#start(), normalize(before), normalize(after));
+  }
+
+  /** Bad input and unavailable clusters become part of the prediction. @throws if the hub fails or `signal` aborts */
+  async render({ before, after }: ReleaseChange, signal: AbortSignal): Promise<RenderedChange> {
+    const ctx = await this.#start();
+    const change = { before: before && normalize(before), after: after && normalize(after) };
+    const sides = await renderChange({ ...ctx, signal }, change);
+    const [from, to] = [sides.base, sides.merged].map((side) =>
+      side instanceof RenderFailure ? undefined : side?.shown
+    );
+    if (sides.base && !(sides.base instanceof RenderFailure)) recordBase(sides.base);
+    return {
+      before: from,
+      after: to,
+      readsCluster: sides.lookups.length > 0 || sides.readsCapabilities,
+      predict: (peers, signal, fleet) => predict({ ...ctx, fleet, signal }, change, sides, peers),
+      async checkReads(edits, signal) {
+        const message = await explainChangedRead({ ...ctx, signal }, change, sides, () => edits);
+        return message ? { message } : undefined;
+      },
+    };
+  }
+
+  /** Explains how the edits alter the objects of a Release whose own inputs do not change, if they do. */
+  async checkReader(base: ReleaseSide, edits: ClusterEdits, signal: AbortSignal): Promise<ChangedRead | undefined> {
+    return await checkReader({ ...await this.#start(), signal }, normalize(base), edits);
+  }
+
+  close(): void {
+    this.#cleanup.dispose();
+  }
+
+  /** A shard caches only its own inventories until the first plan. */
+  #start(): Promise<PlanContext> {
+    return this.#started ??= createContext(this.role, this.#cleanup);
+  }
 }
 
 async function createContext(role: RoleContext, cleanup: DisposableStack): Promise<PlanContext> {

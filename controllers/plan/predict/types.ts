@@ -3,7 +3,7 @@ import type { Release } from "../../../shared/api/mod.ts";
 import type { Consequence, NotChecked, PlanDiff, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Informer, Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
-import type { NotFetched } from "../../common/mod.ts";
+import type { NotFetched } from "../../sources/plan/mod.ts";
 
 /** A Release at the base commit, or after the merge. */
 export interface ReleaseSide {
@@ -84,18 +84,4 @@ export interface Prediction {
   notChecked: Omit<NotChecked, "subject">[];
   /** Whether something was not checked because of an outage, so that a later plan may be complete. */
   isTransient: boolean;
-}
-
-/** Predicts the effect of a change on one Release. It writes nothing, and limits its own use of the processor. */
-export interface Predictor {
-  /** Whether the spec, the files or the hub objects that the Release reads differ. True if that is unknown. */
-  hasChangedInputs(before: ReleaseSide, after: ReleaseSide): Promise<boolean>;
-  /** Bad input and unavailable clusters become part of the prediction. @throws if the hub fails or `signal` aborts */
-  render(change: ReleaseChange, signal: AbortSignal): Promise<RenderedChange>;
-  summarizeEdits(peers: readonly PlannedPeer[]): ClusterEdits;
-  /** Whether {@link checkReader} may find something. It reads only the Release's spec and status. */
-  mayRead(release: Release, edits: ClusterEdits): boolean;
-  /** Explains how the edits alter the objects of a Release whose own inputs do not change, if they do. */
-  checkReader(base: ReleaseSide, edits: ClusterEdits, signal: AbortSignal): Promise<ChangedRead | undefined>;
-  close(): void;
 }

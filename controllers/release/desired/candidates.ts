@@ -1,8 +1,8 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
-import { activeRender, appliedRender, getRestoreState } from "../../../shared/api/mod.ts";
+import { activeRender, appliedRender } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { conditionStatus } from "../../../shared/release/common/queries.ts";
+import { conditionStatus, mayRunUnrecorded } from "../../../shared/release/common/queries.ts";
 import { activePin, haveSameRevisions, pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import { getTarget } from "../../../shared/release/common/access.ts";
@@ -77,9 +77,8 @@ export function fallbackCandidate(
   { reason }: Blocked,
 ): Candidate | undefined {
   const row = activeRender(status);
-  // After an observation or a restore, the cluster may run something newer than the active Render, which a fallback
-  // would revert. Another tool may have deployed it during the observation, or Convoy after the backup was made.
-  if (!row || status.observedSince || getRestoreState(release)) return undefined;
+  // A fallback would revert a newer deployment.
+  if (!row || mayRunUnrecorded(release, status)) return undefined;
   const isApplied = row === appliedRender(status);
   const waitsForWave = reasonHas(reason, "waitsForReleases");
   // The user has pinned another Render, which waits for other Releases. Do not finish the half-applied one meanwhile.

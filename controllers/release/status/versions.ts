@@ -5,7 +5,6 @@
  */
 import {
   activeRender,
-  getRestoreState,
   type Release,
   type ReleaseStatus,
   type ReleaseVersion,
@@ -23,6 +22,7 @@ import { overridesDigest } from "../../../shared/release/desired/plan_apply.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
+import { mayRunUnrecorded } from "../../../shared/release/common/queries.ts";
 
 /** Limits the size of a version. */
 const MAX_IMAGES = 20;
@@ -58,7 +58,7 @@ export function recordRunningVersion({ release, status }: StatusBuilder, { rollo
  * after a restore from a backup.
  */
 export function dropUnknownVersions({ release, status }: StatusBuilder): void {
-  if (isUnknown(release, status)) delete status.versions;
+  if (mayRunUnrecorded(release, status)) delete status.versions;
 }
 
 /**
@@ -72,7 +72,9 @@ export async function addMissingVersions(
   status: ReleaseStatus,
 ): Promise<ReleaseStatus> {
   const row = activeRender(status);
-  if (status.versions || !row || isUnknown(release, status) || status.interruptedBy === "Retirement") return status;
+  if (status.versions || !row || mayRunUnrecorded(release, status) || status.interruptedBy === "Retirement") {
+    return status;
+  }
   const hasOverrides = status.appliedOverrides !== "none";
   // The overrides that were applied are no longer in the spec. The next apply records the version.
   if (hasOverrides && status.appliedOverrides !== overridesDigest(release, wallTime)) return status;
@@ -83,10 +85,6 @@ export async function addMissingVersions(
   const version = describeVersion(release, rendered, overridden.objects);
   const isRunning = hasOverrides ? isVerified(status, release) : status.history?.at(-1)?.result === "Succeeded";
   return { ...status, versions: isRunning ? { running: version } : { rollout: version } };
-}
-
-function isUnknown(release: Release, status: ReleaseStatus): boolean {
-  return status.observedSince !== undefined || getRestoreState(release) !== undefined;
 }
 
 function isVerified(status: ReleaseStatus, { spec }: Release): boolean {

@@ -1,3 +1,3 @@
 /** Runs the checks of ReleaseSets' steps outside the reconcile. @module */
 export type { FindCluster } from "./evaluation.ts";
-export { CheckRunner, type CheckRunnerDeps } from "./runner.ts";
+export { CheckRunner } from "./runner.ts";

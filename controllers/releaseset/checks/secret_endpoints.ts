@@ -4,9 +4,9 @@ import { LRUCache } from "lru-cache";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
 import {
   formatByteLimit,
-  hasMoreValues,
   type HostAllowlist,
   type HttpResponse,
+  parseLimitedJson,
   ResponseTooLargeError,
   sendRequest,
 } from "../../../shared/base/net/mod.ts";
@@ -46,11 +46,7 @@ export class SecretEndpoints {
       parameters.forEach((value, name) => url.searchParams.set(name, value));
       const { status, text } = await this.#send(secret, { ...endpoint, url }, MAX_RESPONSE_BYTES, signal);
       if (status !== 200) throw new CheckError(describeQueryError(status) ?? describeStatusCode("Prometheus", status));
-      try {
-        return hasMoreValues(text, MAX_RESPONSE_VALUES) ? undefined : JSON.parse(text);
-      } catch {
-        return undefined;
-      }
+      return parseLimitedJson(text, MAX_RESPONSE_VALUES);
     };
   }
 

@@ -17,7 +17,7 @@ import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import { digestSourceInputs, digestValuesInputs, selectFileSettings } from "../../../shared/render/pipeline/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
-import { type Condition, hasReason, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { type Condition, ignoreReasons, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
   findUsableSource,
@@ -265,12 +265,11 @@ async function writeSnapshot(
     [BASELINE]: baseline,
     ...(namespace !== set.metadata.namespace && { [SNAPSHOT_OWNER]: keyOf(set) }),
   };
-  try {
-    await applySetObject(client, GIT_REPOSITORIES, { set, name, namespace, annotations, spec, live }, signal);
-  } catch (error) {
-    // The cache is stale. Its update triggers another reconcile.
-    if (!hasReason(error, "Conflict")) throw error;
-  }
+  // A conflict means that the cache is stale. Its update triggers another reconcile.
+  await ignoreReasons(
+    applySetObject(client, GIT_REPOSITORIES, { set, name, namespace, annotations, spec, live }, signal),
+    "Conflict",
+  );
 }
 
 /**

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import process from "node:process";
+import { isAlive } from "../../../shared/render/artifact/mod.ts";
 
 /**
  * Removes files left by killed processes, which may include credentials. Each role has its own work directory and must
@@ -19,13 +19,4 @@ export async function cleanWorkDir(workDir: string): Promise<void> {
 export async function newWorkPath(workDir: string): Promise<string> {
   await mkdir(workDir, { recursive: true, mode: 0o700 });
   return join(workDir, `${Deno.pid}-${randomUUID()}`);
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    // Signal 0 checks that the process exists without affecting it.
-    return Number.isInteger(pid) && pid > 0 && process.kill(pid, 0);
-  } catch (error) {
-    return (error as { code?: string }).code === "EPERM";
-  }
 }

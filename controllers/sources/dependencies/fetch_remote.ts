@@ -2,13 +2,13 @@
 import type { GitRepository, GitRepositorySpec, HelmRegistry, Secret } from "../../../shared/api/mod.ts";
 import { isObject } from "../../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
-import { parseDocuments, YamlError } from "../../../shared/base/yaml/mod.ts";
 import { type NewEntry, sha256 } from "../../../shared/render/artifact/mod.ts";
 import { getDownloadPath, isCommit, type MissingDependency } from "../../../shared/render/pipeline/mod.ts";
 import type { SessionDeps } from "../charts/mod.ts";
 import { type FetchedArtifact, type PreviousArtifact, readSecret, SecretValues, SourceFailure } from "../common/mod.ts";
 import { type Address, fetchSource, type GitHubApps, parseRevision, type SubmoduleCheck } from "../git/mod.ts";
 import { basicAuthHeader, HttpClient, readBody, readCredentials, requireOk } from "../registry/mod.ts";
+import { tryParseDocuments } from "../../../shared/base/yaml/mod.ts";
 
 const MAX_FILE_BYTES = 32 * 2 ** 20;
 
@@ -113,13 +113,8 @@ export async function fetchFile(
 }
 
 function hasObjects(data: Uint8Array): boolean {
-  try {
-    const documents = parseDocuments(tryDecodeText(data) ?? "", { duplicates: "report" });
-    return documents.some(({ value }) => isObject(value) && typeof value.kind === "string");
-  } catch (error) {
-    if (error instanceof YamlError) return false;
-    throw error;
-  }
+  const documents = tryParseDocuments(tryDecodeText(data) ?? "") ?? [];
+  return documents.some((value) => isObject(value) && typeof value.kind === "string");
 }
 
 export async function readOwnSecret(

@@ -3,4 +3,4 @@ export { withDependencies } from "./dependency_loop.ts";
 export { toDependency } from "./dependency_cache.ts";
 export { readOwnSecret, type RemoteDeps } from "./fetch_remote.ts";
 export { createRemoteDeps } from "./remote_deps.ts";
-export { findOrigin, type NamespaceSources, type Origin } from "./origin.ts";
+export { findOrigin, type NamespaceSources } from "./origin.ts";

@@ -3,7 +3,7 @@ import { checkSourceGrant, type GitRepository, type GrantLister } from "../../..
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, type Resource } from "../../../shared/kube/client/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import type { EditedSources, SourceObject } from "../../common/mod.ts";
+import type { EditedSources, SourceObject } from "./contract.ts";
 
 /** The fields of a spec that do not affect which files are fetched. */
 const TIMING_FIELDS: readonly string[] = ["interval", "timeout", "suspend", "pullRequests"];

@@ -9,7 +9,7 @@ import {
   parseGitUrl,
   RenderError,
 } from "../../../shared/render/pipeline/mod.ts";
-import type { EditedSources, SourceObject } from "../../common/mod.ts";
+import type { EditedSources, SourceObject } from "./contract.ts";
 import { findDependencies } from "../../../shared/hub/source_use/mod.ts";
 import { SourceFailure } from "../common/mod.ts";
 import { findOrigin, type NamespaceSources, toDependency } from "../dependencies/mod.ts";

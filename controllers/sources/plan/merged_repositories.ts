@@ -3,7 +3,7 @@ import { type Dependency, getNamedRef, type GitRepository, isSameRemote } from "
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
-import type { ChangedRepository } from "../../common/mod.ts";
+import type { ChangedRepository } from "./contract.ts";
 import { type FetchedArtifact, SourceFailure } from "../common/mod.ts";
 import { type FetchedChange, parseRevision } from "../git/mod.ts";
 import { getSourceId } from "./catalog.ts";

@@ -1,6 +1,6 @@
 /** Turns failed fetches into the reasons that a plan reports. @module */
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
-import type { NotFetched } from "../../common/mod.ts";
+import type { NotFetched } from "./contract.ts";
 import { asFailure, type FailureReason, SourceFailure } from "../common/mod.ts";
 
 const TRANSIENT_REASONS: readonly FailureReason[] = ["HostUnreachable", "Timeout", "FetchFailed"];

@@ -15,7 +15,7 @@ import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { MissingDependencyCache } from "../../../shared/render/pipeline/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import { sortByKey } from "../../../shared/hub/mod.ts";
-import type { ChangedRepository, NotFetched, OpenChange, PlanSources, SourceObject } from "../../common/mod.ts";
+import type { ChangedRepository, NotFetched, OpenChange, PlanSources, SourceObject } from "./contract.ts";
 import { openSession } from "../charts/mod.ts";
 import { cleanWorkDir } from "../common/mod.ts";
 import { createRemoteDeps } from "../dependencies/mod.ts";

@@ -15,14 +15,7 @@ import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import { describeDependency } from "../../../shared/render/pipeline/mod.ts";
-import type {
-  EditedSources,
-  NotFetched,
-  OpenChange,
-  PlanSide,
-  ResolvedPlanSources,
-  SourceObject,
-} from "../../common/mod.ts";
+import type { EditedSources, NotFetched, OpenChange, PlanSide, ResolvedPlanSources, SourceObject } from "./contract.ts";
 import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import { type ArtifactEntry, type ArtifactRequest, SourceFailure } from "../common/mod.ts";
 import { isRepository } from "./catalog.ts";

@@ -16,12 +16,13 @@ import {
   type ManagedEntry,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { formatObjectRef, type ObserverDeps } from "../../live/mod.ts";
+import type { ObserverDeps } from "../../live/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { runningHooks } from "../hooks.ts";
 import type { RedactFor } from "../redact_results.ts";
 import { isWorkload } from "./finder.ts";
 import { CausePoller, type PollerDeps } from "./poller.ts";
+import { formatEntry } from "../../../shared/api/state/mod.ts";
 
 /** The limits on periodic searches for causes, per second, in total and per cluster. */
 const TOTAL_RATE = 25;
@@ -137,7 +138,7 @@ export class Causes {
     const recorded = new Map(recordedHooks(inventory).map((hook) => [hookId(hook), hook.cause]));
     const texts = [
       ...entries.filter(({ entry, cause }) => cause && cause !== entry.cause)
-        .map(({ entry, cause }) => `${formatObjectRef(entry)}: ${cause}`),
+        .map(({ entry, cause }) => `${formatEntry(entry)}: ${cause}`),
       ...hooks.filter((hook) => hook.cause && hook.cause !== recorded.get(hookId(hook)))
         .map(({ name, phase, cause }) => `hook ${name} (${phase}): ${cause}`),
     ];

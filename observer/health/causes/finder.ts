@@ -1,17 +1,15 @@
 /** Reads a workload's Pods and Events to find out why it is unhealthy. @module */
+import { getItems, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import {
   describePod,
   describeRejection,
   formatSelector,
-  getItems,
-  getNumber,
-  getString,
   matchCondition,
   PODS,
 } from "../../../shared/cluster/health/mod.ts";
 import {
-  hasReason,
+  ifReadable,
   isKubeMessage,
   type KubeClient,
   type KubeList,
@@ -21,26 +19,17 @@ import {
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
 import { describeOutdatedPod } from "./outdated_pod.ts";
+import { EVENTS } from "../../../shared/kube/controller/mod.ts";
+import { keepsPodsRunning } from "../../../shared/api/state/mod.ts";
 
 /** A live object whose fields can be read as JSON. */
 export type LiveObject = Unstructured & JsonObject;
 
-const EVENTS: Resource = { ...PODS, plural: "events", kind: "Event" };
 const CLAIMS: Resource = { ...PODS, plural: "persistentvolumeclaims", kind: "PersistentVolumeClaim" };
 const REPLICA_SETS: Resource = { ...PODS, group: "apps", plural: "replicasets", kind: "ReplicaSet" };
 const PAGE_SIZE = 200;
 const MAX_CLAIMS = 4;
 
-const WORKLOADS: ReadonlySet<string> = new Set([
-  "/Pod",
-  "/ReplicationController",
-  "apps/DaemonSet",
-  "apps/Deployment",
-  "apps/ReplicaSet",
-  "apps/StatefulSet",
-  "argoproj.io/Rollout",
-  "batch/Job",
-]);
 /** The annotation that numbers the ReplicaSets of the kinds that have them. */
 const REVISION_ANNOTATIONS: Readonly<Record<string, string>> = {
   Deployment: "deployment.kubernetes.io/revision",
@@ -48,7 +37,8 @@ const REVISION_ANNOTATIONS: Readonly<Record<string, string>> = {
 };
 
 export function isWorkload(object: Unstructured): object is LiveObject {
-  return WORKLOADS.has(`${parseApiVersion(object.apiVersion).group}/${object.kind}`);
+  const { group } = parseApiVersion(object.apiVersion);
+  return keepsPodsRunning({ group, kind: object.kind }) || (group === "batch" && object.kind === "Job");
 }
 
 /** Reports whether a Job has failed or is about to. Its Pods may then be deleted at any time. */
@@ -133,7 +123,7 @@ export class CauseFinder {
     const { client, namespace, signal } = this;
     const names = getItems(pod, "spec", "volumes").map((v) => getString(v, "persistentVolumeClaim", "claimName"));
     for (const name of names.filter(Boolean).slice(0, MAX_CLAIMS)) {
-      const claim = await client.get<LiveObject>(CLAIMS, { namespace, name }, { signal }).catch(ignoreUnreadable);
+      const claim = await ifReadable(client.get<LiveObject>(CLAIMS, { namespace, name }, { signal }));
       if (claim && getString(claim, "status", "phase") !== "Bound") return name;
     }
     return undefined;
@@ -150,7 +140,7 @@ export class CauseFinder {
    */
   async #listEvents({ metadata }: LiveObject): Promise<LiveObject[]> {
     const fieldSelector = `involvedObject.uid=${metadata.uid}`;
-    const list = await this.#list(EVENTS, { fieldSelector }).catch(ignoreUnreadable);
+    const list = await ifReadable(this.#list(EVENTS, { fieldSelector }));
     const order = (event: LiveObject): string => getString(event, "lastTimestamp") + event.metadata.name;
     return list?.items.toSorted((a, b) => order(b).localeCompare(order(a), "en")) ?? [];
   }
@@ -187,8 +177,4 @@ function lacksPods(owner: LiveObject): boolean {
 
 function isOwnedBy(object: LiveObject, owner: LiveObject): boolean {
   return object.metadata.ownerReferences?.some(({ uid }) => uid === owner.metadata.uid) ?? false;
-}
-
-function ignoreUnreadable(error: unknown): undefined {
-  if (!hasReason(error, "Forbidden") && !hasReason(error, "NotFound")) throw error;
 }

@@ -4,8 +4,8 @@
  * https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/.
  * @module
  */
+import { getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { getNumber, getString } from "../../../shared/cluster/health/mod.ts";
 
 /** Returns the advice to delete a failing Pod, if its replacement would get another template. */
 export function describeOutdatedPod(owner: JsonObject, pod: JsonObject): string | undefined {

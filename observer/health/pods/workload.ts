@@ -1,7 +1,8 @@
 /** Reads which Pods a workload wants, and lists the ones that it has. @module */
 import { hash } from "node:crypto";
 import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { formatSelector, getField, getItems, getNumber, getString, PODS } from "../../../shared/cluster/health/mod.ts";
+import { getField, getItems, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
+import { formatSelector, PODS } from "../../../shared/cluster/health/mod.ts";
 import type { KubeClient, KubeList, Unstructured } from "../../../shared/kube/client/mod.ts";
 import { type PodSample, samplePod } from "./sample.ts";
 

@@ -1,12 +1,9 @@
 /** The Grant kind, which lets other namespaces use Clusters and sources within limits. @module */
 import * as z from "zod";
-import type { KubeObject, Resource } from "../../kube/client/mod.ts";
+import type { KubeObject } from "../../kube/client/mod.ts";
 import { atomicList } from "../schema/common_schemas.ts";
 import { labelSelector, SELECTOR_OR_NAMES } from "../schema/label_selector.ts";
-import { GROUP, VERSION } from "../resources.ts";
 import { groupOrAll, kindOrAll, label, objectName, pattern, text, withRules } from "../schema/rules.ts";
-
-export const GRANTS: Resource = { group: GROUP, version: VERSION, plural: "grants", kind: "Grant", namespaced: true };
 
 const namespacePattern = () =>
   text(64, pattern("^([a-z0-9][-a-z0-9]*[*]?|[*])$", "must be the name of a namespace, or a prefix such as team-*"));

@@ -1,17 +1,7 @@
 /** The HealthRule kind. Its spec is also an item of a Release's `spec.healthRules`. @module */
 import * as z from "zod";
-import type { KubeObject, Resource } from "../../kube/client/mod.ts";
-import { GROUP, VERSION } from "../resources.ts";
+import type { KubeObject } from "../../kube/client/mod.ts";
 import { forbidPattern, groupName, kindName, text, withRules } from "../schema/rules.ts";
-
-/** HealthRules are cluster-scoped, because each applies to the Releases of all namespaces. */
-export const HEALTH_RULES: Resource = {
-  group: GROUP,
-  version: VERSION,
-  plural: "healthrules",
-  kind: "HealthRule",
-  namespaced: false,
-};
 
 /** The boolean expressions of a rule, in the order of evaluation. A pause must not hide a failure. */
 export const HEALTH_STATE_FIELDS = ["degraded", "suspended", "progressing", "healthy"] as const;

@@ -1,19 +1,10 @@
 /** The Notification kind, which sends the transitions of Releases to one destination. @module */
 import * as z from "zod";
-import type { KubeObject, Resource } from "../../kube/client/mod.ts";
+import type { KubeObject } from "../../kube/client/mod.ts";
 import { atomicList, conditions, int, observedGeneration, secretRef, set, time } from "../schema/common_schemas.ts";
 import { labelSelector } from "../schema/label_selector.ts";
-import { GROUP, VERSION } from "../resources.ts";
 import { duration, label, objectName, pattern, text, url, withRules } from "../schema/rules.ts";
 import { apiUrl, GIT_HOST_TYPES, repositoryPath } from "./pull_requests.ts";
-
-export const NOTIFICATIONS: Resource = {
-  group: GROUP,
-  version: VERSION,
-  plural: "notifications",
-  kind: "Notification",
-  namespaced: true,
-};
 
 const event = () => z.enum(["Failed", "Degraded", "Unreachable", "Drifted", "Succeeded"]);
 

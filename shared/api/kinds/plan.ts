@@ -1,11 +1,8 @@
 /** The Plan kind, which predicts what a change to a Git repository would do to every cluster. @module */
 import * as z from "zod";
-import type { KubeObject, Resource } from "../../kube/client/mod.ts";
-import { GROUP, VERSION } from "../resources.ts";
+import type { KubeObject } from "../../kube/client/mod.ts";
 import { atomicList, conditions, int, observedGeneration, time } from "../schema/common_schemas.ts";
 import { forbidPattern, label, objectName, text } from "../schema/rules.ts";
-
-export const PLANS: Resource = { group: GROUP, version: VERSION, plural: "plans", kind: "Plan", namespaced: true };
 
 /** The names of the Plans for pull requests start with this. Only Convoy can use it. */
 export const PULL_REQUEST_PLAN_PREFIX = "pr.";

@@ -2,7 +2,7 @@
 export * from "./report.ts";
 export * from "./pull_request_plans.ts";
 export { formatHeadline } from "./headline.ts";
-export { formatPlanMarkdown, type MarkdownOptions } from "./markdown.ts";
+export { formatPlanMarkdown } from "./markdown.ts";
 export * from "./restrict.ts";
 export * from "./summary.ts";
 export { formatPlanText } from "./text.ts";

@@ -26,3 +26,8 @@ export function findPullRequestPlan(
   const matches = listPullRequestPlans(plans, repository, number).filter(({ spec }) => spec.ref === commit);
   return matches.find(({ status }) => status?.result) ?? matches[0];
 }
+
+/** Returns the key of the GitRepository, if the Plan belongs to one of its pull requests. */
+export function listPlannedSources({ metadata, spec }: Plan): string[] {
+  return spec.pullRequest ? [`${metadata.namespace}/${spec.source.name}`] : [];
+}

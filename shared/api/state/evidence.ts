@@ -125,7 +125,7 @@ function isHealthy({ state }: Pick<InventoryEntry, "state">): boolean {
   return state === "Healthy" || state === "Suspended";
 }
 
-function formatEntry({ kind, namespace, name }: InventoryEntry): string {
+export function formatEntry({ kind, namespace, name }: InventoryEntry): string {
   return `${kind} ${namespace ? `${namespace}/` : ""}${name}`;
 }
 

@@ -107,3 +107,13 @@ function sortKeys(value: unknown): unknown {
   }
   return out;
 }
+
+/** Returns undefined for any other text. The parser's error is dropped, because it would quote the text. */
+export function parseJsonObject(text: string): JsonObject | undefined {
+  try {
+    const value = parseJson(text);
+    return isObject(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -42,3 +42,12 @@ export function hasMoreValues(json: string, max: number): boolean {
   }
   return values > max;
 }
+
+/** Returns undefined if the text is not JSON, or has more than `maxValues` values. */
+export function parseLimitedJson(text: string, maxValues: number): unknown {
+  try {
+    return hasMoreValues(text, maxValues) ? undefined : JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,6 +1,6 @@
 /** Outgoing connections: trust roots, proxies, timeouts, Retry-After and response size limits. @module */
 export { ConnectionAgent } from "./agent.ts";
-export { formatByteLimit, hasMoreValues, limitBytes, ResponseTooLargeError } from "./body.ts";
+export { formatByteLimit, hasMoreValues, limitBytes, parseLimitedJson, ResponseTooLargeError } from "./body.ts";
 export { type ConnectOptions, NetworkTimeoutError, openSocket } from "./connect.ts";
 export { normalizeGitUrl } from "./git_url.ts";
 export { HostAllowlist } from "./host_allowlist.ts";

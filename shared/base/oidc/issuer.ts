@@ -1,5 +1,5 @@
 /** Requests to an OpenID Connect issuer. @module */
-import { isObject, type JsonObject, parseJson } from "../json/mod.ts";
+import { type JsonObject, parseJsonObject } from "../json/mod.ts";
 import { type RequestOptions, sendRequest } from "../net/mod.ts";
 
 const MAX_REDIRECTS = 10;
@@ -42,14 +42,4 @@ export async function fetchDiscovery(issuerUrl: string, options: RequestOptions)
   const document = parseJsonObject(await fetchFromIssuer(url, options));
   if (!document) throw new Error("the OIDC discovery document is not a JSON object");
   return document;
-}
-
-/** Returns undefined for any other text, because the parser's error would quote it. */
-export function parseJsonObject(text: string): JsonObject | undefined {
-  try {
-    const value = parseJson(text);
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,7 +1,6 @@
 /** Reads a JSON Web Token without verifying it. @module */
 import { Buffer } from "node:buffer";
-import type { JsonObject, JsonValue } from "../json/mod.ts";
-import { parseJsonObject } from "./issuer.ts";
+import { type JsonObject, type JsonValue, parseJsonObject } from "../json/mod.ts";
 
 /** Returns undefined if the token is not a compact JWT. */
 export function decodeTokenPart(token: string, part: "header" | "claims"): JsonObject | undefined {

@@ -73,3 +73,8 @@ export function cacheClock(clock: Clock): { now(): number } {
 export function rfc3339(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, -".000Z".length)}Z`;
 }
+
+/** Formats a time with microseconds, like Kubernetes' MicroTime. */
+export function formatMicroTime(ms: number): string {
+  return new Date(ms).toISOString().replace("Z", "000Z");
+}

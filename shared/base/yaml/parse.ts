@@ -3,7 +3,7 @@ import { type Event, YAMLException } from "js-yaml";
 import type { JsonValue } from "../json/mod.ts";
 import { MAX_VALUE_DEPTH, ParseBudget } from "./budget.ts";
 import { DocumentBuilder } from "./construct.ts";
-import { Positions, type YamlError } from "./error.ts";
+import { Positions, YamlError } from "./error.ts";
 import { Section, splitSections } from "./events.ts";
 import { findSyntaxHint } from "./hints.ts";
 import { findDuplicateKeys, measureJsonText, startsLikeJson, tryParseJson } from "./json_text.ts";
@@ -210,4 +210,14 @@ function rejectControlCharacters(input: Section): void {
   const code = input.text.charCodeAt(offset).toString(16).toUpperCase().padStart(4, "0");
   const problem = `the control character U+${code} is not allowed; use an escape sequence in a double-quoted string`;
   throw input.createError(offset, problem, { code: "ControlCharacter" });
+}
+
+/** Returns the value of each document, or undefined if the text is not YAML. Of duplicate keys, the last one counts. */
+export function tryParseDocuments(text: string, options: ParseOptions = {}): JsonValue[] | undefined {
+  try {
+    return parseDocuments(text, { duplicates: "report", ...options }).map(({ value }) => value);
+  } catch (error) {
+    if (error instanceof YamlError) return undefined;
+    throw error;
+  }
 }

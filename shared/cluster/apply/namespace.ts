@@ -59,7 +59,7 @@ export async function ensureNamespace(
       const guarded = live ? withLivePreconditions(body, live, attempt < MAX_ATTEMPTS) : withCreatePrecondition(body);
       if (needsWrite) await target.client.apply(NAMESPACES, guarded, options);
     } catch (error) {
-      if (attempt < MAX_ATTEMPTS && (hasReason(error, "Conflict") || hasReason(error, "AlreadyExists"))) continue;
+      if (attempt < MAX_ATTEMPTS && (hasReason(error, "Conflict", "AlreadyExists"))) continue;
       throw error;
     }
     if (conflicts.length === 0) return undefined;

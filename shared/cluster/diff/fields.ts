@@ -1,6 +1,7 @@
-import { formatPath, getOwn, type Step } from "../drift/mod.ts";
+import { formatPath, type Step } from "../drift/mod.ts";
 import { findBuiltinSchema } from "../../kube/schemas/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
 import { getChildNode, type SchemaNode } from "../../kube/ssa/mod.ts";
 
@@ -31,7 +32,7 @@ function compare(
   if (equalJson(from, to)) return;
   if (isObject(from) && isObject(to)) {
     for (const key of new Set([...Object.keys(from), ...Object.keys(to)])) {
-      compare(getOwn(from, key), getOwn(to, key), schema && getChildNode(schema, key), [...path, { key }], out);
+      compare(getField(from, key), getField(to, key), schema && getChildNode(schema, key), [...path, { key }], out);
     }
     return;
   }
@@ -71,7 +72,7 @@ function indexByKeys(
   for (const [index, item] of list.entries()) {
     if (!isObject(item)) return undefined;
     const pairs = keys.flatMap((key): [string, JsonValue][] => {
-      const value = getOwn(item, key);
+      const value = getField(item, key);
       return value === undefined || typeof value === "object" ? [] : [[key, value]];
     });
     const id = pairs.map(([key, value]) => `${key}=${typeof value} ${value}`).join("\n");

@@ -4,6 +4,7 @@
  * @module
  */
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 import { advance, covers, formatPath, listKeys, type Pattern, type Step } from "./path.ts";
 
 interface DiffOptions {
@@ -61,7 +62,7 @@ function getFieldTrees(object: JsonObject): JsonObject[] {
 }
 
 function getSubtrees(fields: readonly JsonObject[], key: string): JsonObject[] {
-  return fields.map((tree) => getOwn(tree, key)).filter(isObject);
+  return fields.map((tree) => getField(tree, key)).filter(isObject);
 }
 
 function compare(
@@ -81,8 +82,8 @@ function compare(
     for (const key of new Set([...Object.keys(b), ...Object.keys(a)])) {
       const step = { key };
       compare(
-        getOwn(a, key),
-        getOwn(b, key),
+        getField(a, key),
+        getField(b, key),
         getSubtrees(fields, `f:${key}`),
         [...path, step],
         advance(ignore, step),
@@ -166,8 +167,3 @@ function itemsByKey(list: JsonValue[], keys: readonly string[]): Map<string, Key
 }
 
 const formatKeyValue = (v: JsonValue) => typeof v === "bigint" ? String(v) : JSON.stringify(v);
-
-/** Returns a property of an object, ignoring inherited properties such as `__proto__`. */
-export function getOwn(object: JsonObject, key: string): JsonValue | undefined {
-  return Object.hasOwn(object, key) ? object[key] : undefined;
-}

@@ -1,4 +1,5 @@
 /** Assesses the health of one live object, and holds the table of built-in rules. @module */
+import { getField, getString } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { parseApiVersion } from "../../kube/client/mod.ts";
 import { OWNER_LABEL } from "../target/mod.ts";
@@ -16,7 +17,7 @@ import {
 } from "./platform.ts";
 import { lacksUpdateStatus, markOutdatedPods } from "./outdated_pods.ts";
 import { assessCronJob, assessJob, assessPod } from "./pods.ts";
-import { checkStaleStatus, getField, getString, healthy, progressing, unknown } from "./helpers.ts";
+import { checkStaleStatus, healthy, progressing, unknown } from "./helpers.ts";
 import {
   assessIngress,
   assessPersistentVolume,

@@ -1,11 +1,11 @@
 /** Assesses live objects, reading their CRD or their Pods from the cluster if the result depends on it. @module */
 import { LRUCache } from "lru-cache";
+import { getNumber } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
 import { DiscoveryError, parseApiVersion, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { type Target, unconfined } from "../target/mod.ts";
 import { assess } from "./assess.ts";
 import { crdExpectsStatus } from "./expected_status.ts";
-import { getNumber } from "./helpers.ts";
 import { comparePods } from "./outdated_pods.ts";
 import { formatSelector, PODS } from "./pod_selector.ts";
 import type { Assessment, HealthContext } from "./types.ts";

@@ -1,6 +1,7 @@
 /** Finds the progress counters in a custom object's status, such as `readyMembers` and `members`. @module */
+import { getNumber } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
-import { type Field, getNumber } from "./helpers.ts";
+import type { Field } from "./helpers.ts";
 import { toWords } from "./vocabulary.ts";
 
 export interface Counter {

@@ -1,4 +1,5 @@
 /** Assesses a custom object with its project's rule and the generic rule. @module */
+import { getField } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { type CustomStatus, readCustomStatus } from "./custom_status.ts";
 import { isStatusOptional } from "./expected_status.ts";
@@ -7,7 +8,6 @@ import {
   degradeAfterRetries,
   describeCondition,
   describeField,
-  getField,
   healthy,
   matchesKind,
   parseCondition,

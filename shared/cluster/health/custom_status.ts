@@ -1,15 +1,8 @@
 /** Finds the conditions, phases, counters and pause markers of a custom object. @module */
+import { getItems, getNumber, getString } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { type Counter, readCounters } from "./counters.ts";
-import {
-  type Field,
-  getItems,
-  getNumber,
-  getString,
-  type LiveCondition,
-  parseCondition,
-  selectFields,
-} from "./helpers.ts";
+import { type Field, type LiveCondition, parseCondition, selectFields } from "./helpers.ts";
 import type { ProjectRule } from "./types.ts";
 import { namesCompletion, namesFailure, namesPause, namesProgress } from "./vocabulary.ts";
 

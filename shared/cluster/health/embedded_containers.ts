@@ -1,7 +1,8 @@
 /** Reads the container states that an operator has copied from its Pods into a custom object's status. @module */
+import { getField, getNumber, getString } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import type { CustomStatus } from "./custom_status.ts";
-import { degraded, type Field, getField, getNumber, getString, healthy, progressing } from "./helpers.ts";
+import { degraded, type Field, healthy, progressing } from "./helpers.ts";
 import { CONTAINER_FAILURE } from "./pods.ts";
 import type { Assessment } from "./types.ts";
 

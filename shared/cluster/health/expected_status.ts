@@ -1,6 +1,7 @@
 /** Decides whether a custom object has to wait for a status. @module */
+import { getField, getItems, getString } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
-import { getField, getItems, getString, matchesKind } from "./helpers.ts";
+import { matchesKind } from "./helpers.ts";
 
 const HEALTH_FIELD = /conditions|phase|state|status|health|ready|replicas|error|applied|compliant|observedGeneration/i;
 

@@ -1,4 +1,5 @@
 /** The generic health rule, which follows the status conventions that operators share. @module */
+import { getField, getItems, getNumber, getString } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
 import {
   degradeAfterRetries,
@@ -6,10 +7,6 @@ import {
   describeCondition,
   describeField,
   type Field,
-  getField,
-  getItems,
-  getNumber,
-  getString,
   healthy,
   type LiveCondition,
   progressing,

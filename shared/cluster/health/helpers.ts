@@ -1,5 +1,6 @@
 /** Helpers for health rules. They read fields of possibly malformed objects and build assessments. @module */
-import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
+import { getField, getItems, getNumber, getString } from "../../base/json_fields/mod.ts";
+import type { JsonObject, JsonValue } from "../../base/json/mod.ts";
 import { type Assessment, DEFAULT_PROGRESS_TIMEOUT_MS, type HealthContext } from "./types.ts";
 
 /** A condition of a live object. Malformed fields are empty or undefined. */
@@ -12,32 +13,6 @@ export interface LiveCondition {
   observedGeneration: number | undefined;
   /** The `lastTransitionTime` in milliseconds since the epoch. */
   since: number | undefined;
-}
-
-/** Returns the value at a path, ignoring inherited properties. */
-export function getField(value: JsonValue | undefined, ...path: string[]): JsonValue | undefined {
-  for (const key of path) {
-    if (!isObject(value) || !Object.hasOwn(value, key)) return undefined;
-    value = value[key];
-  }
-  return value;
-}
-
-export function getNumber(value: JsonValue | undefined, ...path: string[]): number | undefined {
-  const v = getField(value, ...path);
-  return typeof v === "number" ? v : typeof v === "bigint" ? Number(v) : undefined;
-}
-
-/** Returns the string at a path, or an empty string if there is none. */
-export function getString(value: JsonValue | undefined, ...path: string[]): string {
-  const v = getField(value, ...path);
-  return typeof v === "string" ? v : "";
-}
-
-/** Returns the objects in the list at a path, skipping items of other types. */
-export function getItems(value: JsonValue | undefined, ...path: string[]): JsonObject[] {
-  const v = getField(value, ...path);
-  return Array.isArray(v) ? v.filter(isObject) : [];
 }
 
 export function getCondition(object: JsonObject, type: string): LiveCondition | undefined {

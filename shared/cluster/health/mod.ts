@@ -3,7 +3,7 @@ export { assess, isIgnored } from "./assess.ts";
 export { compileHealthRules, type HealthRule, healthRuleError, type NamedHealthRule } from "./cel_rules.ts";
 export type { Assessment, CompiledHealthRules, HealthContext, StorageClassInfo } from "./types.ts";
 export { crdExpectsStatus } from "./expected_status.ts";
-export { getField, getItems, getNumber, getString, matchCondition } from "./helpers.ts";
+export { matchCondition } from "./helpers.ts";
 export { assessOnTarget } from "./assess_on_target.ts";
 export { applyGracePeriod, type ObservedVersion, trackSpecChange } from "./spec_change.ts";
 export { formatSelector, PODS } from "./pod_selector.ts";

@@ -3,8 +3,8 @@
  * passes its wave, but nothing shows that its new template works, so the rollout does not succeed.
  * @module
  */
+import { asRecord, getField, getItems, getNumber, getString } from "../../base/json_fields/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
-import { getField, getItems, getNumber, getString } from "./helpers.ts";
 import type { Assessment } from "./types.ts";
 
 const DELETE_PODS = "delete the outdated Pods to finish the rollout";
@@ -74,12 +74,12 @@ function isCreatedFromTemplate(pod: JsonObject, owner: JsonObject): boolean {
 function matchesTemplate(pod: JsonObject, owner: JsonObject): boolean {
   const template = getField(owner, "spec", "template");
   const hasMetadata = ["labels", "annotations"].every((field) =>
-    Object.entries(toObject(getField(template, "metadata", field)))
+    Object.entries(asRecord(getField(template, "metadata", field)))
       .every(([key, value]) => getField(pod, "metadata", field, key) === value)
   );
-  const live = toObject(pod.spec);
+  const live = asRecord(pod.spec);
   const assigned = Object.entries(live).filter(([key]) => ASSIGNED_FIELDS.includes(key));
-  const desired = { ...POD_DEFAULTS, ...Object.fromEntries(assigned), ...toObject(getField(template, "spec")) };
+  const desired = { ...POD_DEFAULTS, ...Object.fromEntries(assigned), ...asRecord(getField(template, "spec")) };
   return hasMetadata && matchesSpec({ ...POD_DEFAULTS, ...live }, desired);
 }
 
@@ -91,10 +91,10 @@ function matchesSpec(live: JsonValue | undefined, desired: JsonValue | undefined
     return items.length === expected.length && items.every((item, index) => matchesSpec(item, expected[index]));
   }
   if (!isObject(live)) return equalJson(live, desired);
-  const fields = toObject(desired);
+  const fields = asRecord(desired);
   // A Pod's requests default to its limits.
   const requests = isObject(fields.limits) && isObject(live.requests) &&
-    { ...fields.limits, ...toObject(fields.requests) };
+    { ...fields.limits, ...asRecord(fields.requests) };
   const expected = { ...fields, ...requests && { requests } };
   return Object.keys({ ...live, ...expected }).every((key) =>
     matchesSpec(getField(live, key), getField(expected, key))
@@ -104,8 +104,4 @@ function matchesSpec(live: JsonValue | undefined, desired: JsonValue | undefined
 /** Whether admission adds this volume, mount or toleration to every Pod. */
 function isAddedItem(item: JsonValue): boolean {
   return TOKEN_VOLUME.test(getString(item, "name")) || NODE_TOLERATION.test(getString(item, "key"));
-}
-
-function toObject(value: JsonValue | undefined): JsonObject {
-  return isObject(value) ? value : {};
 }

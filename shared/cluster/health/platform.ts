@@ -1,12 +1,11 @@
 /** Health rules for the kinds that configure or extend a cluster. @module */
+import { getItems, getString } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
 import {
   degradeAfterTimeout,
   degraded,
   formatCondition,
   getCondition,
-  getItems,
-  getString,
   healthy,
   type LiveCondition,
   matchCondition,

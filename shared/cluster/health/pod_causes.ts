@@ -3,8 +3,9 @@
  * container, probe, registry or volume driver, which could contain secrets.
  * @module
  */
+import { getField, getItems, getNumber, getString } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
-import { getField, getItems, getNumber, getString, matchCondition } from "./helpers.ts";
+import { matchCondition } from "./helpers.ts";
 
 const PULL_FAILURES: readonly [RegExp, string][] = [
   [/no match for platform|no matching manifest/i, "not built for the node's platform"],

@@ -1,7 +1,7 @@
 /** Selects the Pods of a workload. @module */
+import { getField, getItems, getString } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import type { Resource } from "../../kube/client/mod.ts";
-import { getField, getItems, getString } from "./helpers.ts";
 
 export const PODS: Resource = { group: "", version: "v1", plural: "pods", kind: "Pod", namespaced: true };
 

@@ -1,14 +1,11 @@
 /** Health rules for Pod, Job and CronJob. @module */
+import { getField, getItems, getNumber, getString } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
 import {
   degradeAfterTimeout,
   degraded,
   formatCondition,
   getCondition,
-  getField,
-  getItems,
-  getNumber,
-  getString,
   healthy,
   matchCondition,
   progressing,

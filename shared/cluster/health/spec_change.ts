@@ -1,9 +1,10 @@
 /** The grace period after a spec change, for operators that report no `observedGeneration`. @module */
 import { isDeepStrictEqual } from "node:util";
+import { getNumber } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
 import { isCustomKind, isIgnored } from "./assess.ts";
 import { isBlank } from "./generic.ts";
-import { getNumber, selectFields } from "./helpers.ts";
+import { selectFields } from "./helpers.ts";
 import type { Assessment } from "./types.ts";
 import { getRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
 

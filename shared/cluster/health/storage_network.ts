@@ -1,16 +1,7 @@
 /** Health rules for PersistentVolumeClaim, PersistentVolume, VolumeAttachment, Service and Ingress. @module */
+import { getField, getItems, getString } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
-import {
-  degradeAfterTimeout,
-  degraded,
-  describeCondition,
-  getField,
-  getItems,
-  getString,
-  healthy,
-  matchCondition,
-  progressing,
-} from "./helpers.ts";
+import { degradeAfterTimeout, degraded, describeCondition, healthy, matchCondition, progressing } from "./helpers.ts";
 import type { Assessment, HealthContext } from "./types.ts";
 
 /** The scheduler sets this annotation on a claim when it schedules a Pod that uses it, which starts provisioning. */

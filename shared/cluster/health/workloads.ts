@@ -3,6 +3,7 @@
  * set `status.observedGeneration`, so a status without it is stale. Omitted status counts are zero.
  * @module
  */
+import { getField, getNumber, getString } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
 import { formatCount } from "../../base/format/mod.ts";
 import {
@@ -11,9 +12,6 @@ import {
   degraded,
   formatCondition,
   getCondition,
-  getField,
-  getNumber,
-  getString,
   healthy,
   matchCondition,
   progressing,

@@ -1,10 +1,10 @@
 import type { LiveEvent, Unreadable } from "../../api/live/mod.ts";
+import { getNumber, getString } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
-import type { KubeClient, Resource, Unstructured } from "../../kube/client/mod.ts";
-import { getNumber, getString, PODS } from "../health/mod.ts";
+import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
 import { listByNamespace } from "./list.ts";
+import { EVENTS } from "../../kube/controller/mod.ts";
 
-const EVENTS: Resource = { ...PODS, plural: "events", kind: "Event" };
 const MAX_EVENTS = 100;
 
 /** Returns the latest Events with the object's UID, newest first. They are not masked. */

@@ -7,13 +7,5 @@ export { readEvents } from "./events.ts";
 export { listByNamespace } from "./list.ts";
 export { openLog, truncateLines } from "./log.ts";
 export { describeNode } from "./nodes.ts";
-export {
-  findOwnedObject,
-  isOwned,
-  listRoots,
-  mayOwnPods,
-  type OwnedObject,
-  type ReadTarget,
-  type Root,
-} from "./ownership.ts";
-export { readTree, type TreeOptions } from "./tree.ts";
+export { findOwnedObject, isOwned, listRoots, mayOwnPods, type ReadTarget, type Root } from "./ownership.ts";
+export { readTree } from "./tree.ts";

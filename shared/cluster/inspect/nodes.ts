@@ -1,8 +1,9 @@
 /** Summarizes a live object for the tree. @module */
 import type { LiveContainer, LiveNode } from "../../api/live/mod.ts";
+import { getField, getItems, getNumber, getString } from "../../base/json_fields/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
-import { assess, describePod, getField, getItems, getNumber, getString, matchCondition } from "../health/mod.ts";
+import { assess, describePod, matchCondition } from "../health/mod.ts";
 
 const DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container";
 

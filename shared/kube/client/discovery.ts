@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
+import { objectItems } from "../../base/json_fields/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "./contract.ts";
 import { METADATA_ONLY } from "./paths.ts";
@@ -193,11 +194,11 @@ function add(snapshot: Snapshot, resource: Resource): void {
 }
 
 function readAggregated(snapshot: Snapshot, items: JsonValue | undefined): void {
-  for (const item of filterObjects(items)) {
+  for (const item of objectItems(items)) {
     const group = isObject(item.metadata) && typeof item.metadata.name === "string" ? item.metadata.name : "";
-    for (const version of filterObjects(item.versions)) {
+    for (const version of objectItems(item.versions)) {
       if (version.freshness === "Stale") snapshot.failed.add(group);
-      for (const r of filterObjects(version.resources)) {
+      for (const r of objectItems(version.resources)) {
         const { resource, responseKind, scope } = r;
         if (typeof resource !== "string" || !isObject(responseKind) || typeof responseKind.kind !== "string") continue;
         add(snapshot, {
@@ -217,9 +218,9 @@ function groupVersions(response: Record<string, JsonValue>): { group: string; ve
   if (response.kind === "APIVersions" && Array.isArray(response.versions)) {
     return response.versions.map((version) => ({ group: "", version: String(version) }));
   }
-  return filterObjects(response.groups).flatMap((g) => {
+  return objectItems(response.groups).flatMap((g) => {
     const preferred = isObject(g.preferredVersion) ? g.preferredVersion.version : undefined;
-    const versions = filterObjects(g.versions).map((v) => String(v.version));
+    const versions = objectItems(g.versions).map((v) => String(v.version));
     versions.sort((a, b) => Number(b === preferred) - Number(a === preferred));
     return versions.map((version) => ({ group: String(g.name), version }));
   });
@@ -250,13 +251,9 @@ async function readResourceLists(
   await Promise.all(Array.from({ length: CONCURRENCY }, runWorker));
   responses.forEach((response, i) => {
     const { group, version } = versions[i]!;
-    for (const r of isObject(response) ? filterObjects(response.resources) : []) {
+    for (const r of isObject(response) ? objectItems(response.resources) : []) {
       if (typeof r.name !== "string" || typeof r.kind !== "string" || r.name.includes("/")) continue;
       add(snapshot, { group, version, plural: r.name, kind: r.kind, namespaced: r.namespaced === true });
     }
   });
-}
-
-function filterObjects(value: JsonValue | undefined): Record<string, JsonValue>[] {
-  return Array.isArray(value) ? value.filter(isObject) : [];
 }

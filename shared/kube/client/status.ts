@@ -53,8 +53,8 @@ export function failure(code: number, reason: string, message: string, details?:
   });
 }
 
-export function hasReason(error: unknown, reason: string): error is StatusError {
-  return error instanceof StatusError && error.reason === reason;
+export function hasReason(error: unknown, ...reasons: [string, ...string[]]): error is StatusError {
+  return error instanceof StatusError && reasons.includes(error.reason);
 }
 
 /** Whether authentication failed. Credentials that are no longer accepted can also cause a 403 for an anonymous user. */
@@ -63,12 +63,25 @@ export function isAuthenticationError(error: unknown): error is StatusError {
     (error.code === 401 || error.code === 403 && isKubeMessage(error.message, "AnonymousUser"));
 }
 
-/** Resolves with undefined if the request fails with NotFound. */
-export async function ignoreNotFound<T>(request: Promise<T>): Promise<T | undefined> {
+/** Resolves with undefined if the request fails with one of the reasons. */
+export async function ignoreReasons<T>(request: Promise<T>, ...reasons: [string, ...string[]]): Promise<T | undefined> {
   try {
     return await request;
   } catch (error) {
-    if (hasReason(error, "NotFound")) return undefined;
+    if (hasReason(error, ...reasons)) return undefined;
     throw error;
   }
+}
+
+export function ignoreNotFound<T>(request: Promise<T>): Promise<T | undefined> {
+  return ignoreReasons(request, "NotFound");
+}
+
+export function ignoreForbidden<T>(request: Promise<T>): Promise<T | undefined> {
+  return ignoreReasons(request, "Forbidden");
+}
+
+/** Resolves with undefined if the object does not exist or the user may not read it. */
+export function ifReadable<T>(request: Promise<T>): Promise<T | undefined> {
+  return ignoreReasons(request, "NotFound", "Forbidden");
 }

@@ -106,3 +106,7 @@ export function isOlder(a: string, b: string): boolean {
   if (!DIGITS.test(a) || !DIGITS.test(b)) return false;
   return a.length === b.length ? a < b : BigInt(a) < BigInt(b);
 }
+
+export function formatTitle(object: KubeObject): string {
+  return `${object.kind} ${keyOf(object)}`;
+}

@@ -9,7 +9,7 @@ import {
   rfc3339,
   sleep,
 } from "../../base/runtime/mod.ts";
-import { hasReason, type KubeClient, type KubeObject, RateLimiter, StatusError } from "../client/mod.ts";
+import { hasReason, ignoreReasons, type KubeClient, type KubeObject, RateLimiter, StatusError } from "../client/mod.ts";
 import type { EventRecorder } from "./contract.ts";
 import { type CoreEvent, EVENTS } from "./resources.ts";
 import { runInTerm } from "./term.ts";
@@ -166,12 +166,8 @@ export function createEventRecorder(options: EventRecorderOptions): StoppableRec
         entry.sent = false;
       }
     }
-    try {
-      await options.client.create(EVENTS, event, { signal: abort.signal });
-    } catch (error) {
-      // AlreadyExists means that an earlier attempt succeeded but its response was lost.
-      if (!hasReason(error, "AlreadyExists")) throw error;
-    }
+    // AlreadyExists means that an earlier attempt succeeded but its response was lost.
+    await ignoreReasons(options.client.create(EVENTS, event, { signal: abort.signal }), "AlreadyExists");
     entry.sent = true;
   }
 

@@ -25,12 +25,6 @@ interface LeaderElectionOptions {
   lead(signal: AbortSignal, role: string): Promise<void>;
   /** Called after each attempt to acquire or renew, with its error if it failed. */
   onAttempt?(error?: unknown): void;
-  /** Time that candidates wait after the last observed renewal before taking a role. @default 15_000 */
-  leaseDurationMs?: number;
-  /** Time after which a leader that cannot renew steps down. Must be less than `leaseDurationMs`. @default 10_000 */
-  renewDeadlineMs?: number;
-  /** Interval between attempts to acquire or renew the Lease. @default 2_000 */
-  retryPeriodMs?: number;
   /** Returns a number in [0, 1) for retry jitter. @default Math.random */
   random?: () => number;
 }
@@ -40,6 +34,12 @@ export class LeadershipLostError extends Error {
   override readonly name = "LeadershipLostError";
 }
 
+/** Time that candidates wait after the last observed renewal before taking a role. */
+const LEASE_DURATION_MS = 15_000;
+/** Time after which a leader that cannot renew steps down. Must be less than the lease duration. */
+const RENEW_DEADLINE_MS = 10_000;
+/** Interval between attempts to acquire or renew the Lease. */
+const RETRY_PERIOD_MS = 2_000;
 const RELEASE_TIMEOUT_MS = 2_000;
 
 /**
@@ -49,20 +49,16 @@ const RELEASE_TIMEOUT_MS = 2_000;
  */
 export async function runLeaderElection(options: LeaderElectionOptions): Promise<void> {
   const { clock, signal, identity, roles = [options.name], random = Math.random } = options;
-  const { leaseDurationMs = 15_000, renewDeadlineMs = 10_000, retryPeriodMs = 2_000 } = options;
-  if (renewDeadlineMs >= leaseDurationMs) {
-    throw new RangeError("Cannot elect a leader: renewDeadlineMs must be less than leaseDurationMs");
-  }
   if (signal.aborted) return;
   const lease = `${options.namespace}/${options.name}`;
   const logger = options.logger.with({ lease, identity });
-  const lock = new LeaseLock(options, leaseDurationMs);
+  const lock = new LeaseLock(options, LEASE_DURATION_MS);
   const finished = new AbortController();
   const terms = new Map<string, { abort: AbortController; end: AbortController; done: Promise<void> }>();
   // The end of the terms as a timestamp, which the API server compares with the Lease.
   let deadline = -Infinity;
   let getRenewalAge = (): number => Infinity;
-  const isExpired = (): boolean => getRenewalAge() >= renewDeadlineMs;
+  const isExpired = (): boolean => getRenewalAge() >= RENEW_DEADLINE_MS;
 
   const startTerm = (role: string): void => {
     logger.info("Acquired leadership", { role });
@@ -105,15 +101,15 @@ export async function runLeaderElection(options: LeaderElectionOptions): Promise
   };
   while (!finished.signal.aborted) {
     // Other candidates may see the renewal before its response arrives, so the deadline counts from the request.
-    const nextDeadline = clock.now() + renewDeadlineMs;
+    const nextDeadline = clock.now() + RENEW_DEADLINE_MS;
     const getAge = startExpiryTimer(clock);
     try {
-      const claims = await lock.hold(choose, renewDeadlineMs, finished.signal);
+      const claims = await lock.hold(choose, RENEW_DEADLINE_MS, finished.signal);
       held = [...claims.keys()];
       deadline = nextDeadline;
       getRenewalAge = getAge;
       cancelDeadline();
-      cancelDeadline = clock.after(Math.max(0, renewDeadlineMs - getAge()), expire);
+      cancelDeadline = clock.after(Math.max(0, RENEW_DEADLINE_MS - getAge()), expire);
       endTermsExcept(held, "The leader Lease is held by another process");
       for (const role of held) if (!terms.has(role) && !signal.aborted && !isExpired()) startTerm(role);
       if (!isExpired()) options.onRenewed?.(claims);
@@ -127,7 +123,7 @@ export async function runLeaderElection(options: LeaderElectionOptions): Promise
       if (!signal.aborted) options.onAttempt?.(error);
     }
     // The period includes the attempt, because a slow one has already used up part of the deadline.
-    const delay = Math.min(Math.max(0, retryPeriodMs * (1 + 0.2 * random()) - getAge()), lock.msUntilExpiry());
+    const delay = Math.min(Math.max(0, RETRY_PERIOD_MS * (1 + 0.2 * random()) - getAge()), lock.msUntilExpiry());
     await sleep(clock, delay, finished.signal).catch(() => {});
   }
   cancelDeadline();

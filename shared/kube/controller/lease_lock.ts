@@ -1,6 +1,6 @@
 /** Reads and writes the role holders of a Lease on behalf of one candidate. @module */
-import type { Clock } from "../../base/runtime/mod.ts";
-import { hasReason, type KubeClient } from "../client/mod.ts";
+import { type Clock, formatMicroTime } from "../../base/runtime/mod.ts";
+import { hasReason, ignoreNotFound, type KubeClient } from "../client/mod.ts";
 import { type Lease, LEASES } from "./resources.ts";
 import { ALL_ROLES, createRenewalPatch, readRoleHolders, type RoleHolder, withRoleHolders } from "./role_holders.ts";
 
@@ -59,9 +59,8 @@ export class LeaseLock {
   async #tryHold(choose: Choose, signal: AbortSignal): Promise<Claims> {
     const { client, clock, namespace, name, identity } = this.options;
     const now = clock.monotonic();
-    const renewTime = new Date(clock.now()).toISOString().replace("Z", "000Z");
-    const stored = await client.get<Lease>(LEASES, { namespace, name }, { signal })
-      .catch((error) => hasReason(error, "NotFound") ? undefined : Promise.reject(error));
+    const renewTime = formatMicroTime(clock.now());
+    const stored = await ignoreNotFound(client.get<Lease>(LEASES, { namespace, name }, { signal }));
     // The holders of a deleted Lease are still running, so their last observed renewals stay valid.
     if (stored) this.#observe(stored);
     const holders = new Map<string, RoleHolder>(

@@ -26,7 +26,7 @@ export function mergePatch(target: JsonValue | undefined, patch: JsonValue, sort
 }
 
 /** Recursively removes null fields from all objects in a value, in place. */
-function dropNulls(value: JsonValue): void {
+export function dropNulls(value: JsonValue): void {
   if (typeof value !== "object" || value === null) return;
   if (Array.isArray(value)) return value.forEach(dropNulls);
   for (const key of Object.keys(value)) {

@@ -7,6 +7,7 @@
 import { canonicalJson, isObject, type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
 import { getChildNode, goText, goType, type SchemaNode } from "../ssa/mod.ts";
 import { failure, type StatusError } from "../client/mod.ts";
+import { dropNulls } from "./merge_patch.ts";
 
 const ORDER = "$setElementOrder/";
 const DELETE = "$deleteFromPrimitiveList/";
@@ -134,15 +135,6 @@ function mergeMaps(
 function getMergeKey(item: JsonObject, key: string): JsonValue {
   if (Object.hasOwn(item, key)) return item[key]!;
   throw badRequest(`map: ${goText(item)} does not contain declared merge key: ${key}`);
-}
-
-function dropNulls(value: JsonValue): void {
-  if (Array.isArray(value)) return value.forEach(dropNulls);
-  if (!isObject(value)) return;
-  for (const key of Object.keys(value)) {
-    if (value[key] === null) delete value[key];
-    else dropNulls(value[key]!);
-  }
 }
 
 /**

@@ -13,6 +13,7 @@ const SHORT_ESCAPES: Record<string, string> = {
   "\t": "\\t",
   "\v": "\\v",
 };
+/** Go's `unicode.IsPrint` for one code point: letters, marks, numbers, punctuation, symbols and the ASCII space. */
 export const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
 /** Quotes a string like Go's `strconv.Quote`. */

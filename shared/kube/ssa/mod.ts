@@ -47,6 +47,6 @@ export { compileNestedSchema, compileSchema, getChildNode } from "./schema.ts";
 export { managerFromUserAgent } from "./default_manager.ts";
 export { typingErrors } from "./typing.ts";
 export { FieldSet } from "./field_set.ts";
-export { goText, goType } from "./go_text.ts";
+export { goQuote, goText, goType, PRINTABLE } from "./go_text.ts";
 export { parseFieldsV1, serializeFieldsV1 } from "./fields_v1.ts";
 export { formatFieldPath, parseElement } from "./path_element.ts";

@@ -82,3 +82,11 @@ const RESTARTABLE_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/
 export function isRestartable({ group, kind }: { group?: string | undefined; kind: string }): boolean {
   return RESTARTABLE_KINDS.has(`${group}/${kind}`);
 }
+
+/**
+ * Whether the cluster may run something newer than the status records. Another tool may have deployed it during an
+ * observation, or Convoy after the backup from which the Release was restored.
+ */
+export function mayRunUnrecorded(release: Release, status: ReleaseStatus): boolean {
+  return status.observedSince !== undefined || getRestoreState(release) !== undefined;
+}

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { NAMESPACES, type Secret, SECRETS, SYSTEM_NAMESPACE } from "../../api/mod.ts";
-import { hasReason, type KubeClient, type KubeObject } from "../../kube/client/mod.ts";
+import { hasReason, ignoreNotFound, type KubeClient, type KubeObject } from "../../kube/client/mod.ts";
 
 export const ACCESS_KEY_SECRET = { namespace: SYSTEM_NAMESPACE, name: "convoy-artifacts" };
 const FIELD = "key";
@@ -12,14 +12,9 @@ export async function readAccessKey(
   client: KubeClient,
   namespace: string = SYSTEM_NAMESPACE,
 ): Promise<string | undefined> {
-  try {
-    const secret = await client.get<Secret>(SECRETS, { ...ACCESS_KEY_SECRET, namespace });
-    const value = secret.data?.[FIELD];
-    return value ? Buffer.from(value, "base64").toString("utf8") : undefined;
-  } catch (error) {
-    if (hasReason(error, "NotFound")) return undefined;
-    throw error;
-  }
+  const secret = await ignoreNotFound(client.get<Secret>(SECRETS, { ...ACCESS_KEY_SECRET, namespace }));
+  const value = secret?.data?.[FIELD];
+  return value ? Buffer.from(value, "base64").toString("utf8") : undefined;
 }
 
 /** Returns the access key, creating its Secret and namespace if needed. Concurrent callers get the same key. */

@@ -7,5 +7,5 @@ export { isLfsPointer } from "./lfs.ts";
 export { type ArtifactLimits, defaultLimits } from "./limits.ts";
 export { ArtifactPendingError, ArtifactRecovery } from "./recovery.ts";
 export { artifactPath, createArtifactHandler } from "./serve.ts";
-export { DiskArtifactStore } from "./store.ts";
+export { DiskArtifactStore, isAlive } from "./store.ts";
 export { resolvePath, sha256, type TreeEntry } from "./tree.ts";

@@ -270,7 +270,7 @@ export class DiskArtifactStore implements ArtifactStore {
   }
 }
 
-function isAlive(pid: number): boolean {
+export function isAlive(pid: number): boolean {
   if (!Number.isInteger(pid) || pid <= 0) return false;
   try {
     // Signal 0 checks that the process exists without affecting it.

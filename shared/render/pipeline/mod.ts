@@ -79,3 +79,4 @@ export { isValuePath, overlapsTargetPath } from "./helm/target_path.ts";
 export { normalizeImageName } from "./images/image_name.ts";
 export { isChartFile } from "./kustomize/kustomize_charts.ts";
 export { secretData } from "./secrets/secret_data.ts";
+export { removeEscapes } from "./common/set_value.ts";

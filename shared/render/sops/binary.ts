@@ -1,5 +1,5 @@
 /** Decrypts the SOPS binary format, which stores a file's bytes as a single JSON value. @module */
-import { isObject, type JsonObject, type JsonValue, parseJson } from "../../base/json/mod.ts";
+import { isObject, type JsonObject, parseJsonObject } from "../../base/json/mod.ts";
 import type { Keyring } from "./keyring.ts";
 import { readMetadata } from "./metadata.ts";
 import type { Decrypted } from "./structured.ts";
@@ -12,8 +12,8 @@ interface BinaryEnvelope {
 /** Parses the envelope. Returns undefined if the text is not in the SOPS binary format. */
 export function parseBinaryEnvelope(text: string): BinaryEnvelope | undefined {
   if (!/^\s*\{/.test(text)) return undefined;
-  const value = tryParseJson(text);
-  if (!isObject(value) || Object.keys(value).some((key) => key !== "data" && key !== "sops")) return undefined;
+  const value = parseJsonObject(text);
+  if (!value || Object.keys(value).some((key) => key !== "data" && key !== "sops")) return undefined;
   const { data, sops } = value;
   return typeof data === "string" && isObject(sops) ? { data, sops } : undefined;
 }
@@ -28,13 +28,4 @@ export async function decryptBinary(
   const content = decryptor.decryptNext(data, ["data"])?.bytes ?? new Uint8Array();
   decryptor.verifyMac();
   return { content, secrets: [content.toString()] };
-}
-
-function tryParseJson(text: string): JsonValue | undefined {
-  try {
-    return parseJson(text);
-  } catch {
-    // The file is not JSON, so the caller tries the other formats.
-    return undefined;
-  }
 }

@@ -1,6 +1,7 @@
 /** Parses a file's SOPS metadata, which lists its recipients and selects its encrypted values. @module */
 import { RE2JS } from "re2js";
-import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
+import { asString } from "../../base/json_fields/mod.ts";
+import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { SopsError } from "./error.ts";
 import { readServiceKeys, type ServiceKey } from "./service_keys.ts";
 
@@ -60,8 +61,4 @@ function compile(regex: string): RE2JS {
   } catch {
     throw new SopsError("the file's encrypted_regex or unencrypted_regex is not a valid regular expression");
   }
-}
-
-function asString(value: JsonValue | undefined): string {
-  return typeof value === "string" ? value : "";
 }

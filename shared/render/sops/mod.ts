@@ -11,7 +11,6 @@ export { CREDENTIAL_KEYS } from "./credentials.ts";
 export { KeyServiceError, SopsError } from "./error.ts";
 export { AgeIdentities } from "./identities.ts";
 export { type DecryptionKeys, Keyring } from "./keyring.ts";
-export type { SopsPlaceholders } from "./placeholder_decryptor.ts";
 export { SopsProgram } from "./sops_program.ts";
 export type { DecryptOptions } from "./structured.ts";
 

@@ -1,7 +1,7 @@
 /** The only writer of a loop's heartbeat Lease. @module */
 import { formatBuckets, NAMESPACES } from "../../api/mod.ts";
-import { type Clock, type Logger, type Metrics, sleep } from "../../base/runtime/mod.ts";
-import { hasReason, type KubeClient } from "../../kube/client/mod.ts";
+import { type Clock, formatMicroTime, type Logger, type Metrics, sleep } from "../../base/runtime/mod.ts";
+import { hasReason, ignoreNotFound, type KubeClient } from "../../kube/client/mod.ts";
 import { type Lease, LEASES } from "../../kube/controller/mod.ts";
 import {
   BUCKETS_ANNOTATION,
@@ -109,8 +109,7 @@ export class HeartbeatSender {
   async #write(acquireTime: string, { overdue, buckets }: Report, signal: AbortSignal): Promise<void> {
     const { client, clock, namespace, identity, loop, shard } = this.options;
     const key = { namespace, name: heartbeatLeaseName(loop, shard?.index) };
-    const stored = await client.get<Lease>(LEASES, key, { signal })
-      .catch((error) => hasReason(error, "NotFound") ? undefined : Promise.reject(error));
+    const stored = await ignoreNotFound(client.get<Lease>(LEASES, key, { signal }));
     const lease: Lease = {
       apiVersion: "coordination.k8s.io/v1",
       kind: "Lease",
@@ -137,8 +136,4 @@ export class HeartbeatSender {
       await client.create(LEASES, lease, { signal });
     });
   }
-}
-
-function formatMicroTime(ms: number): string {
-  return new Date(ms).toISOString().replace("Z", "000Z");
 }

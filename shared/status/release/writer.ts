@@ -92,7 +92,7 @@ export async function sendOwned(deps: WriterDeps, patch: OwnedPatch): Promise<Wr
 // the object to distinguish them.
 async function isReplaced(deps: WriterDeps, patch: OwnedPatch, error: unknown): Promise<boolean> {
   const { uid, name, namespace } = patch.body.metadata;
-  if (!uid || !(hasReason(error, "Conflict") || hasReason(error, "Invalid"))) return false;
+  if (!uid || !(hasReason(error, "Conflict", "Invalid"))) return false;
   try {
     const live = await deps.client.get<KubeObject>(patch.resource, { name, ...(namespace ? { namespace } : {}) });
     return live.metadata.uid !== uid;

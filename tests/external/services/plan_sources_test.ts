@@ -1,6 +1,6 @@
 /** What a plan fetches and what it does not, with the real source controllers, git and HTTP servers. @module */
 import assert from "node:assert/strict";
-import type { EditedSources, OpenChange, PlanSide, SourceObject } from "../../../controllers/common/mod.ts";
+import type { EditedSources, OpenChange, PlanSide, SourceObject } from "../../../controllers/sources/plan/mod.ts";
 import { getSourceArtifact, getSourceObject } from "../../../shared/hub/source_use/mod.ts";
 import {
   API_VERSION,

@@ -9,7 +9,7 @@ import {
   PLANS,
   RENDERS,
 } from "../../../shared/api/mod.ts";
-import type { NotFetched } from "../../../controllers/common/mod.ts";
+import type { NotFetched } from "../../../controllers/sources/plan/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { FakeClock } from "../../support/base/fake_clock.ts";

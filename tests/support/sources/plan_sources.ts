@@ -1,8 +1,7 @@
 /** Opens Plans as a `plan` role in another process does: with its own informers, artifact store and clock. @module */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { OpenChange, PlanSources } from "../../../controllers/common/mod.ts";
-import { createPlanSources } from "../../../controllers/sources/plan/mod.ts";
+import { createPlanSources, type OpenChange, type PlanSources } from "../../../controllers/sources/plan/mod.ts";
 import { API_VERSION, type Plan } from "../../../shared/api/mod.ts";
 import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { createInformerFactory } from "../../../shared/kube/client/mod.ts";

@@ -4,6 +4,7 @@
  * @module
  */
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
+import { asArray } from "../../../../shared/base/json_fields/mod.ts";
 import {
   isObject,
   type JsonObject,
@@ -13,7 +14,6 @@ import {
 } from "../../../../shared/base/json/mod.ts";
 import { type FieldType, findRootMessage, getMessage } from "./messages.ts";
 import { MAGIC, writeBytes, writeInteger, writeNested } from "./fields.ts";
-import { asArray } from "../../json_fields.ts";
 
 /** Encodes an object or a list. Returns undefined if the kind has no protobuf encoding. */
 export function encodeProtobuf(object: JsonObject): Uint8Array | undefined {

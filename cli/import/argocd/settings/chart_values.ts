@@ -1,5 +1,6 @@
 /** Finds Argo CD's settings in the values of its Helm chart. @module */
 import { join, resolve } from "node:path";
+import { asArray, asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import type { JsonObject, JsonValue } from "../../../../shared/base/json/mod.ts";
 import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
 import { describePath, type InputObject } from "../../checkout.ts";
@@ -8,7 +9,7 @@ import { getKey } from "../../input.ts";
 import { previewApplication } from "../application.ts";
 import { parseEmbedded, readYamlMap } from "../local_files.ts";
 import type { LocalFolders } from "../local_folders.ts";
-import { dig, isSet, toList, toMap } from "../values.ts";
+import { isSet } from "../values.ts";
 import { PARAMETERS, SETTINGS } from "../kinds.ts";
 import { readPolicyArgument, type SettingsSource } from "./source.ts";
 
@@ -35,30 +36,32 @@ function readFile(path: string): Layer {
 /** @param prefix the key of the values, if the chart is a dependency */
 function readValues(location: string, layers: readonly Layer[], prefix?: string): SettingsSource[] {
   const merged = layers.reduce<JsonValue>((all, layer) => typeof layer === "string" ? all : mergePatch(all, layer), {});
-  const values = prefix ? dig(merged, prefix) : merged;
+  const values = prefix ? getField(merged, prefix) : merged;
   const { create: _, annotations: __, ...data } = {
-    ...toMap(dig(values, "server", "config")),
-    ...toMap(dig(values, "configs", "cm")),
+    ...asRecord(getField(values, "server", "config")),
+    ...asRecord(getField(values, "configs", "cm")),
   };
   const unread = [
     ...layers.filter((layer) => typeof layer === "string"),
-    ...UNREAD.filter((path) => isSet(new Fields(dig(values, ...path.split("."))))),
+    ...UNREAD.filter((path) => isSet(new Fields(getField(values, ...path.split("."))))),
   ];
   const notes = [
     "the defaults of Argo CD's chart are not read: newer versions exclude kinds such as Endpoints, which Convoy applies",
     ...unread.length > 0 ? [`cannot read ${unread.join(", ")} of Argo CD's chart values: import from the cluster`] : [],
   ];
   const parameters = {
-    ...toMap(dig(values, "configs", "params")),
-    ...readPolicyArgument(dig(values, "applicationSet", "extraArgs")),
+    ...asRecord(getField(values, "configs", "params")),
+    ...readPolicyArgument(getField(values, "applicationSet", "extraArgs")),
   };
   return [{ name: SETTINGS, location, data, notes }, { name: PARAMETERS, location, data: parameters }];
 }
 
 /** Returns the key of Argo CD's values in a chart that depends on Argo CD's. */
 function findDependency(folder: string): string | undefined {
-  const entry = toList(readYamlMap(join(folder, "Chart.yaml"))?.dependencies).find((one) => dig(one, "name") === CHART);
-  return entry ? String(dig(entry, "alias") ?? CHART) : undefined;
+  const entry = asArray(readYamlMap(join(folder, "Chart.yaml"))?.dependencies).find((one) =>
+    getField(one, "name") === CHART
+  );
+  return entry ? String(getField(entry, "alias") ?? CHART) : undefined;
 }
 
 export function readWrapperChart(folder: string): SettingsSource[] {
@@ -67,49 +70,51 @@ export function readWrapperChart(folder: string): SettingsSource[] {
 }
 
 export function readHelmCharts(folder: string, kustomization: JsonObject): SettingsSource[] {
-  return toList(kustomization.helmCharts).map(toMap).filter(({ name }) => name === CHART).flatMap((chart) => {
+  return asArray(kustomization.helmCharts).map(asRecord).filter(({ name }) => name === CHART).flatMap((chart) => {
     const read = (paths: JsonValue[]): Layer[] => paths.map((path) => readFile(resolve(folder, String(path))));
     const own = chart.valuesMerge === "replace" && chart.valuesInline
       ? []
       : read(chart.valuesFile ? [chart.valuesFile] : []);
-    const layers = [...own, toMap(chart.valuesInline)];
+    const layers = [...own, asRecord(chart.valuesInline)];
     if (chart.valuesMerge === "merge") layers.reverse();
-    return readValues(describePath(folder), [...layers, ...read(toList(chart.additionalValuesFiles))]);
+    return readValues(describePath(folder), [...layers, ...read(asArray(chart.additionalValuesFiles))]);
   });
 }
 
 export function readApplicationValues({ object, location }: InputObject, folders: LocalFolders): SettingsSource[] {
   return previewApplication(object, folders).flatMap(({ spec, folder }) => {
     const prefix = folder && findDependency(folder);
-    const chart = folder ? readYamlMap(join(folder, "Chart.yaml"))?.name : dig(spec, "source", "chart", "name");
+    const chart = folder ? readYamlMap(join(folder, "Chart.yaml"))?.name : getField(spec, "source", "chart", "name");
     if (!prefix && !isArgoChart(chart)) return [];
-    const helm = toMap(dig(spec, "render", "helm"));
-    const files = [...folder ? ["values.yaml"] : [], ...toList(helm.valuesFiles).map(String)].map((file) => {
+    const helm = asRecord(getField(spec, "render", "helm"));
+    const files = [...folder ? ["values.yaml"] : [], ...asArray(helm.valuesFiles).map(String)].map((file) => {
       const path = file.replace(/^\$values\//, "");
       const root = path === file ? folder : folders.find(String(helm.valuesRepository), ".");
       return root ? readFile(join(root, path)) : path;
     });
-    return readValues(location, [...files, toMap(helm.values)], prefix);
+    return readValues(location, [...files, asRecord(helm.values)], prefix);
   });
 }
 
 /** Reads a HelmRelease of Flux, or a HelmChart of K3s. */
 export function readHelmRelease({ object, location }: InputObject, all: readonly InputObject[]): SettingsSource[] {
-  const spec = toMap(object.spec);
-  if (!isArgoChart(dig(spec, "chart", "spec", "chart") ?? dig(spec, "chartRef", "name") ?? spec.chart)) return [];
-  const referenced = toList(spec.valuesFrom).map(toMap).map(({ kind, name, valuesKey, targetPath }): Layer => {
+  const spec = asRecord(object.spec);
+  if (!isArgoChart(getField(spec, "chart", "spec", "chart") ?? getField(spec, "chartRef", "name") ?? spec.chart)) {
+    return [];
+  }
+  const referenced = asArray(spec.valuesFrom).map(asRecord).map(({ kind, name, valuesKey, targetPath }): Layer => {
     const found = all.find(({ object }) => object.kind === "ConfigMap" && getKey(object).name === name)?.object;
-    const text = kind === "ConfigMap" && !targetPath && dig(found, "data", String(valuesKey ?? "values.yaml"));
-    return text ? toMap(parseEmbedded(text)) : `${kind} ${name}`;
+    const text = kind === "ConfigMap" && !targetPath && getField(found, "data", String(valuesKey ?? "values.yaml"));
+    return text ? asRecord(parseEmbedded(text)) : `${kind} ${name}`;
   });
-  return readValues(location, [...referenced, toMap(spec.values), toMap(parseEmbedded(spec.valuesContent))]);
+  return readValues(location, [...referenced, asRecord(spec.values), asRecord(parseEmbedded(spec.valuesContent))]);
 }
 
 /** Reads a file that nothing in the input references, if it looks like values of the chart. */
 export function readLooseValues(file: string): SettingsSource[] {
   const values = readYamlMap(file);
-  const prefix = dig(values, CHART) ? CHART : undefined;
-  if (!values || dig(prefix ? values[prefix] : values, "configs", "cm") === undefined) return [];
+  const prefix = getField(values, CHART) ? CHART : undefined;
+  if (!values || getField(prefix ? values[prefix] : values, "configs", "cm") === undefined) return [];
   const sources = readValues(describePath(file), [values], prefix);
   sources[0]!.notes!.push("this file is assumed to hold the values with which Argo CD is installed");
   return sources;

@@ -1,5 +1,6 @@
 /** Collects Argo CD's settings from every form in which it is installed. @module */
 import { resolve } from "node:path";
+import { asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { canonicalJson, equalJson } from "../../../../shared/base/json/mod.ts";
 import type { InputObject } from "../../checkout.ts";
 import type { Importer } from "../../importer.ts";
@@ -17,7 +18,6 @@ import {
 import { readKustomization } from "./kustomization.ts";
 import { readOperatorResource } from "./operator.ts";
 import { readParameter, readSetting } from "./settings.ts";
-import { dig, toMap } from "../values.ts";
 import { SETTINGS } from "../kinds.ts";
 import type { SettingsSource } from "./source.ts";
 
@@ -73,10 +73,10 @@ function findSources(
   const toSource = ({ object, location }: InputObject): SettingsSource => ({
     name: getKey(object).name,
     location,
-    data: toMap(object.data),
+    data: asRecord(object.data),
   });
   // A ConfigMap from a cluster is the result of all other sources.
-  const stored = configMaps.filter(({ object }) => dig(object, "metadata", "uid"));
+  const stored = configMaps.filter(({ object }) => getField(object, "metadata", "uid"));
   if (input.isLive) return configMaps.map(toSource);
   const paths = (options.filename ?? []).filter((path) => path !== "-").map((path) => resolve(path));
   const buildable = [...new Set(paths.flatMap((path) => folders.listBuildable(path)))];

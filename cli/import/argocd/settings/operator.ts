@@ -1,7 +1,7 @@
 /** Finds Argo CD's settings in the ArgoCD resource of the Argo CD operator and OpenShift GitOps. @module */
+import { asArray, asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { type JsonObject, type JsonValue, stringifyJson } from "../../../../shared/base/json/mod.ts";
 import type { InputObject } from "../../checkout.ts";
-import { dig, toList, toMap } from "../values.ts";
 import { PARAMETERS, SETTINGS } from "../kinds.ts";
 import { readPolicyArgument, type SettingsSource } from "./source.ts";
 
@@ -20,29 +20,31 @@ const KEYS = Object.entries({
 });
 
 export function readOperatorResource({ object, location }: InputObject): SettingsSource[] {
-  const spec = toMap(object.spec);
+  const spec = asRecord(object.spec);
   const toKey = (type: string, { group, kind }: JsonObject): string =>
     `resource.customizations.${type}.${group ? `${group}_` : ""}${kind}`;
-  const ignored = toMap(spec.resourceIgnoreDifferences);
-  const rules = [...toList(ignored.resourceIdentifiers).map(toMap), {
+  const ignored = asRecord(spec.resourceIgnoreDifferences);
+  const rules = [...asArray(ignored.resourceIdentifiers).map(asRecord), {
     kind: "all",
     customization: ignored.all ?? null,
   }];
   const entries: [string, JsonValue | undefined][] = [
     ...KEYS.map(([field, key]): [string, JsonValue | undefined] => [key, spec[field]]),
-    ["timeout.reconciliation", dig(spec, "controller", "appSync")],
+    ["timeout.reconciliation", getField(spec, "controller", "appSync")],
   ];
-  for (const check of toList(spec.resourceHealthChecks).map(toMap)) entries.push([toKey("health", check), check.check]);
+  for (const check of asArray(spec.resourceHealthChecks).map(asRecord)) {
+    entries.push([toKey("health", check), check.check]);
+  }
   for (const rule of rules) {
     entries.push([toKey("ignoreDifferences", rule), rule.customization && stringifyJson(rule.customization)]);
   }
   const data = {
     ...Object.fromEntries(entries.filter(([, value]) => value)) as JsonObject,
-    ...toMap(spec.extraConfig),
+    ...asRecord(spec.extraConfig),
   };
   const parameters = {
-    ...toMap(spec.cmdParams),
-    ...readPolicyArgument(dig(spec, "applicationSet", "extraCommandArgs")),
+    ...asRecord(spec.cmdParams),
+    ...readPolicyArgument(getField(spec, "applicationSet", "extraCommandArgs")),
   };
   return [{ name: SETTINGS, location, data }, { name: PARAMETERS, location, data: parameters }];
 }

@@ -1,6 +1,6 @@
 /** The form in which settings are collected, wherever they are written. @module */
+import { asArray } from "../../../../shared/base/json_fields/mod.ts";
 import type { JsonObject, JsonValue } from "../../../../shared/base/json/mod.ts";
-import { toList } from "../values.ts";
 
 /** Keys of one of the two ConfigMaps. */
 export interface SettingsSource {
@@ -14,6 +14,6 @@ export interface SettingsSource {
 
 /** Returns the parameter for the `--policy` among the arguments of the ApplicationSet controller. */
 export function readPolicyArgument(args: JsonValue | undefined): JsonObject {
-  const policy = /--policy[ =](\S+)/.exec(toList(args).join(" "))?.[1];
+  const policy = /--policy[ =](\S+)/.exec(asArray(args).join(" "))?.[1];
   return policy ? { "applicationsetcontroller.policy": policy } : {};
 }

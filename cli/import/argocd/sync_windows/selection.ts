@@ -6,10 +6,11 @@ import { getKey } from "../../input.ts";
 import { readSelector } from "../selector.ts";
 import { hasPlaceholder } from "../placeholders.ts";
 import type { ApplicationIdentity } from "../build_environment.ts";
-import { type Destination, IN_CLUSTER } from "../clusters.ts";
+import { IN_CLUSTER } from "../clusters.ts";
 import type { ArgoContext } from "../context.ts";
 import { Match, matchPattern } from "../patterns.ts";
 import { isAlwaysActive, type Period } from "./schedule.ts";
+import type { Destination } from "../../../common/argocd_destination.ts";
 
 export interface SyncWindow extends Period {
   isAllow: boolean;

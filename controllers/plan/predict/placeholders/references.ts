@@ -1,7 +1,6 @@
 /** Provides the ConfigMaps and Secrets that one side of a change references. @module */
 import { Buffer } from "node:buffer";
 import { isObject, stringifyJson } from "../../../../shared/base/json/mod.ts";
-import { parseDocuments, YamlError } from "../../../../shared/base/yaml/mod.ts";
 import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
 import {
   describeReference,
@@ -12,6 +11,7 @@ import {
 import { hasPlaceholder } from "./placeholder.ts";
 import type { ReleaseSide } from "../types.ts";
 import type { Placeholders } from "./placeholders.ts";
+import { tryParseDocuments } from "../../../../shared/base/yaml/mod.ts";
 
 type Reference = Parameters<ReplaceData>[0];
 
@@ -74,11 +74,6 @@ export function readWithPlaceholders(side: ReleaseSide, placeholders: Placeholde
 }
 
 function replaceDocuments(text: string, seed: string, placeholders: Placeholders): string | undefined {
-  try {
-    return parseDocuments(text, { duplicates: "report" }).filter(({ value }) => isObject(value))
-      .map(({ value }, i) => stringifyJson(placeholders.replaceValue(value, `${seed}/${i}`))).join("\n---\n");
-  } catch (error) {
-    if (error instanceof YamlError) return undefined;
-    throw error;
-  }
+  return tryParseDocuments(text)?.filter(isObject)
+    .map((value, i) => stringifyJson(placeholders.replaceValue(value, `${seed}/${i}`))).join("\n---\n");
 }

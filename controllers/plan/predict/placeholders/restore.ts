@@ -4,7 +4,7 @@
  * @module
  */
 import { equalJson, isObject, type JsonValue, parseJson, stringifyJson } from "../../../../shared/base/json/mod.ts";
-import { getOwn } from "../../../../shared/cluster/drift/mod.ts";
+import { getField } from "../../../../shared/base/json_fields/mod.ts";
 import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { createCounterpartFinder } from "../../../../shared/render/pipeline/mod.ts";
 
@@ -55,7 +55,7 @@ function restore(merged: JsonValue, base: Value, real: Value): JsonValue {
   if (equalJson(merged, base)) return real;
   if (isObject(merged) && isObject(base) && isObject(real)) {
     return Object.fromEntries(
-      Object.entries(merged).map(([key, item]) => [key, restore(item, getOwn(base, key), getOwn(real, key))]),
+      Object.entries(merged).map(([key, item]) => [key, restore(item, getField(base, key), getField(real, key))]),
     );
   }
   if (!Array.isArray(merged) || !Array.isArray(base) || !Array.isArray(real)) return merged;

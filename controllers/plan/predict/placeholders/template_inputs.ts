@@ -1,8 +1,8 @@
 /** Recognizes edits that no template of a chart can see, whatever its Secret data. @module */
 import { equalJson } from "../../../../shared/base/json/mod.ts";
-import { parseDocuments, YamlError } from "../../../../shared/base/yaml/mod.ts";
 import { resolvePath, sha256 } from "../../../../shared/render/artifact/mod.ts";
 import { listSources, type RenderJob } from "../../../../shared/render/pipeline/mod.ts";
+import { tryParseDocuments } from "../../../../shared/base/yaml/mod.ts";
 
 /** Helm omits these files from `.Files`. */
 const DEFAULT_VALUES = /^(charts\/[^/]+\/)*values\.yaml$/;
@@ -32,10 +32,5 @@ function listTemplateInputs(job: RenderJob): unknown {
 
 /** Returns the text itself if it is invalid or has duplicate keys. */
 function parseValues(text: string): unknown {
-  try {
-    return parseDocuments(text).map(({ value }) => value);
-  } catch (error) {
-    if (error instanceof YamlError) return text;
-    throw error;
-  }
+  return tryParseDocuments(text, { duplicates: "error" }) ?? text;
 }

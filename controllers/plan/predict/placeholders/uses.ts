@@ -1,6 +1,5 @@
 /** Finds the steps of a render that may treat a real value differently from its placeholder. @module */
 import { equalJson, isObject, stringifyJson } from "../../../../shared/base/json/mod.ts";
-import { parseDocuments, YamlError } from "../../../../shared/base/yaml/mod.ts";
 import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
 import {
   hasCharts,
@@ -13,6 +12,7 @@ import { hasPlaceholder } from "./placeholder.ts";
 import { type Trace, traceValues } from "./branches.ts";
 import type { ReplacedNames } from "./flow.ts";
 import type { Placeholders } from "./placeholders.ts";
+import { tryParseDocuments } from "../../../../shared/base/yaml/mod.ts";
 
 /** A substitution that cuts, replaces or converts its variable. Defaults depend only on emptiness. */
 const EXPRESSION = /\$\{(\w+)(?:[#%/^,]|:[ \d])[^}\n]{0,200}\}/g;
@@ -116,7 +116,7 @@ function traceCharts(
     for (const parent of path.slice(0, -1)) names.parents.set(parent, key || parent);
   };
   for (const object of placeholders.lookups.values()) visit(object, ["items"], ofLookups);
-  const visitValues = (text: string) => visit(parseValues(text), ["Subcharts", "AsMap", "Values"]);
+  const visitValues = (text: string) => visit(tryParseDocuments(text) ?? text, ["Subcharts", "AsMap", "Values"]);
   listValues(job).forEach(visitValues);
   for (const [path, text] of listFiles(job)) {
     if (/(^|\/)values\.yaml$/.test(path) && !path.includes("templates/")) visitValues(text);
@@ -153,14 +153,5 @@ function* listFiles(job: RenderJob): Generator<[path: string, text: string]> {
       if (text.includes("{{") || hasPlaceholder(text)) yield [path, text];
       else if (text.includes("/") && !text.includes("\n")) path = text;
     }
-  }
-}
-
-function parseValues(text: string): unknown {
-  try {
-    return parseDocuments(text, { duplicates: "report" }).map(({ value }) => value);
-  } catch (error) {
-    if (error instanceof YamlError) return text;
-    throw error;
   }
 }

@@ -2,14 +2,9 @@
 import { type ClusterReader, field, listField, unlessForbidden } from "../../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../../shared/cluster/drift/mod.ts";
 import { parseKubeMessage, type Resource, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { builtinResource } from "../../../../shared/api/mod.ts";
 
-const QUOTAS: Resource = {
-  group: "",
-  version: "v1",
-  plural: "resourcequotas",
-  kind: "ResourceQuota",
-  namespaced: true,
-};
+const QUOTAS: Resource = builtinResource("", "resourcequotas", "ResourceQuota");
 
 interface QuotaRejection {
   message: string;

@@ -1,6 +1,7 @@
 /** Convoy's field managers on target clusters, and helpers for reading `managedFields`. @module */
-import { getOwn, type Step } from "../../drift/mod.ts";
+import type { Step } from "../../drift/mod.ts";
 import { equalJson, isObject, type JsonValue } from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
 import type { ManagedFieldsEntry, Unstructured } from "../../../kube/client/mod.ts";
 import { FieldSet, parseElement, parseFieldsV1 } from "../../../kube/ssa/mod.ts";
 
@@ -45,7 +46,7 @@ export function resolveElement(
 ): { step: Step; value: JsonValue | undefined } {
   const parsed = parseElement(element);
   if (parsed.kind === "field") {
-    const value = isObject(parent) ? getOwn(parent, parsed.name) : undefined;
+    const value = isObject(parent) ? getField(parent, parsed.name) : undefined;
     return { step: { key: parsed.name }, value };
   }
   const list = Array.isArray(parent) ? parent : [];

@@ -1,10 +1,10 @@
 /** How the merge patches of mutations treat lists. @module */
 import { cloneJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { strategicMerge } from "../../../kube/patch/mod.ts";
 import { findBuiltinSchema } from "../../../kube/schemas/mod.ts";
 import { compileNestedSchema, getChildNode, type OpenApiSchema, type SchemaNode } from "../../../kube/ssa/mod.ts";
-import { getOwn } from "../../drift/mod.ts";
 
 const MAX_LISTED_FIELDS = 8;
 
@@ -56,7 +56,7 @@ function filterPatch(
   if (Array.isArray(patch)) return filterList(Array.isArray(before) ? before : [], patch, schema, path, filter);
   if (!isObject(patch) || hasDirective(patch) || Object.keys(patch).length === 0) return patch;
   const fields = Object.entries(patch).flatMap(([key, value]): [string, JsonValue][] => {
-    const old = isObject(before) ? getOwn(before, key) : undefined;
+    const old = isObject(before) ? getField(before, key) : undefined;
     const kept = filterPatch(old, value, schema && getChildNode(schema, key), path ? `${path}.${key}` : key, filter);
     return kept === undefined ? [] : [[key, kept]];
   });
@@ -76,14 +76,14 @@ function filterList(
   // A list without a merge key is replaced, which would leave only the partial containers of the patch.
   if (!mergeKey && !(isContainers && filter.updateOnly)) return patch;
   const key = mergeKey ?? "name";
-  const existing = new Map((mergeKey ? before : []).filter(isObject).map((item) => [getOwn(item, key), item]));
+  const existing = new Map((mergeKey ? before : []).filter(isObject).map((item) => [getField(item, key), item]));
   const items = patch.flatMap((item): JsonValue[] => {
-    const id = isObject(item) && !hasDirective(item) ? getOwn(item, key) : undefined;
+    const id = isObject(item) && !hasDirective(item) ? getField(item, key) : undefined;
     // The merge handles directives and rejects malformed items.
     if (id === undefined || typeof id === "object") return [item];
     const itemPath = `${path}[${key}=${id}]`;
     if (existing.has(id)) return [filterPatch(existing.get(id), item, schema?.element, itemPath, filter)!];
-    if (filter.updateOnly || (isContainers && filter.needsImage && !getOwn(item as JsonObject, "image"))) {
+    if (filter.updateOnly || (isContainers && filter.needsImage && !getField(item as JsonObject, "image"))) {
       filter.skipped.push(itemPath);
       return [];
     }
@@ -116,7 +116,7 @@ function isReplaceDirective(item: JsonValue): boolean {
 }
 
 function hasUniqueKeys(list: readonly JsonValue[], key: string): boolean {
-  const keys = list.map((item) => isObject(item) ? getOwn(item, key) : undefined);
+  const keys = list.map((item) => isObject(item) ? getField(item, key) : undefined);
   return keys.every((value) => value !== undefined && typeof value !== "object") && new Set(keys).size === list.length;
 }
 
@@ -141,7 +141,7 @@ function* findDropped(
     if (omitted.length > 0) yield `${omitted.slice(0, MAX_LISTED_FIELDS).join(", ")}${more} of ${path}`;
     for (const [key, value] of Object.entries(patch)) {
       const child = schema && getChildNode(schema, key);
-      yield* findDropped(getOwn(before, key), value, child, path === "" ? key : `${path}.${key}`, isInList);
+      yield* findDropped(getField(before, key), value, child, path === "" ? key : `${path}.${key}`, isInList);
     }
   }
   // An empty list is an explicit removal.

@@ -1,7 +1,8 @@
 /** Approximates the defaulting and normalization of an API server, for credentials that cannot send a dry run. @module */
 import { equalJson, isObject, type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
-import { getOwn, sameQuantity } from "../../drift/mod.ts";
+import { sameQuantity } from "../../drift/mod.ts";
 
 const ROLLING_UPDATE = { type: "RollingUpdate" };
 
@@ -78,7 +79,7 @@ function estimate(merged: JsonValue, live: JsonValue | undefined, field: string)
   if (!isObject(merged) || !isObject(live) || STRING_MAPS.has(field)) return merged;
   const out: JsonObject = {};
   for (const [key, value] of Object.entries(merged)) {
-    const current = getOwn(live, key);
+    const current = getField(live, key);
     if (value === null || (current === undefined && isOmitted(key, value))) continue;
     const isSame = current !== undefined && QUANTITY_MAPS.has(field) && sameQuantity(value, current);
     setKey(out, key, isSame ? current : estimate(value, current, key));

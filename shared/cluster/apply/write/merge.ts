@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { getOwn, type Step } from "../../drift/mod.ts";
+import type { Step } from "../../drift/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import type { FieldSet } from "../../../kube/ssa/mod.ts";
@@ -63,7 +64,7 @@ function mergeMap(
 ): JsonObject {
   const out: JsonObject = {};
   for (const [key, value] of Object.entries(desired)) {
-    const current = getOwn(live, key);
+    const current = getField(live, key);
     setKey(out, key, merge(value, current, getChildOwners(owners, `f:${key}`), [...path, { key }], foreign));
   }
   for (const [key, current] of Object.entries(live)) {

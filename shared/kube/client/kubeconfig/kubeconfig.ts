@@ -1,6 +1,7 @@
 /** Parses and validates kubeconfigs. Error messages never quote credentials from the file. @module */
 import { isAbsolute, join, resolve } from "node:path";
 import { unescape } from "node:querystring";
+import { asStrings } from "../../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseProxyUrl, ProxyError } from "../../../base/net/mod.ts";
 import type { ExecSpec } from "./exec_plugin.ts";
@@ -315,10 +316,6 @@ class KubeconfigReader {
 
 function asString(value: unknown): string | undefined {
   return typeof value === "string" && value !== "" ? value : undefined;
-}
-
-function asStrings(value: unknown): string[] {
-  return Array.isArray(value) ? value.filter((v) => typeof v === "string") : [];
 }
 
 /** kubectl reaches a `HOST:PORT` without a scheme, such as that of `kubectl proxy`, without TLS and credentials. */

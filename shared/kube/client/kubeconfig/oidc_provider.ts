@@ -1,12 +1,13 @@
 /** Implements kubectl's auth-provider `oidc`, which sends an ID token and renews it with a refresh token. @module */
 import { type Environment, type RequestOptions, sendRequest } from "../../../base/net/mod.ts";
-import { decodeTokenPart, fetchDiscovery, parseJsonObject, readTimeClaim } from "../../../base/oidc/mod.ts";
+import { decodeTokenPart, fetchDiscovery, readTimeClaim } from "../../../base/oidc/mod.ts";
 import type { Clock } from "../../../base/runtime/mod.ts";
 import { orAbort } from "../abort.ts";
 import { TransportError } from "../contract.ts";
 import type { Credential, CredentialSource } from "../http/transport_http.ts";
 import { type OidcTokens, openTokenStore, type TokenOwner } from "./oidc_token_store.ts";
 import type { PemSource } from "./pem.ts";
+import { parseJsonObject } from "../../../base/json/mod.ts";
 
 /** The `auth-provider` section of a kubeconfig user. */
 export interface OidcSpec extends TokenOwner {

@@ -1,9 +1,9 @@
 /** Turns `valuesFrom` entries with a `targetPath` into values documents. Paths and types are those of `helm --set`. @module */
 import { isObject, type JsonObject, type JsonValue, setKey, stringifyJson } from "../../../base/json/mod.ts";
-import { parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
 import { createFileError } from "../common/error.ts";
 import type { ChartValues } from "../secrets/secret_texts.ts";
 import { parseSetValue, removeEscapes } from "../common/set_value.ts";
+import { tryParseDocuments } from "../../../base/yaml/mod.ts";
 
 type Step = string | number;
 
@@ -84,22 +84,13 @@ function tryParsePath(targetPath: string): Step[] | undefined {
 
 /** Returns the value at `keys` in the last document that sets it. */
 function findLast(documents: readonly ChartValues[], keys: readonly Step[]): JsonValue | undefined {
-  return documents.flatMap(({ text }) => parseValues(text)).map((root) => readValue(root, keys))
+  // Helm reports an invalid document.
+  return documents.flatMap(({ text }) => tryParseDocuments(text) ?? []).map((root) => readValue(root, keys))
     .findLast((value) => value !== undefined);
 }
 
 function readValue(root: JsonValue | undefined, keys: readonly Step[]): JsonValue | undefined {
   return keys.reduce((value, key) => isObject(value) && Object.hasOwn(value, key) ? value[key] : undefined, root);
-}
-
-function parseValues(text: string): JsonValue[] {
-  try {
-    return parseDocuments(text, { duplicates: "report" }).map(({ value }) => value);
-  } catch (error) {
-    // Helm reports the invalid document.
-    if (error instanceof YamlError) return [];
-    throw error;
-  }
 }
 
 function withValue(root: JsonValue | undefined, [step, ...rest]: readonly Step[], value: JsonValue): JsonValue {

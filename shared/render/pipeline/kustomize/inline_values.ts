@@ -1,4 +1,5 @@
 /** Merges the `valuesInline` of a kustomization's chart with its values file, by Kustomize's rules. @module */
+import { asRecord } from "../../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../base/json/mod.ts";
 import { parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
 import type { HelmValues } from "../engine/contract.ts";
@@ -39,7 +40,7 @@ function withNumbersOf(old: JsonValue | undefined, value: JsonValue): JsonValue 
   if (!isObject(value)) return typeof old === "number" ? old : value;
   const convert = (
     [key, item]: [string, JsonValue],
-  ) => [key, withNumbersOf(key === "<<" ? old : asMap(old)[key], item)];
+  ) => [key, withNumbersOf(key === "<<" ? old : asRecord(old)[key], item)];
   return Object.fromEntries(Object.entries(value).map(convert));
 }
 
@@ -48,13 +49,9 @@ function merge(base: JsonObject, patch: JsonObject, marked: JsonObject, keepsNul
     const [old, value, mark] = [base, patch, marked].map((map) => Object.hasOwn(map, key) ? map[key] : undefined);
     if (value === null || (value === undefined && old === null && mark === null && !keepsNulls)) return [];
     const selected = value ?? old!;
-    return [[key, isObject(selected) ? merge(asMap(old), asMap(value), asMap(mark), keepsNulls) : selected]];
+    return [[key, isObject(selected) ? merge(asRecord(old), asRecord(value), asRecord(mark), keepsNulls) : selected]];
   });
   return Object.fromEntries(entries);
-}
-
-function asMap(value: JsonValue | undefined): JsonObject {
-  return isObject(value) ? value : {};
 }
 
 /** Kustomize merges `<<` like any other key, and resolves it afterwards. */
@@ -64,5 +61,5 @@ function expandMergeKeys(value: JsonValue): JsonValue {
   const { "<<": inherited, ...own } = Object.fromEntries(
     Object.entries(value).map(([k, v]) => [k, expandMergeKeys(v)]),
   );
-  return Object.fromEntries([...[inherited].flat().reverse(), own].flatMap((map) => Object.entries(asMap(map))));
+  return Object.fromEntries([...[inherited].flat().reverse(), own].flatMap((map) => Object.entries(asRecord(map))));
 }

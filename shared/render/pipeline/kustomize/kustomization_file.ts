@@ -6,7 +6,7 @@ import { createFileError } from "../common/error.ts";
 import type { SourceFiles } from "../files/source_files.ts";
 
 /** The file names of a kustomization, in Kustomize's search order. */
-export const KUSTOMIZATION_NAMES = ["kustomization.yaml", "kustomization.yml", "Kustomization"] as const;
+export const KUSTOMIZATION_NAMES: readonly string[] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /** The kustomization fields whose files can reference more files. */
 export const PLUGIN_FIELDS: readonly string[] = ["generators", "transformers", "validators"];
 

@@ -1,10 +1,10 @@
 import { isObject, type JsonValue } from "../../../base/json/mod.ts";
-import { parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
 import { formatNumber } from "../../../base/format/mod.ts";
 import type { HelmValues } from "../engine/contract.ts";
 import { createFileError } from "../common/error.ts";
 import { parseSetValue } from "../common/set_value.ts";
 import { MIN_SECRET_LENGTH } from "../../../masking/mod.ts";
+import { tryParseDocuments } from "../../../base/yaml/mod.ts";
 
 export interface ChartValues extends HelmValues {
   /** Whether the values came from a Secret. @default false */
@@ -55,12 +55,7 @@ export class SecretTexts {
 
   /** Adds the values of a YAML document, or its lines if it is not valid YAML. */
   addYaml(text: string): void {
-    try {
-      for (const { value } of parseDocuments(text, { duplicates: "report" })) this.add(value);
-    } catch (error) {
-      if (!(error instanceof YamlError)) throw error;
-      this.add(text);
-    }
+    for (const value of tryParseDocuments(text) ?? [text]) this.add(value);
   }
 
   /** Adds the values that came from Secrets. */

@@ -13,6 +13,7 @@ import {
   deepFreeze,
   hasReason,
   ignoreNotFound,
+  ignoreReasons,
   type KubeClient,
   type OwnerReference,
   type Unstructured,
@@ -112,9 +113,7 @@ export async function putSharedRender(
   const spec = { release: holder.name, revision: "", digest, objects: objects.length, size: Buffer.byteLength(text) };
   const renders = splitIntoChunks(text, { namespace: holder.namespace, labels }, spec);
   for (const render of renders.toReversed()) {
-    await client.create(RENDERS, render).catch((error) => {
-      if (!hasReason(error, "AlreadyExists")) throw error;
-    });
+    await ignoreReasons(client.create(RENDERS, render), "AlreadyExists");
   }
   return renders.map(({ metadata }) => metadata.name);
 }

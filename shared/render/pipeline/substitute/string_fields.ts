@@ -1,5 +1,6 @@
 /** Finds the fields of rendered objects that must be strings. @module */
-import { isObject, type JsonValue } from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
+import type { JsonValue } from "../../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { findBuiltinSchema } from "../../../kube/schemas/mod.ts";
 
@@ -15,8 +16,8 @@ export type FindStringField = (object: Unstructured, path: FieldPath) => StringF
 export function createStringFieldLookup(objects: readonly Unstructured[]): FindStringField {
   const definitions = new Map(
     objects.filter(({ kind }) => kind === "CustomResourceDefinition").map(({ spec }) => {
-      const id = `${get(spec, "group")}/${get(get(spec, "names"), "kind")}`;
-      return [id, get(spec, "versions")];
+      const id = `${getField(spec, "group")}/${getField(getField(spec, "names"), "kind")}`;
+      return [id, getField(spec, "versions")];
     }),
   );
   return ({ apiVersion, kind }, path) => {
@@ -24,8 +25,8 @@ export function createStringFieldLookup(objects: readonly Unstructured[]): FindS
     const { group, version } = parseApiVersion(apiVersion);
     const versions = definitions.get(`${group}/${kind}`);
     if (!Array.isArray(versions)) return findInBuiltin(group, version, kind, path);
-    const served = versions.find((entry) => get(entry, "name") === version);
-    return findInOpenApi(get(get(served, "schema"), "openAPIV3Schema"), path);
+    const served = versions.find((entry) => getField(entry, "name") === version);
+    return findInOpenApi(getField(getField(served, "schema"), "openAPIV3Schema"), path);
   };
 }
 
@@ -44,14 +45,9 @@ function findInBuiltin(group: string, version: string, kind: string, path: Field
 function findInOpenApi(schema: JsonValue | undefined, path: FieldPath): StringField | undefined {
   let isField = false;
   for (const key of path) {
-    const field = get(get(schema, "properties"), String(key));
+    const field = getField(getField(schema, "properties"), String(key));
     isField = field !== undefined;
-    schema = field ?? get(schema, typeof key === "number" ? "items" : "additionalProperties");
+    schema = field ?? getField(schema, typeof key === "number" ? "items" : "additionalProperties");
   }
-  return get(schema, "type") !== "string" ? undefined : isField ? "Field" : "Element";
-}
-
-function get(value: unknown, key: string): JsonValue | undefined {
-  const map = value as JsonValue;
-  return isObject(map) && Object.hasOwn(map, key) ? map[key] : undefined;
+  return getField(schema, "type") !== "string" ? undefined : isField ? "Field" : "Element";
 }

@@ -1,11 +1,7 @@
 /** What the plan role needs from the source controllers: the files before and after a change. @module */
-import type { GitRepository, HelmRegistry, OCIRegistry, Plan, Release } from "../../shared/api/mod.ts";
-import type { ArtifactRef } from "../../shared/render/artifact/mod.ts";
-import type { RoleContext } from "../../shared/role/mod.ts";
-import type { SourceDeps } from "../../shared/hub/source_use/mod.ts";
-
-/** Called once when the plan role starts. The role must not be sharded. */
-export type CreatePlanSources = (ctx: RoleContext) => PlanSources;
+import type { GitRepository, HelmRegistry, OCIRegistry, Plan, Release } from "../../../shared/api/mod.ts";
+import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
+import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
 
 export interface PlanSources {
   /**
