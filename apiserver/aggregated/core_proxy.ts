@@ -24,8 +24,7 @@ export function proxyCoreGroup(api: ApiHandler, host: Transport): ApiHandler {
       if (!path.startsWith("/api/")) return api.handle(request);
       if (method !== "GET") return forward(request);
       // Each anonymous webhook request reads a Secret, so concurrent reads share one request to the host.
-      if (!reads.has(path)) reads.set(path, forward(request).finally(() => reads.delete(path)));
-      return reads.get(path)!;
+      return reads.getOrInsertComputed(path, () => forward(request).finally(() => reads.delete(path)));
     },
   };
 }

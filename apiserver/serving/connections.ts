@@ -165,15 +165,10 @@ export function getPeer(request: Incoming): Peer {
   // On HTTP/2, `request.socket` is a different proxy object for each stream.
   const socket = "stream" in request ? request.stream.session?.socket : request.socket;
   if (!socket) return {};
-  let peer = peers.get(socket);
-  if (!peer) {
-    peer = {
-      address: socket.remoteAddress?.replace(/^::ffff:/, ""),
-      certificate: readCertificate(socket as TLSSocket),
-    };
-    peers.set(socket, peer);
-  }
-  return peer;
+  return peers.getOrInsertComputed(socket, () => ({
+    address: socket.remoteAddress?.replace(/^::ffff:/, ""),
+    certificate: readCertificate(socket as TLSSocket),
+  }));
 }
 
 function readCertificate(socket: TLSSocket): Peer["certificate"] {

@@ -8,8 +8,7 @@ const MAX_CHAIN_LENGTH = 5;
 export function createIssuerCheck(getChain: () => DetailedPeerCertificate): (caPem: string) => boolean {
   const results = new Map<string, boolean>();
   return (caPem) => {
-    if (!results.has(caPem)) results.set(caPem, leadsToCa(getChain(), caPem));
-    return results.get(caPem)!;
+    return results.getOrInsertComputed(caPem, () => leadsToCa(getChain(), caPem));
   };
 }
 

@@ -21,9 +21,6 @@ import { DEFAULT_DELAYS, type Delays, type ImpersonationRule } from "./types.ts"
 import { whenAborted } from "../../shared/kube/controller/mod.ts";
 import type { ServerRole } from "../../shared/role/mod.ts";
 
-export { SimCluster } from "./cluster.ts";
-export type { Delays } from "./types.ts";
-
 /** Options of {@link startSimClusters}. Set either `names` or `count`. */
 interface SimClustersOptions {
   names?: readonly string[];

@@ -35,11 +35,11 @@ export async function servePodLog(
   const text = typeof found.body === "string" ? found.body : new TextDecoder().decode(found.body as Uint8Array);
   const pod = parseJson(text) as JsonObject;
   const status = getObject(pod, "status");
-  const name = query.get("container") ?? getString(getItems(getObject(pod, "spec"), "containers")[0] ?? {}, "name");
+  const name = query.get("container") ?? getString(getItems(pod, "spec", "containers")[0] ?? {}, "name");
   const container = getItems(status, "containerStatuses").find((c) => c["name"] === name);
   if (!container) throw badRequest(`container ${name} is not valid for pod ${getName(pod)}`);
   const state = getObject(container, "state");
-  const waiting = getString(getObject(state, "waiting"), "reason");
+  const waiting = getString(state, "waiting", "reason");
   const hasCrashed = getNumber(container, "restartCount", 0) > 0 || "terminated" in getObject(container, "lastState");
   const previous = query.get("previous") === "true";
   const subject = `container "${name}" in pod "${getName(pod)}"`;
@@ -57,7 +57,7 @@ export async function servePodLog(
   const tail = Number(query.get("tailLines") ?? lines.length);
   const body = lines.slice(Math.max(0, lines.length - tail))
     .map((line) => `${query.get("timestamps") === "true" ? `${time} ` : ""}${line}\n`).join("");
-  const rate = Math.min(MAX_RATE, Number(getString(getObject(pod, "metadata", "annotations"), LOG_RATE)));
+  const rate = Math.min(MAX_RATE, Number(getString(pod, "metadata", "annotations", LOG_RATE)));
   if (query.get("follow") !== "true" || previous || !("running" in state) || !(rate > 0)) return { ...response, body };
   async function* follow(): AsyncIterable<string> {
     if (body) yield body;

@@ -1,4 +1,5 @@
 /** Orders keys by their UTF-8 bytes, as etcd and SQLite do. @module */
+import { partitionPoint } from "../../shared/base/runtime/mod.ts";
 
 /** Compares two keys by their UTF-8 bytes. This differs from JavaScript's UTF-16 order only above U+FFFF. */
 export function compareKeys(a: string, b: string): number {
@@ -33,13 +34,5 @@ export function prefixEnd(prefix: string): string | undefined {
 
 /** Returns the index of the first key that is at least `key`, or greater than `key` if `exclusive` is set. */
 export function lowerBound(keys: readonly string[], key: string, exclusive = false): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    const order = compareKeys(keys[middle]!, key);
-    if (order < 0 || (exclusive && order === 0)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(keys, (other) => exclusive ? compareKeys(other, key) <= 0 : compareKeys(other, key) < 0);
 }

@@ -9,6 +9,7 @@ import {
   type KubeObject,
   listQuery,
   type ObjectKey,
+  objectPath,
   type Resource,
 } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
@@ -230,7 +231,3 @@ function getTable(client: KubeClient, path: string): Promise<Table & Versioned> 
 
 const formatName = (resource: Resource, object: KubeObject) =>
   `${resource.plural}${resource.group ? `.${resource.group}` : ""}/${object.metadata.name}`;
-
-function objectPath(resource: Resource, key: ObjectKey): string {
-  return `${collectionPath(resource, key.namespace)}/${encodeURIComponent(key.name)}`;
-}

@@ -28,11 +28,10 @@ export interface InputObject {
 }
 
 export interface BuiltFolder {
+  /** The values of a file that is encrypted with SOPS stay encrypted. */
   objects: InputObject[];
   /** The remote resources and charts that were skipped. If there are any, the folder has further objects. */
   skipped: string[];
-  /** Whether a file is encrypted with SOPS. Its objects are returned with their values still encrypted. */
-  isEncrypted: boolean;
   /** The absolute paths of the files that were read. */
   files?: ReadonlySet<string>;
 }
@@ -137,7 +136,6 @@ export class Checkout implements SourceFiles {
     { replaced, isIncluded = () => true }: FolderView,
     omissions: Omissions,
   ): Promise<BuiltFolder> {
-    let isEncrypted = false;
     const read = new Set<string>();
     const readOffline = (file: ManifestFile): ManifestFile => ({
       ...file,
@@ -146,7 +144,6 @@ export class Checkout implements SourceFiles {
         const data = await file.read();
         const text = tryDecodeText(data);
         if (text?.includes(SOPS_MARKER)) {
-          isEncrypted = true;
           // Without the marker, the pipeline reads the file as it is.
           return new TextEncoder().encode(text.replaceAll(SOPS_MARKER, "ENC["));
         }
@@ -173,7 +170,6 @@ export class Checkout implements SourceFiles {
         location: job.type === "Manifests" && line > 0 ? `${this.describe(file)}:${line}` : this.describe(path),
       })),
       skipped: [...omissions.skipped],
-      isEncrypted,
       files: read,
     };
   }

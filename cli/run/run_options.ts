@@ -133,7 +133,9 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
   const inspectListen = flags.inspectListen === undefined
     ? (metricsListen ?? "127.0.0.1:0").replace(/\d+$/, "0")
     : parseAddress("--inspect-listen", flags.inspectListen);
-  const limits = flags.namespaceLimits === undefined ? {} : { namespaceLimits: readLimits(flags.namespaceLimits) };
+  const limits = flags.namespaceLimits === undefined
+    ? {}
+    : { namespaceLimits: parseFile(flags.namespaceLimits, "--namespace-limits", NamespaceLimits) };
   return {
     ...limits,
     systemNamespace,
@@ -175,7 +177,9 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
       ? undefined
       : parseInteger("--workers-per-cluster", flags.workersPerCluster, 1, 1000),
     resyncMs: parseInteger("--resync", flags.resync, 1, 86_400) * 1000,
-    ...(flags.credentialPlugins ? { credentialPlugins: readAllowlist(flags.credentialPlugins) } : {}),
+    ...(flags.credentialPlugins
+      ? { credentialPlugins: parseFile(flags.credentialPlugins, "--credential-plugins", PluginAllowlist) }
+      : {}),
     allowExecPlugins: flags.allowExecPlugins === true,
     allowFileProtocol: flags.allowFileRepositories === true,
     ...(flags.notificationHosts === undefined ? {} : { notificationHosts: parseHosts(flags.notificationHosts) }),
@@ -188,19 +192,11 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
   };
 }
 
-function readAllowlist(file: string): PluginAllowlist {
+function parseFile<T>(file: string, flag: string, parser: { parse(text: string): T }): T {
   try {
-    return PluginAllowlist.parse(readTextFileSync(file));
+    return parser.parse(readTextFileSync(file));
   } catch (error) {
-    throw new UsageError(`Cannot use "${file}" (--credential-plugins): ${describeReadError(error)}`);
-  }
-}
-
-function readLimits(file: string): NamespaceLimits {
-  try {
-    return NamespaceLimits.parse(readTextFileSync(file));
-  } catch (error) {
-    throw new UsageError(`Cannot use "${file}" (--namespace-limits): ${describeReadError(error)}`);
+    throw new UsageError(`Cannot use "${file}" (${flag}): ${describeReadError(error)}`);
   }
 }
 

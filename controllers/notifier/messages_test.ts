@@ -10,7 +10,7 @@ import { runs } from "../../tests/support/base/long.ts";
 import { eventually } from "../../tests/support/base/mod.ts";
 import { readPage } from "../../tests/support/docs/markdown.ts";
 import { NotifierHarness, SIGNING_KEY } from "../../tests/support/notifier/harness.ts";
-import { DEFAULT_NOTIFICATION_HOSTS } from "./mod.ts";
+import { DEFAULT_NOTIFICATION_HOSTS } from "../../shared/role/role.ts";
 
 const FAILED = { RolloutSucceeded: "False:Failed", Healthy: "False:Degraded" };
 

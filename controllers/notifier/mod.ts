@@ -1,3 +1,2 @@
 /** The notifier role, which sends the transitions of Releases to chats, webhooks and Git hosts. @module */
 export { notifierRole } from "./role.ts";
-export { DEFAULT_NOTIFICATION_HOSTS } from "../../shared/role/mod.ts";

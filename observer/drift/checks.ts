@@ -139,8 +139,7 @@ export class DriftChecks {
     }
     if (resource) cache.unservedSince.delete(id);
     else {
-      const since = cache.unservedSince.get(id) ?? now;
-      cache.unservedSince.set(id, since);
+      const since = cache.unservedSince.getOrInsert(id, now);
       if (now - since < DISCOVERY_GRACE_MS && observed.kind !== "unwatchable" && !cache.checks.get(id)?.unserved) {
         // The rollout may have just created the CRD. Retry discovery before reporting the object as missing.
         cache.dirty.add(id);
@@ -194,8 +193,7 @@ export class DriftChecks {
     const { release, view, cache } = ctx;
     const id = entryId(entry);
     const now = this.#deps.clock.monotonic();
-    const state = cache.waiting.get(id) ?? { dueAt: Infinity, isOutdated: true };
-    cache.waiting.set(id, state);
+    const state = cache.waiting.getOrInsertComputed(id, () => ({ dueAt: Infinity, isOutdated: true }));
     if (state.isOutdated) state.dueAt = Math.min(state.dueAt, now + WAITING_DELAY_MS);
     if (now < state.dueAt) return state.dueAt - now;
     state.isOutdated = false;
@@ -221,8 +219,7 @@ export class DriftChecks {
     const { target } = view;
     const shared = unconfined(target);
     const observed = view.lookup(entry);
-    let schemas = this.#schemas.get(shared);
-    if (!schemas) this.#schemas.set(shared, schemas = new CrdSchemas(shared, this.#deps.clock));
+    const schemas = this.#schemas.getOrInsertComputed(shared, () => new CrdSchemas(shared, this.#deps.clock));
     const result = await checkObject({ release, target, schemas, signal, isObserved: isObserved(entry), ...object });
     // `verifiedSettings` lets the Release controller skip the apply of an object whose manifest is unchanged. Set it
     // only if a watch covers every input of the result, so that a change withdraws the result promptly.

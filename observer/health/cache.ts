@@ -44,9 +44,7 @@ export class HealthCache extends ReleaseCache {
   readonly spans = new HealthSpans();
 
   entry(id: string): EntryCache {
-    let entry = this.entries.get(id);
-    if (!entry) this.entries.set(id, entry = {});
-    return entry;
+    return this.entries.getOrInsert(id, {});
   }
 
   /** Drops the state of all entries that are not in `ids`. Finished objects are retained while hooks are running. */

@@ -54,9 +54,7 @@ export function findUnconfirmedEntries(
       else if (now - (cached.awaitedSince ??= now) < WATCH_EVENT_TIMEOUT_MS) continue;
     }
     if (cached.confirmedRenderRef === entry.renderRef) continue;
-    const list = byKind.get(resource);
-    if (list) list.push(entry);
-    else byKind.set(resource, [entry]);
+    byKind.getOrInsert(resource, []).push(entry);
   }
   return byKind;
 }

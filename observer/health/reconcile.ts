@@ -155,8 +155,7 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
       await confirmEntries(release, resource, remaining, view, cache, signal);
     }
     const shared = unconfined(view.target);
-    let classes = this.#classes.get(shared);
-    if (!classes) this.#classes.set(shared, classes = new StorageClasses(shared, clock));
+    const classes = this.#classes.getOrInsertComputed(shared, () => new StorageClasses(shared, clock));
     const rules = await loadRules(this.#deps.client, this.#deps.healthRules, release, managed, cache);
     const results = await assessEntries(release, managed, view, cache, classes, rules, clock, signal);
     if (!results.pending) {

@@ -31,7 +31,7 @@ import {
 import { getGroupVersionKind, selectManagedObjects } from "../../shared/render/pipeline/mod.ts";
 import { compareLive } from "../../shared/release/preview/compare_live.ts";
 import { findRender, readRender } from "../../shared/release/diff/mod.ts";
-import { entryId, type EntryKey, entryKey, toRenderName } from "../../shared/status/inventory/mod.ts";
+import { entryId, toEntryKey, toRenderName } from "../../shared/status/inventory/mod.ts";
 import type { Inspection } from "./access.ts";
 import type { DIFF_QUERY } from "./query.ts";
 import type { Mask, RenderFacts } from "../../shared/masking/mod.ts";
@@ -113,7 +113,7 @@ function withholdForeign(
     // The drift loop has published these paths in the inventory.
     const drift = recorded.get(id);
     const paths = toRenderName(drift?.checkedRenderRef ?? "") === renderRef ? drift?.fields ?? [] : [];
-    return { ...toKey(object), change: "Changed", fields: paths.map((path) => ({ path })), message: NOT_OWNED };
+    return { ...toEntryKey(object), change: "Changed", fields: paths.map((path) => ({ path })), message: NOT_OWNED };
   };
   const describeUnknown = (entry: ReportEntry): ReportEntry => {
     const object = foreign.get(entryId(entry));
@@ -164,10 +164,6 @@ function omitEntries(inventory: ReleaseInventory | undefined, ids: ReadonlySet<s
     { ...inventory, inventory: inventory.inventory?.filter((entry) => !ids.has(entryId(entry))) ?? [] };
 }
 
-function toKey(object: Unstructured): EntryKey {
-  return entryKey({ ...getGroupVersionKind(object), ...object.metadata });
-}
-
 function identify(object: Unstructured): string {
-  return entryId(toKey(object));
+  return entryId(toEntryKey(object));
 }

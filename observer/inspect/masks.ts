@@ -46,8 +46,7 @@ export function createMaskLoader(client: KubeClient): MaskLoader {
     const distinct = new Map<string, Unstructured>();
     function share(object: Unstructured): Unstructured {
       const text = stringifyJson(object);
-      if (!distinct.has(text)) distinct.set(text, object);
-      return distinct.get(text)!;
+      return distinct.getOrInsert(text, object);
     }
     for (const ref of refs.filter(Boolean)) {
       const render = await tryGetRender(client, release.metadata, ref);

@@ -10,8 +10,6 @@ import {
 import { serveAndAnnounce } from "./announce.ts";
 import { createInspectHandler } from "./handler.ts";
 
-export { createInspectHandler } from "./handler.ts";
-
 export function createInspectRole(createHandler: (ctx: RoleContext) => InspectHandler = createInspectHandler): Role {
   return {
     name: "inspect",

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import type { Release, ReleaseInventory, ReleaseStatus } from "../../shared/api/mod.ts";
 import type { ManagedEntry } from "../../shared/status/inventory/mod.ts";
-import { activeEntries, isApplied, isRollingOut, membershipChanged } from "./mod.ts";
+import { activeEntries, isApplied, isRollingOut } from "./mod.ts";
+import { membershipChanged } from "./predicates.ts";
 
 const entry = (renderRef: string, overrides: Partial<ManagedEntry> = {}): ManagedEntry => ({
   group: "",

@@ -7,8 +7,8 @@
  */
 import type { InventoryEntry } from "../../shared/api/mod.ts";
 import { OWNER_ANNOTATION } from "../../shared/cluster/apply/mod.ts";
-import { entryId, type EntryKey, isObserved } from "../../shared/status/inventory/mod.ts";
-import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } from "../../shared/kube/client/mod.ts";
+import { entryId, type EntryKey, isObserved, toEntryKey } from "../../shared/status/inventory/mod.ts";
+import { DiscoveryError, type Resource, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { backoffDelay, type Clock } from "../../shared/base/runtime/mod.ts";
 import { type Target, TargetError, type Targets } from "../../shared/cluster/target/mod.ts";
 import { KindWatch, type Observation } from "./kind_watch.ts";
@@ -207,7 +207,7 @@ export class LiveObjects {
     kind.watch = new KindWatch(target, resource, this.clock, {
       onChange: (object, old, initial) => {
         const latest = object ?? old!;
-        const entry = getEntryId(latest);
+        const entry = entryId(toEntryKey(latest));
         for (const release of observers?.get(entry) ?? [getOwner(latest) ?? (old && getOwner(old))]) {
           if (release) this.handler.onChange({ release, entry, object, old, initial });
         }
@@ -261,10 +261,6 @@ function kindId(entry: VersionedKey): string {
 
 function getOwner(object: Unstructured): string | undefined {
   return object.metadata.annotations?.[OWNER_ANNOTATION];
-}
-
-function getEntryId({ apiVersion, kind, metadata: { name, namespace = "" } }: Unstructured): string {
-  return entryId({ group: parseApiVersion(apiVersion).group, kind, namespace, name });
 }
 
 /** Finds the observe-only Releases of an object, which has no owner label that would name them. */

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { DiscoveryError, failure, type Resource, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { FakeClock } from "../../tests/support/base/fake_clock.ts";
 import { type Target, TargetError, type Targets, type TargetWatchHandler } from "../../shared/cluster/target/mod.ts";
-import { type LiveChange, LiveObjects } from "./mod.ts";
+import type { LiveChange } from "./mod.ts";
+import { LiveObjects } from "./live_objects.ts";
 
 /** A fake target cluster whose watch events are emitted by the test. */
 class FakeTargets {

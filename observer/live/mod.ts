@@ -1,10 +1,9 @@
 /** The loop setup, reconcile steps, watches and condition helpers that the drift and health loops share. @module */
 export * from "./applied.ts";
 export * from "./conditions.ts";
-export { type ClusterView, type LiveChange, LiveObjects, type Observation } from "./live_objects.ts";
+export type { ClusterView, LiveChange, Observation } from "./live_objects.ts";
 export * from "./loop.ts";
 export { ReleaseCache } from "./cache.ts";
-export { membershipChanged } from "./predicates.ts";
 export { findManifest } from "./render_index.ts";
 export type { Observer, ObserverContext, ObserverDeps, Report, ReportWriter } from "./reconcile.ts";
 export { attachRelease } from "./release_view.ts";

@@ -2,13 +2,7 @@
 export * from "./resources.ts";
 export * from "./kinds/types.ts";
 export { type ReleaseSpec, releaseSpec } from "./kinds/release.ts";
-export {
-  type HealthState,
-  healthStates,
-  type ReleaseStatus,
-  releaseStatus,
-  type ReleaseVersion,
-} from "./kinds/release_status.ts";
+export { type HealthState, type ReleaseStatus, releaseStatus, type ReleaseVersion } from "./kinds/release_status.ts";
 export { ENVIRONMENT_PIN_ERROR, type ReleaseSetSpec, releaseSetSpec } from "./kinds/release_set.ts";
 export type { CheckStatus, StepCheck } from "./kinds/release_set_check.ts";
 export * from "./kinds/release_set_status.ts";

@@ -1,5 +1,5 @@
 /** Runs only the roles that a test selects, in virtual time. The test takes the place of the others. @module */
-import type { SimCluster } from "../../apiserver/simcluster/mod.ts";
+import type { SimCluster } from "../../apiserver/simcluster/cluster.ts";
 import { releaseRole } from "../../controllers/release/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
 import type { KubeClient, Transport, TransportRequest } from "../../shared/kube/client/mod.ts";

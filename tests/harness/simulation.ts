@@ -13,7 +13,7 @@ import { createKubeClient, type KubeClient, type KubeObject, type Resource } fro
 import type { Role } from "../../shared/role/mod.ts";
 import { MemoryStorage, type StorageEvent } from "../../apiserver/storage/mod.ts";
 import { parseJson } from "../../shared/base/json/mod.ts";
-import { SimCluster } from "../../apiserver/simcluster/mod.ts";
+import { SimCluster } from "../../apiserver/simcluster/cluster.ts";
 import { RESTART_MODE, restartingClient, type StopController } from "./restarts.ts";
 import { BareHub } from "./bare_hub.ts";
 import type { FakeArtifacts } from "./fake_artifacts.ts";

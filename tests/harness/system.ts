@@ -10,7 +10,9 @@ import { API_VERSION, GIT_REPOSITORIES, type GitRepository } from "../../shared/
 import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
 import { type Clock, type Logger, silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { type Delays, type SimCluster, type SimClusters, startSimClusters } from "../../apiserver/simcluster/mod.ts";
+import type { Delays } from "../../apiserver/simcluster/types.ts";
+import type { SimCluster } from "../../apiserver/simcluster/cluster.ts";
+import { type SimClusters, startSimClusters } from "../../apiserver/simcluster/mod.ts";
 import { TestRepository } from "../support/sources/repository.ts";
 import { HubUser, NS } from "./hub_user.ts";
 import { useQuickGit } from "./quick_git.ts";

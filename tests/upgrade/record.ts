@@ -25,7 +25,8 @@ import {
 } from "../../shared/kube/client/mod.ts";
 import type { Storage } from "../../apiserver/storage/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { type SimCluster, startSimClusters } from "../../apiserver/simcluster/mod.ts";
+import type { SimCluster } from "../../apiserver/simcluster/cluster.ts";
+import { startSimClusters } from "../../apiserver/simcluster/mod.ts";
 import { readArchive } from "../support/sources/archive.ts";
 import { startGitHttp } from "../support/sources/git_http.ts";
 import { TestRepository } from "../support/sources/repository.ts";

@@ -77,11 +77,10 @@ export class RbacCache implements Follower {
         const subjectKey = `${scope}\0${subject}`;
         const entries = this.#bySubject.get(subjectKey);
         if (!entries) continue;
-        let index = this.#indexes.get(subjectKey);
-        if (!index) {
-          index = new RuleIndex([...entries.values()].map((entry) => this.#grant(entry)));
-          this.#indexes.set(subjectKey, index);
-        }
+        const index = this.#indexes.getOrInsertComputed(
+          subjectKey,
+          () => new RuleIndex([...entries.values()].map((entry) => this.#grant(entry))),
+        );
         yield index;
       }
     }
@@ -129,8 +128,7 @@ export class RbacCache implements Follower {
       for (const subject of binding.subjects) {
         const subjectKey = indexKey(binding, subject);
         if (subjectKey === undefined) continue;
-        let entries = this.#bySubject.get(subjectKey);
-        if (!entries) this.#bySubject.set(subjectKey, entries = new Map());
+        const entries = this.#bySubject.getOrInsertComputed(subjectKey, () => new Map());
         if (!entries.has(key)) entries.set(key, { binding, subject });
         this.#indexes.delete(subjectKey);
       }

@@ -94,8 +94,7 @@ export class RuleIndex {
       for (const group of apiGroups) {
         for (const resource of resources) {
           const buckets = getOrCreateMap(getOrCreateMap(this.#resources, verb), group);
-          let bucket = buckets.get(resource);
-          if (!bucket) buckets.set(resource, bucket = {});
+          const bucket = buckets.getOrInsert(resource, {});
           if (resourceNames.length === 0) bucket.any ??= ranked;
           for (const name of resourceNames) {
             const names = bucket.names ??= new Map();
@@ -108,7 +107,5 @@ export class RuleIndex {
 }
 
 function getOrCreateMap<V>(outer: Map<string, Map<string, V>>, key: string): Map<string, V> {
-  let map = outer.get(key);
-  if (!map) outer.set(key, map = new Map<string, V>());
-  return map;
+  return outer.getOrInsertComputed(key, () => new Map<string, V>());
 }

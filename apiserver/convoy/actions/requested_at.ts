@@ -62,7 +62,7 @@ export function requestSync(
 
 /** Passes a request's reason on to admission, which records it with the user. Call it after {@link requestSync}. */
 export function setChangeReason(release: JsonObject, reason: string | null | undefined): void {
-  if (reason) getObject(getObject(release, "metadata"), "annotations")[CHANGE_REASON] = reason;
+  if (reason) getObject(release, "metadata", "annotations")[CHANGE_REASON] = reason;
 }
 
 /** Returns the object's mutable spec, creating it if it is missing. */

@@ -52,12 +52,12 @@ export async function recordChanges(
   at: string,
 ): Promise<Change[]> {
   const isMember = request.kind === "Release" &&
-    getObject(getObject(object, "metadata"), "labels")[RELEASE_SET] !== undefined;
+    getObject(object, "metadata", "labels")[RELEASE_SET] !== undefined;
   const isSet = isMember && await isSetController(authorizer, object, request);
   if (request.kind === "Release" && !isSet) protectSetNext(object, old);
   const metadata = getObject(object, "metadata");
   const sent = getObject(metadata, "annotations");
-  const stored = getObject(getObject(old ?? {}, "metadata"), "annotations");
+  const stored = getObject(old ?? {}, "metadata", "annotations");
   const readSent = (name: string): string | undefined =>
     sent[name] === stored[name] ? undefined : getString(sent, name) || undefined;
   const causes: Cause[] = request.kind === "Release" ? listReleaseCauses(object, old, request, isSet) : [
@@ -172,11 +172,11 @@ function listReleaseCauses(
     causes.push({ trigger: state[1] });
   }
   if (action !== "Rollback" && !equalJson(spec["pin"], before["pin"])) {
-    causes.push({ trigger: spec["pin"] ? "Pin" : "Unpin", reason: getString(getObject(spec, "pin"), "reason") });
+    causes.push({ trigger: spec["pin"] ? "Pin" : "Unpin", reason: getString(spec, "pin", "reason") });
   }
 
   const isNew = (name: string): boolean => {
-    const read = (one: JsonObject): unknown => getObject(getObject(one, "metadata"), "annotations")[name];
+    const read = (one: JsonObject): unknown => getObject(one, "metadata", "annotations")[name];
     return read(object) !== undefined && read(object) !== read(old ?? {});
   };
   if (isNew(PRUNE_CONFIRMED)) causes.push({ trigger: "PruneConfirmation" });

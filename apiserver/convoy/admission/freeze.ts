@@ -179,7 +179,7 @@ function selectCoveredRender(release: JsonObject, old: JsonObject): string | und
   const active = activeRender(status)?.renderRef;
   if (!equalJson(pin, getObject(old, "spec")["pin"])) return pin ? undefined : status?.next?.renderRef ?? active;
   const readConfirmation = (object: JsonObject): JsonValue | undefined =>
-    getObject(getObject(object, "metadata"), "annotations")[PRUNE_CONFIRMED];
+    getObject(object, "metadata", "annotations")[PRUNE_CONFIRMED];
   return changesObjects(release, old) || readConfirmation(release) !== readConfirmation(old) ? active : undefined;
 }
 

@@ -5,8 +5,8 @@ import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts"
 /** Returns a text such as `removed the approval of step 2 (prod)`. The object is not validated yet. */
 export function describeGateEdits(set: JsonObject, old: JsonObject | undefined): string | undefined {
   if (!old) return undefined;
-  const before = getObject(getObject(old, "spec"), "strategy");
-  const after = getObject(getObject(set, "spec"), "strategy");
+  const before = getObject(old, "spec", "strategy");
+  const after = getObject(set, "spec", "strategy");
   const steps = objectItems(after["steps"]);
   const oldSteps = objectItems(before["steps"]);
   const edits = oldSteps.flatMap((step, i) => {

@@ -34,7 +34,7 @@ export function admitInCluster(
 }
 
 function getApprover(cluster: JsonObject): unknown {
-  return getObject(getObject(cluster, "metadata"), "annotations")[IN_CLUSTER_APPROVED_BY];
+  return getObject(cluster, "metadata", "annotations")[IN_CLUSTER_APPROVED_BY];
 }
 
 function setApprover(cluster: JsonObject, user: unknown): void {

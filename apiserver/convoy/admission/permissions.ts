@@ -1,6 +1,6 @@
 /** Requires additional permissions for fields that act with more authority than the right to write the object. @module */
 import { GROUP } from "../../../shared/api/mod.ts";
-import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
+import { getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { parseKubeMessage, StatusError } from "../../../shared/kube/client/mod.ts";
 import {
@@ -26,7 +26,7 @@ export async function requirePermissions(
   { user, resource, namespace = "" }: AdmissionRequest,
   permissions: readonly Permission[],
 ): Promise<void> {
-  const name = getString(getObject(object, "metadata"), "name");
+  const name = getString(object, "metadata", "name");
   const defaults = { group: GROUP, version: "*", resource, subresource: "", namespace, name };
   for (const { why, ...permission } of permissions) {
     try {

@@ -38,7 +38,7 @@ export class Quotas {
       );
     }
     const identify = (source: JsonObject | undefined): string | undefined =>
-      source && isSnapshot(source) ? getString(getObject(source, "spec"), "url") : undefined;
+      source && isSnapshot(source) ? getString(source, "spec", "url") : undefined;
     if (kind !== "GitRepository" || identify(object) === identify(old)) return [];
     const why = `a GitRepository with the annotation ${ORIGINAL_REPOSITORY_ANNOTATION} is exempt from maxSources, ` +
       "so only a ReleaseSet may create one, convert one or change its URL; create a GitRepository without it";
@@ -73,6 +73,6 @@ export class Quotas {
 
 /** A ReleaseSet needs a snapshot for each commit that it rolls out, so a quota would stop its existing Releases. */
 export function isSnapshot(repository: JsonObject): boolean {
-  const annotations = getObject(getObject(repository, "metadata"), "annotations");
+  const annotations = getObject(repository, "metadata", "annotations");
   return getString(annotations, ORIGINAL_REPOSITORY_ANNOTATION) !== "";
 }

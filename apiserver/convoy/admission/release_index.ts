@@ -24,7 +24,7 @@ interface IndexedRelease {
 export function toIndexedRelease(release: JsonObject, requestNamespace = ""): IndexedRelease | undefined {
   const meta = getObject(release, "metadata");
   const spec = getObject(release, "spec");
-  const cluster = getString(getObject(spec, "cluster"), "name");
+  const cluster = getString(spec, "cluster", "name");
   const { git, chart, oci } = getObject(spec, "source");
   const location = isObject(git)
     ? [`GitRepository/${getString(git, "repository")}`, getString(git, "path")]
@@ -38,7 +38,7 @@ export function toIndexedRelease(release: JsonObject, requestNamespace = ""): In
   const render = getObject(spec, "render");
   const targetNamespace = getString(render, "targetNamespace");
   const namespace = getString(meta, "namespace") || requestNamespace;
-  const namespaceOf = (field: string): string => getString(getObject(spec, field), "namespace") || namespace;
+  const namespaceOf = (field: string): string => getString(spec, field, "namespace") || namespace;
   const references = [`${namespaceOf("cluster")} Cluster/${cluster}`, `${namespaceOf("source")} ${location[0]}`];
   const isDeclaredChart = isObject(chart) || render["type"] === "Helm" || isObject(render["helm"]);
   return {
@@ -46,7 +46,7 @@ export function toIndexedRelease(release: JsonObject, requestNamespace = ""): In
     name: getString(meta, "name"),
     references,
     overlapKey: JSON.stringify([references, path, targetNamespace]),
-    releaseName: getString(getObject(render, "helm"), "releaseName") || getString(meta, "name"),
+    releaseName: getString(render, "helm", "releaseName") || getString(meta, "name"),
     isChart: isDeclaredChart || isObject(objectItems(getObject(release, "status")["renders"]).at(-1)?.["chart"]),
     isDeclaredChart,
     generation: String(meta["generation"]),
@@ -125,9 +125,7 @@ function nameFrom(reference: string, { namespace, name }: IndexedRelease): strin
 }
 
 function add(names: Names, key: string, name: string): void {
-  const set = names.get(key);
-  if (set) set.add(name);
-  else names.set(key, new Set([name]));
+  names.getOrInsertComputed(key, () => new Set()).add(name);
 }
 
 function drop(names: Names, key: string, name: string): void {

@@ -58,7 +58,7 @@ function listSecrets(kind: string, spec: JsonObject): Map<string, string> {
   };
   if (kind === "Release") addRelease(spec, "spec");
   else if (kind === "ReleaseSet") {
-    addRelease(getObject(getObject(spec, "template"), "spec"), "spec.template.spec");
+    addRelease(getObject(spec, "template", "spec"), "spec.template.spec");
     objectItems(spec["overrides"]).forEach(({ spec, configMap }, i) => {
       if (isObject(spec)) addRelease(spec, `spec.overrides[${i}].spec`);
       if (isObject(configMap) && configMap["as"] !== "HelmValues") found.set("", `spec.overrides[${i}].configMap`);

@@ -6,7 +6,7 @@ export function listCheckSecrets(spec: JsonObject): { check: JsonObject; name: s
   return objectItems(getObject(spec, "strategy")["steps"]).flatMap((step, i) =>
     objectItems(step["checks"]).flatMap((check, j) =>
       ["prometheus", "http"].flatMap((type) => {
-        const name = getString(getObject(getObject(check, type), "secretRef"), "name");
+        const name = getString(check, type, "secretRef", "name");
         return name ? { check, name, field: `spec.strategy.steps[${i}].checks[${j}].${type}.secretRef` } : [];
       })
     )

@@ -22,7 +22,7 @@ export async function checkSetMember(
   old: JsonObject,
   { fieldManager, namespace, resource }: AdmissionRequest,
 ): Promise<void> {
-  const getLabels = (object: JsonObject) => getObject(getObject(object, "metadata"), "labels");
+  const getLabels = (object: JsonObject) => getObject(object, "metadata", "labels");
   const labels = getLabels(release);
   const set = getString(labels, RELEASE_SET);
   if (!set || set !== getLabels(old)[RELEASE_SET] || fieldManager === SET_MANAGER) return;
@@ -31,11 +31,11 @@ export async function checkSetMember(
   const changed = SET_FIELDS.filter(([field, unset]) => (spec[field] ?? unset) !== (before[field] ?? unset));
   if (changed.length === 0 || !await hasSet(storage, `/${GROUP}/releasesets/${namespace}/`, set)) return;
   const item = getString(labels, SET_ITEM);
-  const cluster = getString(getObject(spec, "cluster"), "name");
+  const cluster = getString(spec, "cluster", "name");
   const values = changed.map(([field, unset]) => `${field}: ${spec[field] ?? unset}`).join(", ");
   throw forbidden(
     { group: GROUP, resource },
-    getString(getObject(release, "metadata"), "name"),
+    getString(release, "metadata", "name"),
     `ReleaseSet ${set} manages ${changed.map(([field]) => `spec.${field}`).join(" and ")} of this Release. ` +
       "Change the set's template, or append this entry to its spec.overrides: " +
       `{clusters: {names: [${cluster}]}, ${item ? `items: [${item}], ` : ""}spec: {${values}}}. ` +

@@ -1,6 +1,6 @@
 /** Rejects a source whose URL names a host that its namespace may not use. @module */
 import { GROUP } from "../../../shared/api/mod.ts";
-import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
+import { getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { HostDeniedError } from "../../../shared/base/net/mod.ts";
 import { findQuota, type NamespaceLimits } from "../../../shared/role/mod.ts";
@@ -17,7 +17,7 @@ export function checkSourceHost(
   old: JsonObject | undefined,
   { kind, resource, namespace = "" }: AdmissionRequest,
 ): void {
-  const getUrl = (source: JsonObject): string => getString(getObject(source, "spec"), "url");
+  const getUrl = (source: JsonObject): string => getString(source, "spec", "url");
   const text = getUrl(object);
   // A snapshot copies the URL of an existing source, and reports a denial in its own status.
   if (findQuota(kind)?.name !== "maxSources" || old && getUrl(old) === text || isSnapshot(object)) return;
@@ -27,7 +27,7 @@ export function checkSourceHost(
     if (host) limits?.getHostPolicy(namespace)?.checkHost(host);
   } catch (error) {
     if (!(error instanceof HostDeniedError)) throw error;
-    const name = getString(getObject(object, "metadata"), "name");
+    const name = getString(object, "metadata", "name");
     throw forbidden({ group: GROUP, resource }, name, `spec.url: ${error.message}`);
   }
 }

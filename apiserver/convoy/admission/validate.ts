@@ -105,7 +105,7 @@ function checkObserveOnly(object: JsonObject, old: JsonObject | undefined): Fiel
 
 /** The Releases of a set cannot change their Cluster. */
 function checkClusterNamespace(object: JsonObject, old: JsonObject | undefined): FieldError[] {
-  const get = (set: JsonObject) => getObject(getObject(set, "spec"), "clusters")["namespace"] ?? "";
+  const get = (set: JsonObject) => getObject(set, "spec", "clusters")["namespace"] ?? "";
   if (!old || get(old) === get(object)) return [];
   return [invalid("spec.clusters.namespace", get(object), "cannot change: create another ReleaseSet")];
 }

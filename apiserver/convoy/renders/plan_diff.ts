@@ -77,10 +77,12 @@ async function restrictToUser(report: PlanReport, authorizer: Authorizer, user: 
   const decisions = new Map<string, Promise<boolean>>();
   function mayDiff(resource: string, namespace = "", name = ""): Promise<boolean> {
     const key = `${resource}/${namespace}/${name}`;
-    const decision = decisions.get(key) ?? authorize(authorizer, user, { ...request, resource, namespace, name })
-      .then(() => true, (error) => hasReason(error, "Forbidden") ? false : Promise.reject(error));
-    decisions.set(key, decision);
-    return decision;
+    return decisions.getOrInsertComputed(
+      key,
+      () =>
+        authorize(authorizer, user, { ...request, resource, namespace, name })
+          .then(() => true, (error) => hasReason(error, "Forbidden") ? false : Promise.reject(error)),
+    );
   }
   const readable = new Set<string>();
   await forEachLimit(listSubjects(report), async (subject) => {

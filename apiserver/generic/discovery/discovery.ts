@@ -20,13 +20,10 @@ interface Group {
 function listGroups(registry: Registry): Group[] {
   const groups = new Map<string, Group>();
   for (const kind of registry.all()) {
-    const group = groups.get(kind.def.group) ?? { name: kind.def.group, versions: new Map() };
-    groups.set(kind.def.group, group);
+    const group = groups.getOrInsertComputed(kind.def.group, () => ({ name: kind.def.group, versions: new Map() }));
     for (const version of kind.versions.values()) {
       if (!version.def.served) continue;
-      const list = group.versions.get(version.def.name) ?? [];
-      list.push({ kind, version });
-      group.versions.set(version.def.name, list);
+      group.versions.getOrInsert(version.def.name, []).push({ kind, version });
     }
   }
   for (const group of groups.values()) {

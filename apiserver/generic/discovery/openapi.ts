@@ -91,9 +91,7 @@ export class OpenApi {
       for (const version of kind.versions.values()) {
         if (!version.def.served) continue;
         const path = kind.def.group === "" ? `api/${version.def.name}` : `apis/${version.apiVersion}`;
-        const list = map.get(path) ?? [];
-        list.push({ kind, version });
-        map.set(path, list);
+        map.getOrInsert(path, []).push({ kind, version });
       }
     }
     return map;

@@ -111,8 +111,7 @@ export class GarbageCollector {
     if (owners.length === 0) this.#owners.delete(key);
     else this.#owners.set(key, owners);
     for (const { uid } of owners) {
-      const set = this.#dependents.get(uid) ?? new Set();
-      this.#dependents.set(uid, set);
+      const set = this.#dependents.getOrInsertComputed(uid, () => new Set());
       set.add(key);
     }
   }

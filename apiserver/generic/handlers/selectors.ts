@@ -68,8 +68,7 @@ const valueSets = new WeakMap<Requirement, ReadonlySet<string>>();
 
 function includesValue(r: Requirement, value: string): boolean {
   if (r.values.length < 10) return r.values.includes(value);
-  let set = valueSets.get(r);
-  if (!set) valueSets.set(r, set = new Set(r.values));
+  const set = valueSets.getOrInsertComputed(r, () => new Set(r.values));
   return set.has(value);
 }
 

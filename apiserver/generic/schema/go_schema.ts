@@ -6,7 +6,5 @@ const nodes = new WeakMap<KindVersion, SchemaNode>();
 
 /** Returns the root schema node of a built-in kind. The result is cached per version. */
 export function getGoSchema(kind: KindDefinition, version: KindVersion): SchemaNode {
-  let node = nodes.get(version);
-  if (!node) nodes.set(version, node = compileNestedSchema(version.schema, kind.definitions));
-  return node;
+  return nodes.getOrInsertComputed(version, () => compileNestedSchema(version.schema, kind.definitions));
 }

@@ -118,7 +118,7 @@ async function syncReplicaSets(object: JsonObject, rollout: Rollout, ctx: SimCon
   if (!rollout.complete) return;
   const old = owned.filter((s) => getName(s) !== currentName);
   const limit = getNumber(spec, "revisionHistoryLimit", 10);
-  const createdAt = (set: JsonObject) => getString(getObject(set, "metadata"), "creationTimestamp");
+  const createdAt = (set: JsonObject) => getString(set, "metadata", "creationTimestamp");
   old.sort((a, b) => createdAt(a) < createdAt(b) ? -1 : 1);
   for (const [i, set] of old.entries()) {
     if (i < old.length - limit) await ctx.store.remove(RESOURCES.ReplicaSet, getNamespace(set), getName(set));

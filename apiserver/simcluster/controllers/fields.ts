@@ -11,14 +11,14 @@ export function getNumber(object: JsonObject, field: string, fallback = 0): numb
   return typeof value === "number" ? value : fallback;
 }
 
-export const getName = (object: JsonObject): string => getString(getObject(object, "metadata"), "name");
+export const getName = (object: JsonObject): string => getString(object, "metadata", "name");
 /** Returns `metadata.namespace`, or an empty string for a cluster-scoped object. */
-export const getNamespace = (object: JsonObject): string => getString(getObject(object, "metadata"), "namespace");
-export const getUid = (object: JsonObject): string => getString(getObject(object, "metadata"), "uid");
+export const getNamespace = (object: JsonObject): string => getString(object, "metadata", "namespace");
+export const getUid = (object: JsonObject): string => getString(object, "metadata", "uid");
 export const getGeneration = (owner: JsonObject): number => getNumber(getObject(owner, "metadata"), "generation");
 
 export function getControllerRef(object: JsonObject): { kind: string; name: string; uid: string } | undefined {
-  const ref = getItems(getObject(object, "metadata"), "ownerReferences").find((owner) => owner["controller"] === true);
+  const ref = getItems(object, "metadata", "ownerReferences").find((owner) => owner["controller"] === true);
   return ref && { kind: getString(ref, "kind"), name: getString(ref, "name"), uid: getString(ref, "uid") };
 }
 

@@ -35,10 +35,10 @@ export const jobs: SimController = {
     const parallelism = Math.min(getNumber(spec, "parallelism", 1), completions);
     const startTime = getString(before, "startTime") || rfc3339(now);
     // startTime is truncated to seconds, so the exact end time is cached in memory.
-    const rollout = ctx.rollouts.get(getUid(object)) ?? createTimedRollout(
-      (getString(before, "startTime") ? Date.parse(startTime) : now) + delays.job,
-    );
-    ctx.rollouts.set(getUid(object), rollout);
+    const rollout = ctx.rollouts.getOrInsertComputed(getUid(object), () =>
+      createTimedRollout(
+        (getString(before, "startTime") ? Date.parse(startTime) : now) + delays.job,
+      ));
     const crash = ctx.faults.crashes("Job", getNamespace(object), getName(object)) ||
       hasBrokenImage(getObject(spec, "template"));
     if (ctx.children) {

@@ -23,7 +23,7 @@ async function assignAddress(
   resource: SimController["resource"],
 ): Promise<number | undefined> {
   const status = getObject(object, "status");
-  if (getItems(getObject(status, "loadBalancer"), "ingress").length > 0) return undefined;
+  if (getItems(status, "loadBalancer", "ingress").length > 0) return undefined;
   const key = getUid(object);
   const known = ctx.rollouts.get(key);
   const readyAt = known?.readyAt ?? ctx.now + ctx.delays.address;
@@ -43,11 +43,11 @@ async function assignAddress(
 export const services: SimController = {
   resource: RESOURCES.Service,
   async reconcile(object, ctx) {
-    if (getString(getObject(object, "spec"), "type") === "LoadBalancer") {
+    if (getString(object, "spec", "type") === "LoadBalancer") {
       return assignAddress(object, ctx, RESOURCES.Service);
     }
     const status = getObject(object, "status");
-    if (getItems(getObject(status, "loadBalancer"), "ingress").length > 0) {
+    if (getItems(status, "loadBalancer", "ingress").length > 0) {
       await ctx.store.writeStatus(RESOURCES.Service, object, { ...status, loadBalancer: {} });
     }
     return undefined;

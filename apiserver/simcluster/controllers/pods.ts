@@ -21,7 +21,7 @@ import { getClaimNames } from "./volumes.ts";
 export const pods: SimController = {
   resource: RESOURCES.Pod,
   async reconcile(object, ctx) {
-    const phase = getString(getObject(object, "status"), "phase");
+    const phase = getString(object, "status", "phase");
     if (phase === "Succeeded" || phase === "Failed") return undefined;
     const spec = getObject(object, "spec");
     if (!getString(spec, "nodeName")) {
@@ -39,7 +39,7 @@ export const pods: SimController = {
     const crash = hasBrokenImage({ spec }) ||
       (owner !== undefined && ctx.faults.crashes(owner.kind, getNamespace(object), owner.name)) ||
       ctx.faults.crashes("Pod", getNamespace(object), getName(object));
-    const created = Date.parse(getString(getObject(object, "metadata"), "creationTimestamp"));
+    const created = Date.parse(getString(object, "metadata", "creationTimestamp"));
     const { startMs = ctx.delays.ready, cycle } = readBehavior(spec);
     const readyAt = created + startMs;
     const writeState = (state: PodState) => ctx.store.writeStatus(RESOURCES.Pod, object, podStatus(object, state, ctx));
@@ -118,7 +118,7 @@ function reportToWorkload(pod: JsonObject, owner: Owner, state: PodState | "dele
 }
 
 export const isReady = (pod: JsonObject) =>
-  getItems(getObject(pod, "status"), "conditions").some((c) => c["type"] === "Ready" && c["status"] === "True");
+  getItems(pod, "status", "conditions").some((c) => c["type"] === "Ready" && c["status"] === "True");
 
 const getEventName = (pod: JsonObject): string => `backoff.${getUid(pod)}`;
 
@@ -183,10 +183,10 @@ function podStatus(object: JsonObject, state: PodState, ctx: SimContext): JsonOb
   const number = uidToNumber(object);
   const podIP = `10.244.${(number >> 8) & 255}.${number & 255}`;
   const pending = state === "starting" || state === "pull";
-  const containers = getItems(getObject(object, "spec"), "containers").map((c) => {
+  const containers = getItems(object, "spec", "containers").map((c) => {
     const previous = getItems(before, "containerStatuses").find((s) => getString(s, "name") === getString(c, "name")) ??
       {};
-    const crashedAt = getString(getObject(previous, "lastState", "terminated"), "finishedAt") || rfc3339(ctx.now);
+    const crashedAt = getString(previous, "lastState", "terminated", "finishedAt") || rfc3339(ctx.now);
     return {
       name: getString(c, "name"),
       image: getString(c, "image"),
@@ -221,7 +221,7 @@ function podStatus(object: JsonObject, state: PodState, ctx: SimContext): JsonOb
 function buildContainerState(state: PodState, before: JsonObject, time: string): JsonObject {
   switch (state) {
     case "ready":
-      return { running: { startedAt: getString(getObject(before, "running"), "startedAt") || time } };
+      return { running: { startedAt: getString(before, "running", "startedAt") || time } };
     case "starting":
       return { waiting: { reason: "ContainerCreating" } };
     case "pull":
@@ -233,8 +233,8 @@ function buildContainerState(state: PodState, before: JsonObject, time: string):
         terminated: {
           exitCode: 0,
           reason: "Completed",
-          startedAt: getString(getObject(before, "running"), "startedAt") || time,
-          finishedAt: getString(getObject(before, "terminated"), "finishedAt") || time,
+          startedAt: getString(before, "running", "startedAt") || time,
+          finishedAt: getString(before, "terminated", "finishedAt") || time,
         },
       };
   }

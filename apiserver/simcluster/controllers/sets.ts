@@ -122,7 +122,7 @@ async function syncOrdinals(
     labels["controller-revision-hash"] = revision;
     labels["statefulset.kubernetes.io/pod-name"] = name;
     labels["apps.kubernetes.io/pod-index"] = name.slice(name.lastIndexOf("-") + 1);
-    const volumes = getItems(getObject(pod, "spec"), "volumes");
+    const volumes = getItems(pod, "spec", "volumes");
     for (const claim of claims) {
       volumes.push({ name: getName(claim), persistentVolumeClaim: { claimName: `${getName(claim)}-${name}` } });
     }
@@ -159,7 +159,7 @@ export const daemonSets: SimController = {
     });
     if (ctx.children) {
       const names = nodes.map((n) => `${getName(object)}-${hashSuffix([getUid(object), getName(n)], 5)}`);
-      const isOnDelete = getString(getObject(spec, "updateStrategy"), "type") === "OnDelete";
+      const isOnDelete = getString(spec, "updateStrategy", "type") === "OnDelete";
       if (!rollout.crash && !isOnDelete) await removeOutdatedPods(object, rollout.hash, ctx);
       await syncPods(object, template, names, ctx, (pod, name) => {
         getObject(pod, "metadata", "labels")["controller-revision-hash"] = rollout.hash;

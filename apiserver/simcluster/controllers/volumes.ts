@@ -20,7 +20,7 @@ export const claims: SimController = {
       }
       return undefined;
     }
-    if (getString(getObject(object, "status"), "phase") === "Bound") return undefined;
+    if (getString(object, "status", "phase") === "Bound") return undefined;
     const spec = getObject(object, "spec");
     const volumeName = getString(spec, "volumeName");
     if (volumeName) {
@@ -56,9 +56,9 @@ export const claims: SimController = {
     return undefined;
   },
   async onDelete(object, ctx) {
-    const name = getString(getObject(object, "spec"), "volumeName");
+    const name = getString(object, "spec", "volumeName");
     const volume = name ? await ctx.store.get(RESOURCES.PersistentVolume, "", name) : undefined;
-    if (volume && getString(getObject(volume, "spec"), "persistentVolumeReclaimPolicy") === "Delete") {
+    if (volume && getString(volume, "spec", "persistentVolumeReclaimPolicy") === "Delete") {
       await ctx.store.remove(RESOURCES.PersistentVolume, "", name);
     }
   },
@@ -81,7 +81,7 @@ async function findStorageClass(claim: JsonObject, ctx: SimContext): Promise<Jso
   const name = getObject(claim, "spec")["storageClassName"];
   if (typeof name === "string") return name ? await ctx.store.get(RESOURCES.StorageClass, "", name) : undefined;
   const all = await ctx.store.list(RESOURCES.StorageClass);
-  return all.find((c) => getString(getObject(c, "metadata", "annotations"), DEFAULT_CLASS) === "true");
+  return all.find((c) => getString(c, "metadata", "annotations", DEFAULT_CLASS) === "true");
 }
 
 async function hasConsumer(claim: JsonObject, ctx: SimContext): Promise<boolean> {
@@ -90,9 +90,9 @@ async function hasConsumer(claim: JsonObject, ctx: SimContext): Promise<boolean>
 }
 
 export function getClaimNames(pod: JsonObject): string[] {
-  return getItems(getObject(pod, "spec"), "volumes").map((v) =>
-    getString(getObject(v, "persistentVolumeClaim"), "claimName")
-  ).filter((n) => n);
+  return getItems(pod, "spec", "volumes").map((v) => getString(v, "persistentVolumeClaim", "claimName")).filter((n) =>
+    n
+  );
 }
 
 function buildVolume(claim: JsonObject, storageClass: JsonObject, name: string): JsonObject {
@@ -146,7 +146,7 @@ export const storageClasses: SimController = {
   resource: RESOURCES.StorageClass,
   async reconcile(_object, ctx) {
     for (const claim of await ctx.store.list(RESOURCES.PersistentVolumeClaim)) {
-      if (getString(getObject(claim, "status"), "phase") !== "Bound") {
+      if (getString(claim, "status", "phase") !== "Bound") {
         ctx.enqueue(RESOURCES.PersistentVolumeClaim, getNamespace(claim), getName(claim));
       }
     }

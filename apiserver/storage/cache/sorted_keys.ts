@@ -3,6 +3,7 @@
  * @module
  */
 import { compareKeys, lowerBound, prefixEnd } from "../keys.ts";
+import { partitionPoint } from "../../../shared/base/runtime/mod.ts";
 
 /** A chunk that grows beyond this number of keys is split in half. */
 const MAX_CHUNK_SIZE = 512;
@@ -81,13 +82,6 @@ export class SortedKeys {
 
   /** Returns the index of the first chunk whose last key is at least `key`, or the chunk count if there is none. */
   #findChunk(key: string): number {
-    let low = 0;
-    let high = this.#chunks.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (compareKeys(this.#chunks[middle]!.at(-1)!, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#chunks, (chunk) => compareKeys(chunk.at(-1)!, key) < 0);
   }
 }

@@ -15,6 +15,7 @@ import {
 import { compareKeys } from "../keys.ts";
 import { createEvent, WatchHub } from "../watch_hub.ts";
 import { SortedKeys } from "./sorted_keys.ts";
+import { partitionPoint } from "../../../shared/base/runtime/mod.ts";
 
 /** Limits the history of the cache. Old changes are dropped when either limit is exceeded. */
 export interface CacheLimits {
@@ -280,14 +281,7 @@ export class WatchCache {
 
   /** Returns the index of the first change after `revision`. */
   #indexAfter(revision: number): number {
-    let low = 0;
-    let high = this.#history.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.#history[middle]!.event.revision <= revision) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#history, ({ event }) => event.revision <= revision);
   }
 
   *#replayEvents(prefix: string, from: number): Generator<StorageEvent> {

@@ -225,7 +225,7 @@ export class Discovery {
       // A patch fails if it is remote, or if its target is in a remote resource.
       const skipped = [...this.folders.readReferences(folder).absent];
       if (skipped.length === 0 || !skipped.every(isRemote)) return error;
-      return { objects: await this.#readUnbuilt(folder), skipped, isEncrypted: false };
+      return { objects: await this.#readUnbuilt(folder), skipped };
     });
     this.#builds.set(key, result);
     return result;

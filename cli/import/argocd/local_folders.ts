@@ -98,9 +98,7 @@ export class LocalFolders {
 
   /** Whether rendering a file or folder may produce Applications, ApplicationSets or AppProjects. It builds nothing. */
   mayHoldApplications(path: string): boolean {
-    let result = this.#declarations.get(path);
-    if (result === undefined) this.#declarations.set(path, result = this.#search(path));
-    return result;
+    return this.#declarations.getOrInsertComputed(path, () => this.#search(path));
   }
 
   /** Returns the manifests and templates that a folder may render. It builds nothing. */

@@ -12,10 +12,8 @@ const cache = new WeakMap<AbortSignal, Map<string, Promise<LivePolicies>>>();
 
 /** Uses the Cluster's own credentials, so the result must not be shown. Sends at most four requests. */
 export function readLivePolicies({ target, signal }: Uses<"target" | "signal">): Promise<LivePolicies> {
-  const byCluster = cache.get(signal) ?? new Map<string, Promise<LivePolicies>>();
-  cache.set(signal, byCluster);
-  if (!byCluster.has(target.key)) byCluster.set(target.key, listPolicies(unconfined(target), signal));
-  return byCluster.get(target.key)!;
+  const byCluster = cache.getOrInsertComputed(signal, () => new Map<string, Promise<LivePolicies>>());
+  return byCluster.getOrInsertComputed(target.key, () => listPolicies(unconfined(target), signal));
 }
 
 async function listPolicies(target: Target, signal: AbortSignal): Promise<LivePolicies> {

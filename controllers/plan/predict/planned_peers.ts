@@ -32,8 +32,7 @@ export function recordBase({ shown, real }: BaseRender): void {
 
 export function listPeerChanges(peers: readonly PlannedPeer[]): Edit[] {
   return peers.flatMap((peer) => {
-    if (!edits.has(peer)) edits.set(peer, listPeerEdits(peer));
-    return edits.get(peer)!;
+    return edits.getOrInsertComputed(peer, () => listPeerEdits(peer));
   });
 }
 

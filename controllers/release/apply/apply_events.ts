@@ -24,8 +24,7 @@ export class ApplyEvents {
   add(item: ApplyItem, outcome: AcceptedOutcome): void {
     const { adopted, recreated, skipped, takenOver = [], removedFields = [], warnings = [] } = outcome;
     const record = (type: EventType, reason: EventReason, prefix: string, details: readonly string[] = []): void => {
-      const topic = this.#topics.get(prefix) ?? { type, reason, objects: [] };
-      this.#topics.set(prefix, topic);
+      const topic = this.#topics.getOrInsertComputed(prefix, () => ({ type, reason, objects: [] }));
       const detail = details.join(", ").slice(0, MAX_DETAIL);
       topic.objects.push(formatObjectRef(item) + (detail && `: ${detail}`));
     };

@@ -40,8 +40,7 @@ export function findWatched(target: Target, item: ApplyItem): { object: Unstruct
 export function watchAfterBurst(target: Target, { resource }: ApplyItem, now: number): void {
   if (!resource) return;
   const shared = unconfined(target);
-  const byKind = bursts.get(shared) ?? new Map();
-  bursts.set(shared, byKind);
+  const byKind = bursts.getOrInsertComputed(shared, () => new Map());
   const id = `${resource.group}/${resource.version}/${resource.plural}`;
   let burst = byKind.get(id);
   if (!burst || now - burst.since > BURST_WINDOW_MS) byKind.set(id, burst = { since: now, reads: 0 });

@@ -73,8 +73,10 @@ export function computeWaves(
 ): Wave[] {
   const waves = new Map<number, Wave>();
   for (const entry of entries) {
-    let wave = waves.get(entry.wave);
-    if (!wave) waves.set(entry.wave, wave = { wave: entry.wave, objects: 0, applied: 0, healthy: 0 });
+    const wave = waves.getOrInsertComputed(
+      entry.wave,
+      () => ({ wave: entry.wave, objects: 0, applied: 0, healthy: 0 }),
+    );
     wave.objects++;
     if (entry.applied) wave.applied++;
     if (isHealthyOrSuspended(entry.state)) wave.healthy++;

@@ -112,10 +112,10 @@ export class Evaluation {
   #expandQuery(cluster: Cluster): string {
     const { query } = this.#settings.check.prometheus!;
     if (!hasExpression(query)) return query;
-    if (!this.#queries.has(cluster)) {
-      this.#queries.set(cluster, expandQuery(query, readClusterFacts(this.deps.namespace, cluster)));
-    }
-    return this.#queries.get(cluster)!;
+    return this.#queries.getOrInsertComputed(
+      cluster,
+      () => expandQuery(query, readClusterFacts(this.deps.namespace, cluster)),
+    );
   }
 
   #createProbe(query: string | undefined, getTarget: () => CheckTarget): Probe {

@@ -58,8 +58,7 @@ export async function pinDependencies(
   contents: readonly ReleaseContent[],
   sourcePins: SourcePins,
 ): Promise<DependencyPins> {
-  const cache = caches.get(deps.artifacts) ?? new MissingDependencyCache(deps.artifacts);
-  caches.set(deps.artifacts, cache);
+  const cache = caches.getOrInsertComputed(deps.artifacts, () => new MissingDependencyCache(deps.artifacts));
   const pins = new Map<string, SourcePin | SourceProblem>();
   const result: DependencyPins & { pins: typeof pins } = { pins, artifacts: [] };
   for (const [key, content] of new Map(contents.map((content) => [dependenciesPinKey(content), content]))) {

@@ -62,8 +62,7 @@ export class ReferenceStore {
     const objects = encodePinnedReferences({ salt: this.#salt!, entries });
     const label = setLabel(this.setName);
     const holder = { namespace: this.namespace, name: `releaseset/${label}` };
-    const name = this.#names.get(entries) ?? computeRenderRef(holder, objects);
-    this.#names.set(entries, name);
+    const name = this.#names.getOrInsertComputed(entries, () => computeRenderRef(holder, objects));
     if (!this.#stored.get(name)?.includes(name)) {
       this.#stored.set(name, await putSharedRender(deps.client, holder, { [REFERENCES_OF]: label }, objects));
     }

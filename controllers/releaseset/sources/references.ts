@@ -36,12 +36,10 @@ export async function pinReferences(
   objects: DataObjects,
   signal: AbortSignal,
 ): Promise<Map<string, SourcePin | SourceProblem>> {
-  const cache = selected.get(objects) ?? new Map<string, Entries | SourceProblem>();
-  selected.set(objects, cache);
+  const cache = selected.getOrInsertComputed(objects, () => new Map<string, Entries | SourceProblem>());
   const pins = new Map<string, SourcePin | SourceProblem>();
   for (const [key, references] of groups) {
-    const data = cache.get(key) ?? selectData(namespace, references, objects);
-    cache.set(key, data);
+    const data = cache.getOrInsertComputed(key, () => selectData(namespace, references, objects));
     const store = deps.sourceCache.references;
     const isManaged = references.map((from) => objects.get(objectId(from))).some((object) =>
       object && getOwner(object)

@@ -11,13 +11,11 @@ export {
 export { getHostLimit, limitHosts, withHostLimit } from "./host_limits.ts";
 export { connectionFailure } from "./connection_failure.ts";
 export { requestedAt, watchFetchRequests } from "./fetch_requests.ts";
-export type { ArtifactEntry, Registry } from "./registry_cache.ts";
+export type { ArtifactEntry } from "./registry_cache.ts";
 export {
   type FetchedArtifact,
   type ImageSelector,
   type PreviousArtifact,
-  type RegistryDeps,
-  RegistryReconciler,
   type RegistrySession,
   type SourceDeps,
   toStatusFields,

@@ -17,8 +17,7 @@ export function createImageSelector(
       const message = "Cannot fetch: the fetch took longer than spec.timeout; increase it or check the network";
       throw signal.aborted ? new SourceFailure("Timeout", message) : error;
     };
-    if (!results.has(key)) results.set(key, request().catch(reportAbort));
-    return results.get(key) as Promise<T>;
+    return results.getOrInsertComputed(key, () => request().catch(reportAbort)) as Promise<T>;
   };
   const resolve = (repository: string, tag: string, signal: AbortSignal): Promise<string> =>
     once(`${repository}:${tag}`, signal, () => client.resolve(repository, tag, signal));

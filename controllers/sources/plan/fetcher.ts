@@ -174,8 +174,7 @@ export class PlanFetcher {
 
   #once<T>(key: unknown[], run: () => Promise<T>): Promise<T> {
     const id = sha256(canonicalJson(key.map((part) => part ?? null)));
-    if (!this.#results.has(id)) this.#results.set(id, run());
-    return this.#results.get(id) as Promise<T>;
+    return this.#results.getOrInsertComputed(id, run) as Promise<T>;
   }
 }
 

@@ -157,11 +157,10 @@ export class Causes {
 
   #pollerDeps(key: string, target: Target): PollerDeps {
     const { clock, logger, enqueue } = this.#deps;
-    const cluster = this.#clusters.get(unconfined(target)) ?? {
+    const cluster = this.#clusters.getOrInsertComputed(unconfined(target), () => ({
       limiters: [new RateLimiter(CLUSTER_RATE, BURST, clock), this.#limiter],
       slots: new Semaphore(CLUSTER_CONCURRENCY),
-    };
-    this.#clusters.set(unconfined(target), cluster);
+    }));
     return {
       ...cluster,
       client: target.client,

@@ -40,8 +40,7 @@ export class Expander {
   }
 
   define(name: "cluster" | "item" | "vars", value: JsonObject): this {
-    let converted = celValues.get(value);
-    if (!converted) celValues.set(value, converted = toCel(value));
+    const converted = celValues.getOrInsertComputed(value, () => toCel(value));
     this.#variables[name] = converted;
     return this;
   }

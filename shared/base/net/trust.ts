@@ -26,16 +26,12 @@ export function systemRoots(env: Environment = process.env, more?: { files: Path
   const files = [env.SSL_CERT_FILE, env.DENO_CERT, ...more?.files ?? []];
   const directories = [...env.SSL_CERT_DIR?.split(delimiter) ?? DEFAULT_DIRECTORIES, ...more?.directories ?? []];
   const key = JSON.stringify([files, directories].map((paths) => [...new Set(paths.filter(Boolean))]));
-  let bundle = cache.get(key);
-  if (bundle === undefined) {
-    bundle = validCertificates([
+  return cache.getOrInsertComputed(key, () =>
+    validCertificates([
       ...readFiles(files, directories),
       ...orEmpty(() => tls.getCACertificates("system")),
       ...orEmpty(() => tls.getCACertificates("default")),
-    ]);
-    cache.set(key, bundle);
-  }
-  return bundle;
+    ]));
 }
 
 /** Returns the reason why SSL_CERT_FILE adds no certificate to {@link systemRoots}, if it is set and adds none. */

@@ -18,3 +18,4 @@ export { type CpuTime, cpuTimeBetween, readCpuTime } from "./cpu_time.ts";
 export { canOpenFiles, isOutOfFiles, logFileShortages, OUT_OF_FILES, raiseOpenFileLimit } from "./open_files.ts";
 export { startListening } from "./start_listening.ts";
 export { findImportProblem, importLazily } from "./import_lazily.ts";
+export { partitionPoint } from "./partition_point.ts";

@@ -78,9 +78,7 @@ export type ApplyOutcome =
 const locks = new WeakMap<Target, KeyLock>();
 
 function getLock(target: Target): KeyLock {
-  let lock = locks.get(target);
-  if (!lock) locks.set(target, lock = new KeyLock());
-  return lock;
+  return locks.getOrInsertComputed(target, () => new KeyLock());
 }
 
 /**

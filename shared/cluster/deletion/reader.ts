@@ -150,7 +150,6 @@ export class ClusterReader {
   }
 
   #once<T>(key: string, read: () => Promise<T>): Promise<T> {
-    if (!this.#responses.has(key)) this.#responses.set(key, read());
-    return this.#responses.get(key) as Promise<T>;
+    return this.#responses.getOrInsertComputed(key, read) as Promise<T>;
   }
 }

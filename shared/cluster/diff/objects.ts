@@ -1,6 +1,7 @@
 import { equalJson } from "../../base/json/mod.ts";
-import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
 import type { Mask, MaskObject } from "../../masking/mod.ts";
+import { toEntryKey } from "../../status/inventory/mod.ts";
 
 /** Both versions of a changed object. Secret values are masked, so they are safe to display. */
 export interface ObjectChange {
@@ -32,20 +33,16 @@ export function compareObjects(from: readonly Unstructured[], to: readonly Unstr
 function indexByIdentity(objects: readonly Unstructured[]): Map<string, Unstructured> {
   const all = new Map<string, Unstructured>();
   for (const object of objects) {
-    let id = formatObjectPath(identify(object));
+    let id = formatObjectPath(toEntryKey(object));
     while (all.has(id)) id += "/";
     all.set(id, object);
   }
   return all;
 }
 
-function identify({ apiVersion, kind, metadata: { namespace = "", name } }: Unstructured): ObjectChange {
-  return { group: parseApiVersion(apiVersion).group, kind, namespace, name };
-}
-
 function createChange(from: Unstructured | undefined, to: Unstructured | undefined, mask: MaskObject): ObjectChange {
   return {
-    ...identify((to ?? from)!),
+    ...toEntryKey((to ?? from)!),
     ...(from ? { from: mask(from, to, "before") } : {}),
     ...(to ? { to: mask(to, from, "after") } : {}),
   };

@@ -4,7 +4,7 @@
  * @module
  */
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
-import { getField } from "../../base/json_fields/mod.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
 import { advance, covers, formatPath, listKeys, type Pattern, type Step } from "./path.ts";
 
 interface DiffOptions {
@@ -57,8 +57,7 @@ function stripServerFields(object: JsonObject): JsonObject {
 
 /** Returns the `fieldsV1` tree of each `managedFields` entry. */
 function getFieldTrees(object: JsonObject): JsonObject[] {
-  const entries = isObject(object.metadata) ? object.metadata.managedFields : undefined;
-  return Array.isArray(entries) ? entries.flatMap((e) => isObject(e) && isObject(e.fieldsV1) ? [e.fieldsV1] : []) : [];
+  return getItems(object, "metadata", "managedFields").map(({ fieldsV1 }) => fieldsV1).filter(isObject);
 }
 
 function getSubtrees(fields: readonly JsonObject[], key: string): JsonObject[] {

@@ -1,5 +1,5 @@
 /** Assesses the health of one live object, and holds the table of built-in rules. @module */
-import { getField, getString } from "../../base/json_fields/mod.ts";
+import { asStrings, getField, getString } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { parseApiVersion } from "../../kube/client/mod.ts";
 import { OWNER_LABEL } from "../target/mod.ts";
@@ -88,8 +88,7 @@ export function isCustomKind(object: JsonObject): boolean {
 
 function evaluateRules(object: JsonObject, ctx: HealthContext): Assessment {
   if (getString(object, "metadata", "deletionTimestamp")) {
-    const finalizers = getField(object, "metadata", "finalizers");
-    const names = Array.isArray(finalizers) ? finalizers.filter((f) => typeof f === "string") : [];
+    const names = asStrings(getField(object, "metadata", "finalizers"));
     return progressing(names.length ? `being deleted, waiting for finalizers: ${names.join(", ")}` : "being deleted");
   }
   if (isIgnored(object)) {

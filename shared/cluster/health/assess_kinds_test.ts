@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { healthStates } from "../../api/mod.ts";
+import { healthStates } from "../../api/kinds/release_status.ts";
 import { assess } from "./mod.ts";
 import { ago, manifest, MINUTE, NOW, testHealth, trueCondition } from "../../../tests/support/observer/health_table.ts";
 

@@ -87,8 +87,10 @@ function listNeighbors(target: Target, namespace: string, now: number): Promise<
 /** Lists the Pods until they all run the template of this generation. Any later Pod is created from that template. */
 async function assessPods(target: Target, owner: Unstructured & JsonObject, result: Assessment): Promise<Assessment> {
   const { uid, generation, namespace = "" } = owner.metadata;
-  const updated = updatedWorkloads.get(unconfined(target)) ?? new LRUCache<string, true>({ max: 1000 });
-  updatedWorkloads.set(unconfined(target), updated);
+  const updated = updatedWorkloads.getOrInsertComputed(
+    unconfined(target),
+    () => new LRUCache<string, true>({ max: 1000 }),
+  );
   const key = `${uid}/${generation}`;
   if (updated.get(key) || getNumber(owner, "spec", "replicas") === 0) return result;
   try {
@@ -117,8 +119,7 @@ function lookUpKind(
   now: number,
   mustBeFresh: boolean,
 ): Lookup["result"] {
-  const cache = lookups.get(target) ?? new LRUCache<string, Lookup>({ max: 100 });
-  lookups.set(target, cache);
+  const cache = lookups.getOrInsertComputed(target, () => new LRUCache<string, Lookup>({ max: 100 }));
   const key = `${object.apiVersion}/${object.kind}/${isPartial}`;
   const cached = cache.get(key);
   // A negative age shows that the clock was set back.

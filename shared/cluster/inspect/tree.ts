@@ -63,8 +63,7 @@ export async function readTree(
     if (operated.has(owner.namespace) && !findWorkloadResource(owner)) {
       owners.set(entryId({ ...owner, name: "" }), owner);
     }
-    const siblings = children.get(entryId(owner)) ?? [];
-    children.set(entryId(owner), siblings);
+    const siblings = children.getOrInsert(entryId(owner), []);
     siblings.push({ node: describeNode(object, now), ownerUid: owner.uid });
   }
   async function list(resource: Resource, members: readonly LiveKey[], selector?: string): Promise<void> {

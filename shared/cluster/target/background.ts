@@ -24,8 +24,7 @@ export function createBackgroundTargets(targets: Targets, deps: BackgroundDeps):
     ...targets,
     async get(namespace, name) {
       const target = await targets.get(namespace, name);
-      if (!views.has(target)) views.set(target, withClient(target, createBackgroundClient(target, deps)));
-      return views.get(target)!;
+      return views.getOrInsertComputed(target, () => withClient(target, createBackgroundClient(target, deps)));
     },
   };
 }

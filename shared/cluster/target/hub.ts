@@ -64,8 +64,7 @@ const combined = new WeakMap<Target, WeakMap<Target, Target>>();
  */
 export function withHub(cluster: Target, hub: Target, release: Release): Target {
   const shared = cluster.unconfined ?? cluster;
-  const byHub = combined.get(shared) ?? new WeakMap<Target, Target>();
-  combined.set(shared, byHub);
+  const byHub = combined.getOrInsertComputed(shared, () => new WeakMap<Target, Target>());
   if (!byHub.has(hub)) byHub.set(hub, routeTarget(shared, hub, routeClient(shared.client, hub.client)));
   const owned = protectForeignObjects(hub.client, release);
   const client = isHubOnly(release) ? owned : routeClient(cluster.client, owned);

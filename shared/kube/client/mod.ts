@@ -44,7 +44,7 @@ export { ResponseLimitError, TARGET_LIMITS } from "./http/response_limits.ts";
 export { parseErrorResponse, readErrorBody } from "./http/response.ts";
 export { DISCOVERY_CHANGED } from "./http/verify_origin.ts";
 export { createRestMapper, DiscoveryError, type RestMapper } from "./discovery.ts";
-export { collectionPath, listQuery, METADATA_ONLY } from "./paths.ts";
+export { collectionPath, listQuery, METADATA_ONLY, objectPath } from "./paths.ts";
 export { orAbort } from "./abort.ts";
 export { splitLines } from "./http/lines.ts";
 export { credentialExpiry } from "./kubeconfig/credential_expiry.ts";

@@ -167,8 +167,10 @@ export class WorkQueue {
 
   /** Records a failure and requeues the key with backoff, up to `maxMs`. Returns the delay in ms. */
   retry(key: string, maxMs: number = Infinity): number {
-    let backoff = this.#failures.get(key);
-    if (!backoff) this.#failures.set(key, backoff = new Backoff({ maxMs: 300_000, ...this.#options.backoff }));
+    const backoff = this.#failures.getOrInsertComputed(
+      key,
+      () => new Backoff({ maxMs: 300_000, ...this.#options.backoff }),
+    );
     const delay = Math.min(backoff.next(), maxMs);
     this.#retries?.inc({ queue: this.#options.name });
     this.setNext(key, delay);
@@ -256,27 +258,21 @@ export class WorkQueue {
   #getPartition(key: string): Partition {
     const namespace = getNamespace(key);
     if (namespace) this.#isShared ||= (this.#firstNamespace ??= namespace) !== namespace;
-    let tenant = this.#tenants.get(namespace);
-    if (!tenant) {
-      tenant = { namespace, partitions: new Map(), rotation: new Set(), running: 0 };
-      this.#tenants.set(namespace, tenant);
-    }
+    const tenant = this.#tenants.getOrInsertComputed(
+      namespace,
+      () => ({ namespace, partitions: new Map(), rotation: new Set(), running: 0 }),
+    );
     const name = this.#options.partitionOf?.(key) ?? "";
-    let partition = tenant.partitions.get(name);
-    if (!partition) {
-      partition = {
-        name,
-        tenant,
-        waiting: new Set(),
-        priority: new Set(),
-        priorityStreak: 0,
-        running: 0,
-        budget: this.#options.partitionBudget ?? Infinity,
-        takenAt: -Infinity,
-      };
-      tenant.partitions.set(name, partition);
-    }
-    return partition;
+    return tenant.partitions.getOrInsertComputed(name, () => ({
+      name,
+      tenant,
+      waiting: new Set(),
+      priority: new Set(),
+      priorityStreak: 0,
+      running: 0,
+      budget: this.#options.partitionBudget ?? Infinity,
+      takenAt: -Infinity,
+    }));
   }
 
   /** Gives the partition and its tenant a turn if it has queued keys and spare budget, or deletes them if they are idle. */

@@ -25,6 +25,5 @@ export function findBuiltinSchema(group: string, version: string, kind: string):
   const { kinds, schemas } = builtinSchemas();
   const name = kinds.find((k) => k.group === group && k.version === version && k.kind === kind)?.schema;
   if (name === undefined) return undefined;
-  if (!compiled.has(name)) compiled.set(name, compileSchema(schemas[name]!, schemas));
-  return compiled.get(name);
+  return compiled.getOrInsertComputed(name, () => compileSchema(schemas[name]!, schemas));
 }

@@ -305,8 +305,7 @@ function observeRollout(member: ObservedMember, isJustWritten: boolean): void {
 /** The set preserves the fields that it does not write, so a Release can be current and still run something else. */
 function describeAddition(release: Release, { spec }: ReleaseContent): string | undefined {
   const hasMore = (key: typeof EVIDENCE_FIELDS[number]): boolean => !specContains(spec, { [key]: release.spec[key] });
-  if (!additions.has(release)) additions.set(release, EVIDENCE_FIELDS.find(hasMore) ?? "");
-  const field = additions.get(release);
+  const field = additions.getOrInsertComputed(release, () => EVIDENCE_FIELDS.find(hasMore) ?? "");
   return field ? `${release.metadata.name} has settings in spec.${field} that the set did not write` : undefined;
 }
 
@@ -341,8 +340,7 @@ function describeNameConflict({ set, release }: ObserveInput, { cluster, item }:
 /** Whether the Release has the desired spec. The digest alone would miss edits by other field managers. */
 function isCurrent(release: Release, content: ReleaseContent): boolean {
   if (release.metadata.annotations?.[SET_REVISION] !== content.digest) return false;
-  if (!compared.has(release)) compared.set(release, specContains(release.spec, content.spec));
-  return compared.get(release)!;
+  return compared.getOrInsertComputed(release, () => specContains(release.spec, content.spec));
 }
 
 /**

@@ -124,9 +124,7 @@ export class ResolvedReleaseSet {
 
   /** Returns the desired Releases on a Cluster, whether or not the set selects it. */
   resolveCluster(cluster: Cluster): ClusterResult {
-    let result = this.#byCluster.get(cluster);
-    if (!result) this.#byCluster.set(cluster, result = this.#buildCluster(cluster));
-    return result;
+    return this.#byCluster.getOrInsertComputed(cluster, () => this.#buildCluster(cluster));
   }
 
   #buildCluster(cluster: Cluster): ClusterResult {

@@ -144,16 +144,13 @@ const keyCache = new WeakMap<ReleaseContent, readonly (string | undefined)[]>();
 
 /** Returns the keys in the order of the fields of {@link ContentPin}. */
 function getPinKeys(content: ReleaseContent): readonly (string | undefined)[] {
-  const keys = keyCache.get(content) ??
-    [
-      pinKey(content),
-      valuesPinKey(content),
-      referencesPinKey(content),
-      dependenciesPinKey(content),
-      ...(content.spec.images ?? []).map((image) => imagePinKey(content, image)),
-    ];
-  keyCache.set(content, keys);
-  return keys;
+  return keyCache.getOrInsertComputed(content, () => [
+    pinKey(content),
+    valuesPinKey(content),
+    referencesPinKey(content),
+    dependenciesPinKey(content),
+    ...(content.spec.images ?? []).map((image) => imagePinKey(content, image)),
+  ]);
 }
 
 /** Lists every key that {@link findPin} looks up for the content. */
@@ -243,8 +240,7 @@ function derive(
   change: string,
   fields: () => Partial<ReleaseContent["spec"]>,
 ): ReleaseContent {
-  const cache = derived.get(content) ?? new Map<string, ReleaseContent>();
-  derived.set(content, cache);
+  const cache = derived.getOrInsertComputed(content, () => new Map<string, ReleaseContent>());
   let result = cache.get(change);
   if (!result) {
     const digest = sha256(`${content.digest}\n${change}`).slice(0, 16);

@@ -43,8 +43,7 @@ export class PathDigests {
    */
   async get(tree: Tree, path: string, extraPaths: readonly string[] = []): Promise<string | undefined> {
     if (!tree.tryResolve(path)) return undefined;
-    let digests = this.#digests.get(tree);
-    if (!digests) this.#digests.set(tree, digests = new Map());
+    const digests = this.#digests.getOrInsertComputed(tree, () => new Map());
     const key = [path, ...extraPaths].join("\0");
     let digest = digests.get(key);
     if (!digest) {

@@ -250,11 +250,10 @@ export class DiskArtifactStore implements ArtifactStore {
   #downloadTree(ref: ArtifactRef): Promise<Tree> {
     // A download from a dead peer must not delay one from its successor.
     const key = `${ref.digest} ${ref.url}`;
-    let fetching = this.#fetching.get(key);
-    if (!fetching) {
-      fetching = this.#fetch(ref).finally(() => this.#fetching.delete(key));
-      this.#fetching.set(key, fetching);
-    }
+    const fetching = this.#fetching.getOrInsertComputed(
+      key,
+      () => this.#fetch(ref).finally(() => this.#fetching.delete(key)),
+    );
     return this.#options.recovery?.wait(ref, fetching) ?? fetching;
   }
 

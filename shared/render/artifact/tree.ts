@@ -7,6 +7,7 @@ import { Buffer } from "node:buffer";
 import { formatNames } from "../../base/format/mod.ts";
 import { createHash } from "node:crypto";
 import { ArtifactError } from "./error.ts";
+import { partitionPoint } from "../../base/runtime/mod.ts";
 
 /** A file or symlink. `sha256` is the hash of the file's content or of the symlink's target path. */
 export interface TreeEntry {
@@ -149,12 +150,7 @@ export class Tree {
     if (folder === "") return [...this.entries];
     // A directory's entries are contiguous. Use binary search, because many Releases may share one large tree.
     const prefix = `${folder}/`;
-    let from = 0;
-    for (let to = this.entries.length; from < to;) {
-      const middle = (from + to) >> 1;
-      if (compareBytes(this.entries[middle]!.path, prefix) < 0) from = middle + 1;
-      else to = middle;
-    }
+    const from = partitionPoint(this.entries, ({ path }) => compareBytes(path, prefix) < 0);
     let end = from;
     while (end < this.entries.length && this.entries[end]!.path.startsWith(prefix)) end++;
     return this.entries.slice(from, end);

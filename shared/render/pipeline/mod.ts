@@ -12,14 +12,13 @@ export {
 } from "./job/job.ts";
 export { finishObjects } from "./manifests/manifests.ts";
 export { applyOrder, applyRank } from "./manifests/order.ts";
-export { hasCharts, listSourceFiles, listSources, type RenderedRelease, renderJob, renderObjects } from "./render.ts";
+export { hasCharts, listSourceFiles, listSources, renderJob, renderObjects } from "./render.ts";
 export { definedKind, isPrerequisite, unmarkPrerequisite } from "./annotations/crds.ts";
 export { type InstallState, installState, nextRevision } from "./helm/install_state.ts";
 export { type RenderContent, type ResolveContext, type ResolvedRender, resolveRender } from "./resolve.ts";
 export { createCounterpartFinder } from "./helm/keep_generated.ts";
 export { type ReadLog, TargetReader } from "./helm/target_reader.ts";
 export {
-  CHUNK_CHARACTERS,
   computeRenderRef,
   deleteRender,
   evictRender,

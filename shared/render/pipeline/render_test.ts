@@ -8,7 +8,6 @@ import {
   ListedFiles,
   prepareRender,
   type RenderContext,
-  type RenderedRelease,
   RenderError,
   type RenderJob,
   renderJob,
@@ -16,6 +15,7 @@ import {
   selectManagedObjects,
   type SourceFiles,
 } from "./mod.ts";
+import type { RenderedRelease } from "./render.ts";
 
 const source = (texts: Record<string, string>) =>
   new ListedFiles(

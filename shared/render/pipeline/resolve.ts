@@ -331,10 +331,7 @@ class Resolver {
   }
 
   #renderOffline(job: ChartJob, revision = 1): Promise<string> {
-    if (!this.#offline.has(revision)) {
-      this.#offline.set(revision, renderOffline(atRevision(job, revision), this.context));
-    }
-    return this.#offline.get(revision)!;
+    return this.#offline.getOrInsertComputed(revision, () => renderOffline(atRevision(job, revision), this.context));
   }
 
   /** Selects where generated values come from. A repeated install always preserves them, because volumes may have survived. */

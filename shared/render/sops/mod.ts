@@ -12,7 +12,6 @@ export { KeyServiceError, SopsError } from "./error.ts";
 export { AgeIdentities } from "./identities.ts";
 export { type DecryptionKeys, Keyring } from "./keyring.ts";
 export { SopsProgram } from "./sops_program.ts";
-export type { DecryptOptions } from "./structured.ts";
 
 /** The maximum size of an encrypted file. It allows for a 1 MiB Secret plus encryption overhead. */
 const MAX_BYTES = 8 * 2 ** 20;

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { parseDocuments } from "../../base/yaml/mod.ts";
-import { AgeIdentities, decryptFile, type DecryptOptions, Keyring, SopsError } from "./mod.ts";
+import { AgeIdentities, decryptFile, Keyring, SopsError } from "./mod.ts";
+import type { DecryptOptions } from "./structured.ts";
 
 const file = (name: string) => Deno.readFileSync(new URL(`./testdata/${name}`, import.meta.url));
 const decode = (data: Uint8Array) => new TextDecoder().decode(data);

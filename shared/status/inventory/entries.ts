@@ -1,5 +1,6 @@
 /** Identifies and lists the entries and hooks of a ReleaseInventory. @module */
 import type { HookRecord, InventoryEntry, ReleaseInventory } from "../../api/mod.ts";
+import { type KubeObject, parseApiVersion } from "../../kube/client/mod.ts";
 
 export { isObserved, monitoredEntries, toRenderName } from "../../api/mod.ts";
 export { hookObject, isManifestAssessed } from "../../api/state/mod.ts";
@@ -68,3 +69,8 @@ export function recordedHooks(inventory: ReleaseInventory | undefined): (HookRec
 }
 
 export { formatObjectRef } from "../../base/format/mod.ts";
+
+/** Returns the inventory key of a manifest or a live object. */
+export function toEntryKey({ apiVersion, kind, metadata: { namespace = "", name } }: KubeObject): EntryKey {
+  return { group: parseApiVersion(apiVersion).group, kind, namespace, name };
+}

@@ -1,6 +1,6 @@
 /** The inspect role with inputs that are missing, unreadable or changing. The test decides what each read returns. */
 import assert from "node:assert/strict";
-import { createInspectHandler } from "../../../observer/inspect/mod.ts";
+import { createInspectHandler } from "../../../observer/inspect/handler.ts";
 import type { LiveObject, LiveTree } from "../../../shared/api/live/mod.ts";
 import { type Release, RELEASES, RENDERS, SECRETS } from "../../../shared/api/mod.ts";
 import type { ReleaseDiff } from "../../../shared/cluster/diff/mod.ts";

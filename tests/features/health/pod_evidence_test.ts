@@ -11,7 +11,7 @@ import { PODS } from "../../../shared/cluster/health/mod.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
 import { readMemberState } from "../../../shared/releaseset/members/member_state.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import type { SimCluster } from "../../../apiserver/simcluster/mod.ts";
+import type { SimCluster } from "../../../apiserver/simcluster/cluster.ts";
 import type { TargetCluster } from "../../harness/platform/platform.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
 

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { runCommandLine } from "../../../cli/program.ts";
-import { ItemLister, ResolvedReleaseSet } from "../../../shared/releaseset/resolve/mod.ts";
+import { ItemLister } from "../../../shared/releaseset/resolve/items.ts";
+import { ResolvedReleaseSet } from "../../../shared/releaseset/resolve/mod.ts";
 import { releaseSetSpec } from "../../../shared/api/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { withTempDir } from "../../support/apiserver/server.ts";

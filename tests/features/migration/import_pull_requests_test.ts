@@ -1,6 +1,8 @@
 /** Imports pull request generators, and builds the Releases of the result with the controller's code. */
 import assert from "node:assert/strict";
-import { nameItems, ResolvedReleaseSet, toPullRequestItems } from "../../../shared/releaseset/resolve/mod.ts";
+import { nameItems } from "../../../shared/releaseset/resolve/items.ts";
+import { ResolvedReleaseSet } from "../../../shared/releaseset/resolve/mod.ts";
+import { toPullRequestItems } from "../../../shared/releaseset/resolve/pull_requests.ts";
 import { type Cluster, type GitRepository, type ReleaseSet, releaseSetSpec } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { argoObject, type Imported, importObjects, REPO_URL } from "../../support/import/argocd.ts";

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { appendFile, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { type SimCluster, type SimClusters, startSimClusters } from "../../../apiserver/simcluster/mod.ts";
+import type { SimCluster } from "../../../apiserver/simcluster/cluster.ts";
+import { type SimClusters, startSimClusters } from "../../../apiserver/simcluster/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { kubectl } from "../../external/kube/binaries.ts";

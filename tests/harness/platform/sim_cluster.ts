@@ -1,6 +1,6 @@
 /** Simulated target clusters that are reached without a socket. @module */
 import { type ApiHandler, inProcessTransport } from "../../../apiserver/generic/mod.ts";
-import type { SimCluster } from "../../../apiserver/simcluster/mod.ts";
+import type { SimCluster } from "../../../apiserver/simcluster/cluster.ts";
 import { type Transport, TransportError } from "../../../shared/kube/client/mod.ts";
 
 export const ADMIN = { name: "admin", groups: ["system:masters", "system:authenticated"] };

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
-import { SimCluster } from "../../../apiserver/simcluster/mod.ts";
+import { SimCluster } from "../../../apiserver/simcluster/cluster.ts";
 import { HttpSession } from "../../../shared/base/net/mod.ts";
 import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
 import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";

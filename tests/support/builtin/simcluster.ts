@@ -2,8 +2,7 @@
 import { type JsonObject, parseJson, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { FakeClock } from "../base/fake_clock.ts";
 import { silentLogger } from "../../../shared/base/runtime/mod.ts";
-import { ADMIN, type SimClusterOptions } from "../../../apiserver/simcluster/cluster.ts";
-import { SimCluster } from "../../../apiserver/simcluster/mod.ts";
+import { ADMIN, SimCluster, type SimClusterOptions } from "../../../apiserver/simcluster/cluster.ts";
 import { DEFAULT_DELAYS } from "../../../apiserver/simcluster/types.ts";
 
 /** An API response with its parsed JSON body. */

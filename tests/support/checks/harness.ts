@@ -1,5 +1,6 @@
 /** Reads one check from a CheckRunner as the planner does, and stores each result. @module */
-import { CheckRunner, type FindCluster } from "../../../controllers/releaseset/checks/mod.ts";
+import { CheckRunner } from "../../../controllers/releaseset/checks/mod.ts";
+import type { FindCluster } from "../../../controllers/releaseset/checks/evaluation.ts";
 import type { CheckStatus, Grant, ReleaseSet, StepCheck } from "../../../shared/api/mod.ts";
 import { check as checkSchema } from "../../../shared/api/kinds/release_set_check.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";

@@ -4,10 +4,10 @@ import {
   ListedFiles,
   type ManifestFile,
   prepareRender,
-  type RenderedRelease,
   renderJob,
   type RenderSettings,
 } from "../../../shared/render/pipeline/mod.ts";
+import type { RenderedRelease } from "../../../shared/render/pipeline/render.ts";
 
 /** Runs the files through the render pipeline as plain manifests. */
 export async function renderManifests(

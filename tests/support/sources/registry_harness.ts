@@ -13,12 +13,9 @@ import {
 import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { FakeClock } from "../base/fake_clock.ts";
-import {
-  type ArtifactRequest,
-  type Registry,
-  type RegistryDeps,
-  RegistryReconciler,
-} from "../../../controllers/sources/common/mod.ts";
+import type { ArtifactRequest } from "../../../controllers/sources/common/mod.ts";
+import type { Registry } from "../../../controllers/sources/common/registry_cache.ts";
+import { type RegistryDeps, RegistryReconciler } from "../../../controllers/sources/common/registry_reconciler.ts";
 import { createTinyServer } from "../base/mod.ts";
 
 /** A test harness for the HelmRegistry or OCIRegistry `t/r`. */

@@ -56,9 +56,7 @@ export function hasProtobufGroup(apiVersion: string): boolean {
 
 export function getMessage(number: number): Message {
   const { lines, messages } = loadTable();
-  let message = messages.get(number);
-  if (!message) messages.set(number, message = parseMessage(lines[number] ?? ""));
-  return message;
+  return messages.getOrInsertComputed(number, () => parseMessage(lines[number] ?? ""));
 }
 
 function parseMessage(line: string): Message {

@@ -103,8 +103,7 @@ class Tracer {
 
   /** Returns what a template prints. */
   #invoke(actions: Action[], dot: Flow): Flow {
-    const calls = this.#calls.get(actions) ?? new Map<string, Flow>();
-    this.#calls.set(actions, calls);
+    const calls = this.#calls.getOrInsertComputed(actions, () => new Map<string, Flow>());
     const id = JSON.stringify(dot);
     this.#steps += id.length / 100;
     if (!calls.has(id)) {

@@ -19,8 +19,7 @@ export function resolveIgnoreRules(
 ): { paths: Pattern[]; managers: string[] } {
   const ruleSets = [release.spec.drift?.ignore, target.ignoreRules].flatMap((rules) => {
     if (!rules?.length) return [];
-    if (!compiled.has(rules)) compiled.set(rules, compileIgnore(rules));
-    return compiled.get(rules)!;
+    return compiled.getOrInsertComputed(rules, () => compileIgnore(rules));
   });
   const { name, namespace = "", labels = {} } = metadata;
   const object = { group: parseApiVersion(apiVersion).group, kind, namespace, name, labels };

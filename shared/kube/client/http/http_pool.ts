@@ -59,11 +59,10 @@ export class ConnectionPool {
       }
       // After a certificate is renewed, drain the connections that use the old one.
       for (const c of this.#connections) if (c.identity !== id && c.identity !== ISOLATED) c.connection.drain();
-      let opening = this.#opening.get(id);
-      if (!opening) {
-        opening = this.#open(identity, id).finally(() => this.#opening.delete(id));
-        this.#opening.set(id, opening);
-      }
+      const opening = this.#opening.getOrInsertComputed(
+        id,
+        () => this.#open(identity, id).finally(() => this.#opening.delete(id)),
+      );
       await orAbort(opening, signal);
     }
   }

@@ -64,8 +64,7 @@ export class Store<T extends KubeObject> {
 
 function addTo<T>(index: Index<T>, key: string, object: T): void {
   for (const value of index.getValues(object)) {
-    let keys = index.keys.get(value);
-    if (!keys) index.keys.set(value, keys = new Set());
+    const keys = index.keys.getOrInsertComputed(value, () => new Set());
     keys.add(key);
   }
 }

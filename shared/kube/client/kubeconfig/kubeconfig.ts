@@ -1,7 +1,7 @@
 /** Parses and validates kubeconfigs. Error messages never quote credentials from the file. @module */
 import { isAbsolute, join, resolve } from "node:path";
 import { unescape } from "node:querystring";
-import { asStrings } from "../../../base/json_fields/mod.ts";
+import { asStrings, getItems } from "../../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseProxyUrl, ProxyError } from "../../../base/net/mod.ts";
 import type { ExecSpec } from "./exec_plugin.ts";
@@ -106,9 +106,7 @@ class KubeconfigReader {
   }
 
   findEntry(root: JsonObject, list: string, field: string, name: string): JsonObject {
-    const items = root[list];
-    const item = Array.isArray(items) ? items.find((i) => isObject(i) && i.name === name) : undefined;
-    const value = isObject(item) ? item[field] : undefined;
+    const value = getItems(root, list).find((item) => item.name === name)?.[field];
     if (isObject(value)) return value;
     if (item !== undefined && field === "user" && (value === null || value === undefined)) return {};
     this.fail(`it has no ${field} named "${name}"`);

@@ -4,6 +4,7 @@ import { isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { readTextFile } from "../../../base/text/mod.ts";
 import { toYaml } from "../../../base/yaml/mod.ts";
 import { parseKubeconfigDocument } from "./kubeconfig_document.ts";
+import { getField, getItems } from "../../../base/json_fields/mod.ts";
 
 export type OidcTokens = Record<"id-token" | "refresh-token", string | undefined>;
 
@@ -53,10 +54,8 @@ export async function openTokenStore(owner: TokenOwner): Promise<TokenStore | un
 }
 
 function findConfig(document: unknown, { userName, issuerUrl, clientId }: TokenOwner): JsonObject | undefined {
-  const get = (from: unknown, field: string) => isObject(from) ? from[field] : undefined;
-  const users = get(document, "users");
-  const entry = Array.isArray(users) ? users.find((user) => get(user, "name") === userName) : undefined;
-  const config = get(get(get(entry, "user"), "auth-provider"), "config");
+  const entry = getItems(document, "users").find((user) => user.name === userName);
+  const config = getField(entry, "user", "auth-provider", "config");
   const isSameClient = get(config, "idp-issuer-url") === issuerUrl && get(config, "client-id") === clientId;
   return isSameClient && isObject(config) ? config : undefined;
 }

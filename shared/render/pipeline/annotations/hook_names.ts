@@ -31,8 +31,7 @@ export function withHookName(
   if (!isObject(metadata) || metadata.name || typeof metadata.generateName !== "string") return object;
   const { generateName, ...rest } = metadata;
   if (generateName === "" || !hasHookAnnotation(metadata.annotations)) return object;
-  const index = indexes.get(others) ?? { count: 0, taken: new Set(), numbers: new Map() };
-  indexes.set(others, index);
+  const index = indexes.getOrInsertComputed(others, () => ({ count: 0, taken: new Set(), numbers: new Map() }));
   const { taken, numbers } = index;
   const key = JSON.stringify([file, kind, generateName]);
   while (index.count < others.length) taken.add(others[index.count++]!.object.metadata.name);

@@ -4,6 +4,7 @@ import type { Decryptor } from "../secrets/decryption.ts";
 import type { EngineFile } from "../engine/contract.ts";
 import type { ManifestFile } from "../common/documents.ts";
 import { createFileError } from "../common/error.ts";
+import { partitionPoint } from "../../../base/runtime/mod.ts";
 
 /** The maximum total size of the files that one render reads. */
 export const MAX_SOURCE_BYTES = 64 * 2 ** 20;
@@ -52,15 +53,7 @@ export class ListedFiles implements SourceFiles {
     if (!this.#folders.has(folder)) return [];
     const sorted = this.#sorted ??= Array.from(this.#files.values(), (file, position) => ({ file, position }))
       .sort((a, b) => a.file.path < b.file.path ? -1 : 1);
-    const countBefore = (bound: string): number => {
-      let from = 0;
-      for (let to = sorted.length; from < to;) {
-        const middle = (from + to) >> 1;
-        if (sorted[middle]!.file.path < bound) from = middle + 1;
-        else to = middle;
-      }
-      return from;
-    };
+    const countBefore = (bound: string): number => partitionPoint(sorted, ({ file }) => file.path < bound);
     // "0" is the character after "/".
     return sorted.slice(countBefore(`${folder}/`), countBefore(`${folder}0`))
       .sort((a, b) => a.position - b.position).map(({ file }) => file);

@@ -54,8 +54,7 @@ export class TargetReader {
 
   read(request: ReadRequest): Promise<ReadResult> {
     const key = canonicalJson(request);
-    if (!this.#reads.has(key)) this.#reads.set(key, { request, result: this.#send(request) });
-    return this.#reads.get(key)!.result;
+    return this.#reads.getOrInsertComputed(key, () => ({ request, result: this.#send(request) })).result;
   }
 
   /** Reads the live counterpart of a manifest. */

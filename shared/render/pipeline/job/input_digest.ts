@@ -80,8 +80,10 @@ async function record(
   tenant: string | undefined,
   collect: (files: SourceFiles) => Promise<Inputs>,
 ): Promise<{ value: Inputs; digest: string }> {
-  const recorder = recorders.get(artifacts) ?? { cache: new ReadCache<Inputs>(artifacts), gate: new RenderGate() };
-  recorders.set(artifacts, recorder);
+  const recorder = recorders.getOrInsertComputed(
+    artifacts,
+    () => ({ cache: new ReadCache<Inputs>(artifacts), gate: new RenderGate() }),
+  );
   const result = await recorder.cache.get(artifact, sha256(canonicalJson(key)), async (files) => {
     using meter = recorder.gate.enter({ tenant });
     try {

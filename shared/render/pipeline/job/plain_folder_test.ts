@@ -1,13 +1,6 @@
 import assert from "node:assert/strict";
-import {
-  createEngines,
-  describeProblem,
-  ListedFiles,
-  prepareRender,
-  type RenderedRelease,
-  renderJob,
-  type RenderSettings,
-} from "../mod.ts";
+import { createEngines, describeProblem, ListedFiles, prepareRender, renderJob, type RenderSettings } from "../mod.ts";
+import type { RenderedRelease } from "../render.ts";
 
 type Files = Record<string, string>;
 type Render = (texts: Files, settings?: RenderSettings, ignoresOverlay?: boolean) => Promise<RenderedRelease>;

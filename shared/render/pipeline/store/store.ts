@@ -224,14 +224,14 @@ export function evictRender(client: KubeClient, namespace: string, renderRef: st
  * @throws RenderStoreError, or the API server's StatusError
  */
 export async function getRender(client: KubeClient, namespace: string, renderRef: string): Promise<StoredRender> {
-  const cache = caches.get(client) ??
-    new LRUCache<string, CachedRender>({ max: 4096, maxSize: CACHE_BYTES, sizeCalculation: ({ size }) => size });
-  caches.set(client, cache);
+  const cache = caches.getOrInsertComputed(
+    client,
+    () => new LRUCache<string, CachedRender>({ max: 4096, maxSize: CACHE_BYTES, sizeCalculation: ({ size }) => size }),
+  );
   const key = `${namespace}/${renderRef}`;
   const cached = cache.get(key);
   if (cached) return cached.render;
-  const running = reading.get(client) ?? new Map<string, Promise<StoredRender>>();
-  reading.set(client, running);
+  const running = reading.getOrInsertComputed(client, () => new Map<string, Promise<StoredRender>>());
   let read = running.get(key);
   if (!read) {
     read = readRender(client, namespace, renderRef).then(({ size, ...render }) => {

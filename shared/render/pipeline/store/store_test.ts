@@ -3,14 +3,8 @@ import { randomBytes } from "node:crypto";
 import type { Render } from "../../../api/mod.ts";
 import { cloneJson } from "../../../base/json/mod.ts";
 import { failure, type KubeClient, type Unstructured } from "../../../kube/client/mod.ts";
-import {
-  CHUNK_CHARACTERS,
-  computeRenderRef,
-  getRender,
-  limitRenderCache,
-  putRender,
-  RenderStoreError,
-} from "../mod.ts";
+import { CHUNK_CHARACTERS } from "./store.ts";
+import { computeRenderRef, getRender, limitRenderCache, putRender, RenderStoreError } from "../mod.ts";
 
 /** Creates a client that stores Renders in memory and logs its requests. */
 function fakeClient() {

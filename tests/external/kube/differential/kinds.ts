@@ -4,7 +4,8 @@
  */
 import { customResourceDefinitions } from "../../../../apiserver/convoy/mod.ts";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
-import { type KindDefinition, kindFromCrd } from "../../../../apiserver/generic/mod.ts";
+import type { KindDefinition } from "../../../../apiserver/generic/mod.ts";
+import { kindFromCrd } from "../../../../apiserver/generic/crd_kind.ts";
 import type { OpenApiSchema } from "../../../../shared/kube/ssa/mod.ts";
 
 /** A kind under test. */

@@ -1,0 +1,13 @@
+/** Binary search. @module */
+
+/** Returns the index of the first item for which `isBefore` is false, or the length. The items must be sorted. */
+export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
