@@ -1,6 +1,7 @@
 /** Reads and atomically writes files that hold credentials. @module */
 import { dirname } from "node:path";
 import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
+import { unlessRejected } from "../../shared/base/errors/mod.ts";
 
 /**
  * Writes a temporary file, syncs it and renames it to `path`. Missing directories are created. By default, only the
@@ -45,10 +46,5 @@ export async function readRequiredFile(path: string, description?: string): Prom
 }
 
 export async function readFileIfExists(path: string): Promise<string | undefined> {
-  try {
-    return await readTextFile(path);
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return undefined;
-    throw error;
-  }
+  return await unlessRejected(Deno.errors.NotFound, readTextFile(path));
 }

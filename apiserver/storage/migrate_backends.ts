@@ -9,6 +9,7 @@ import { closeDatabase, syncFolder } from "./sqlite/wal.ts";
 import { openDatabase } from "./sqlite/open.ts";
 import { SqliteStatements } from "./sqlite/statements.ts";
 import { lacksKeys, type ValueCodec } from "./value_codec.ts";
+import { unlessThrown } from "../../shared/base/errors/mod.ts";
 
 /** The number of objects per transaction when writing a new SQLite file. */
 const BATCH_SIZE = 500;
@@ -187,10 +188,6 @@ function assertNotExists(file: string): void {
 
 function removeDatabaseFiles(file: string): void {
   for (const name of [file, `${file}-wal`, `${file}-shm`, `${file}-using`, `${file}-whole`]) {
-    try {
-      Deno.removeSync(name);
-    } catch (error) {
-      if (!(error instanceof Deno.errors.NotFound)) throw error;
-    }
+    unlessThrown(Deno.errors.NotFound, () => Deno.removeSync(name));
   }
 }

@@ -3,6 +3,7 @@ import { isObject, type JsonObject, type JsonValue } from "../../shared/base/jso
 import { readTextFile } from "../../shared/base/text/mod.ts";
 import { type LocatedScalar, locateScalars, parseDocuments, YamlError } from "../../shared/base/yaml/mod.ts";
 import { MAX_SOURCE_BYTES, separateDocuments } from "../../shared/render/pipeline/mod.ts";
+import { unlessThrown } from "../../shared/base/errors/mod.ts";
 
 /** Map keys and list indexes. */
 export type FieldPath = readonly (string | number)[];
@@ -86,12 +87,7 @@ function tryLocateMarkers(text: string): LocatedMarker[] {
 }
 
 function unlessInvalid<T>(list: () => T[]): T[] {
-  try {
-    return list();
-  } catch (error) {
-    if (error instanceof YamlError) return [];
-    throw error;
-  }
+  return unlessThrown(YamlError, list) ?? [];
 }
 
 function locateMarkers(text: string): LocatedMarker[] {

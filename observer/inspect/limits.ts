@@ -46,8 +46,7 @@ export class InspectLimits {
 export function limitClient(client: KubeClient, slots: Semaphore, signal: AbortSignal, namespace: string): KubeClient {
   async function limit<T>(send: () => Promise<T>, isAllowed: boolean | undefined): Promise<T> {
     if (!isAllowed) throw new TypeError(READ_ONLY);
-    const release = await slots.acquire(signal, namespace);
-    return await runAsTenant(namespace, send).finally(release);
+    return await slots.run(() => runAsTenant(namespace, send), signal, namespace);
   }
   return {
     ...client,

@@ -1,5 +1,6 @@
 /** Schemas, types and pure helpers for the kinds of the `convoy.kumodo.io` API group. @module */
 export * from "./resources.ts";
+export { EVENTS } from "../kube/controller/mod.ts";
 export * from "./kinds/types.ts";
 export { type ReleaseSpec, releaseSpec } from "./kinds/release.ts";
 export { type HealthState, type ReleaseStatus, releaseStatus, type ReleaseVersion } from "./kinds/release_status.ts";

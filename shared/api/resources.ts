@@ -1,4 +1,4 @@
-/** API resources, annotations and labels that Convoy uses. @module */
+/** API resources, annotations and labels that Convoy uses. The web UI includes this file. @module */
 import type { Resource } from "../kube/client/mod.ts";
 
 export const GROUP = "convoy.kumodo.io";
@@ -36,7 +36,6 @@ export const NOTIFICATIONS = convoyResource("notifications", "Notification");
 export const HEALTH_RULES = convoyResource("healthrules", "HealthRule", false);
 export const SECRETS = builtinResource("", "secrets", "Secret");
 export const CONFIG_MAPS = builtinResource("", "configmaps", "ConfigMap");
-export { EVENTS } from "../kube/controller/mod.ts";
 export const NAMESPACES = builtinResource("", "namespaces", "Namespace", false);
 export const API_SERVICES = builtinResource("apiregistration.k8s.io", "apiservices", "APIService", false);
 

@@ -1,6 +1,7 @@
 /** Writes audit events to a file in the background, with a bounded queue and size-based rotation. @module */
 import { basename, dirname, extname, join } from "node:path";
 import { escapeControls, type Logger, type Metrics } from "../../../shared/base/runtime/mod.ts";
+import { unlessRejected } from "../../../shared/base/errors/mod.ts";
 
 export interface AuditFileOptions {
   /** Path of the log file, or "-" for standard output. */
@@ -133,12 +134,8 @@ class AuditFile implements AuditSink {
     const extension = extname(path);
     const stem = basename(path, extension);
     const stamp = new Date().toISOString().replace(/[:.]/g, "-");
-    try {
-      await Deno.rename(path, join(dirname(path), `${stem}-${stamp}${extension}`));
-    } catch (error) {
-      // The file is missing if an external tool has already rotated it.
-      if (!(error instanceof Deno.errors.NotFound)) throw error;
-    }
+    // The file is missing if an external tool has already rotated it.
+    await unlessRejected(Deno.errors.NotFound, Deno.rename(path, join(dirname(path), `${stem}-${stamp}${extension}`)));
     await this.open();
     await this.#deleteOldBackups(stem, extension);
   }

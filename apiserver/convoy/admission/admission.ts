@@ -2,14 +2,14 @@
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { GROUP, type Release } from "../../../shared/api/mod.ts";
 import { kindDefinitions } from "../kinds.ts";
-import { type Clock, type Logger, rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { type Logger, rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { NamespaceLimits } from "../../../shared/role/mod.ts";
 import type { AdmissionRequest, ApiServerOptions, Authorizer, DeletionNotice } from "../../generic/mod.ts";
-import { follow, type Storage } from "../../storage/mod.ts";
+import { follow } from "../../storage/mod.ts";
 import { attributeRequests } from "./attribution.ts";
 import { recordChanges } from "./changes.ts";
 import { isNewlyApplied, warnAboutDroppedNulls } from "./dropped_nulls.ts";
-import { admitFreeze } from "./freeze.ts";
+import { admitFreeze, type FreezeDeps } from "./freeze.ts";
 import { checkGrants } from "./grants.ts";
 import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
@@ -18,7 +18,7 @@ import { admitNewPlan, attributePlan } from "./plan.ts";
 import { listCommentPermissions } from "./plan_comments.ts";
 import { Quotas } from "./quotas.ts";
 import { preserveRateLimit } from "./rate_limit.ts";
-import { describePauses, describeRequests, type RecordEvent } from "./request_events.ts";
+import { describePauses, describeRequests } from "./request_events.ts";
 import { listSecretPermissions } from "./secret_access.ts";
 import { checkReference, type HostReader, listReferences } from "./references.ts";
 import { ReleaseIndex, toIndexedRelease } from "./release_index.ts";
@@ -33,15 +33,12 @@ interface Admission extends Required<Pick<ApiServerOptions, "admit" | "onDeleted
   close(): Promise<void>;
 }
 
-interface AdmissionOptions {
-  storage: Storage;
-  clock: Clock;
+interface AdmissionOptions extends FreezeDeps {
   logger: Logger;
   /** Decides on the permissions that some fields need. If unset, every user has them. */
   authorizer?: Authorizer;
   /** Reads Secrets and ConfigMaps in aggregated mode. */
   readFromHost?: HostReader | undefined;
-  recordEvent?: RecordEvent;
   namespaceLimits?: NamespaceLimits | undefined;
 }
 

@@ -26,7 +26,7 @@ import type { RecordEvent } from "./request_events.ts";
 /** The fields of an override that a client sets. */
 const OVERRIDE_FIELDS = ["id", "reason", "revision"];
 
-interface FreezeDeps {
+export interface FreezeDeps {
   storage: Storage;
   clock: Clock;
   recordEvent?: RecordEvent;

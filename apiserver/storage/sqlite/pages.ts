@@ -3,6 +3,7 @@
  * because an interior B-tree page is corrupt. See sections 1.3 to 2.1 of https://www.sqlite.org/fileformat2.html.
  * @module
  */
+import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 
 export interface LogRow {
   revision: number;
@@ -36,12 +37,7 @@ export function* readRowsFromPages(path: string): Generator<LogRow> {
 
 /** Returns undefined if `read` goes out of bounds, which happens with corrupt data. */
 function tryRead<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof RangeError) return undefined;
-    throw error;
-  }
+  return unlessThrown(RangeError, read);
 }
 
 class Pages {

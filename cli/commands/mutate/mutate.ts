@@ -22,6 +22,7 @@ import { parseExpiry, warnIfInactive } from "../requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "../shared.ts";
 import { describeUnreached } from "./unreached.ts";
 import { createMask } from "../../../shared/render/pipeline/mod.ts";
+import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 
 interface Options extends ChangeOptions, SelectOptions {
   output: string;
@@ -211,12 +212,7 @@ async function preview(
 
 /** The controller applies none of the mutations if one does not fit. */
 function applyIfValid(objects: readonly Unstructured[], release: Release, now: number): readonly Unstructured[] {
-  try {
-    return applyOverridesToAll(objects, release, now).objects;
-  } catch (error) {
-    if (error instanceof MutationError) return objects;
-    throw error;
-  }
+  return unlessThrown(MutationError, () => applyOverridesToAll(objects, release, now).objects) ?? objects;
 }
 
 function orUnavailable<T>(read: Promise<T>): Promise<T | StatusError> {

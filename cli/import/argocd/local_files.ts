@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { readTextFileSync, tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
+import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 
 /** Returns the path of the folder's kustomization file, if it has one. */
 export function findKustomization(folder: string): string | undefined {
@@ -30,12 +31,10 @@ export function readYamlMap(path: string): JsonObject | undefined {
 
 /** Parses YAML that is embedded in a string, and returns any other value as it is. Invalid YAML gives undefined. */
 export function parseEmbedded(value: JsonValue | undefined): JsonValue | undefined {
-  try {
-    return typeof value === "string" ? parseYaml(value, { duplicates: "report" }).value : value;
-  } catch (error) {
-    if (error instanceof YamlError) return undefined;
-    throw error;
-  }
+  return unlessThrown(
+    YamlError,
+    () => typeof value === "string" ? parseYaml(value, { duplicates: "report" }).value : value,
+  );
 }
 
 /** Returns a file, or the files at any depth of a folder. */

@@ -11,6 +11,7 @@ import { getGroupKind, getKey, type Input } from "../input.ts";
 import { findKustomization } from "./build.ts";
 import { toSourcePath } from "./locate.ts";
 import { FLUX_NAMESPACE, isFluxObject } from "./objects.ts";
+import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 
 export interface EntryPoint {
   checkout: Checkout;
@@ -117,12 +118,8 @@ async function findSync(object: JsonObject, checkout: Checkout, folder: string):
     texts.push((data && tryDecodeText(data)) ?? "");
   }
   for (const text of texts.map(String).filter((text) => /\bsync"?:/.test(text))) {
-    try {
-      candidates.push(getField(parseYaml(text).value, "instance", "sync"));
-    } catch (error) {
-      // A ConfigMap may hold any text.
-      if (!(error instanceof YamlError)) throw error;
-    }
+    // A ConfigMap may hold any text.
+    unlessThrown(YamlError, () => candidates.push(getField(parseYaml(text).value, "instance", "sync")));
   }
   return candidates.filter(isObject).find(({ path, url }) => typeof path === "string" && typeof url === "string");
 }

@@ -45,8 +45,7 @@ export class Pacer {
 
   /** Resolves when a plan may start its next step, such as a render. */
   async awaitTurn(signal: AbortSignal, namespace?: string): Promise<void> {
-    const release = await this.#turn.acquire(signal, namespace);
-    await this.#pause(PAUSE_MS, signal).finally(release);
+    await this.#turn.run(() => this.#pause(PAUSE_MS, signal), signal, namespace);
   }
 
   /** Runs an engine, which competes with those of rollouts for the processor. */

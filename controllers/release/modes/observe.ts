@@ -10,8 +10,7 @@
  */
 import { activeRender, type Release } from "../../../shared/api/mod.ts";
 import { pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
-import type { Target } from "../../../shared/cluster/target/mod.ts";
-import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { membershipWriter, monitoredEntries, toMembershipEntry } from "../../../shared/status/inventory/mod.ts";
@@ -28,16 +27,11 @@ import { replaceNext } from "../next_render.ts";
 import { checkPreconditions } from "../preconditions.ts";
 import { getTarget } from "../../../shared/release/common/access.ts";
 import { loadOrRecoverEntries } from "../prune/remove_all.ts";
-import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { RENDER_GATES } from "../../../shared/release/gates/gates.ts";
+import type { RenderContext } from "../../../shared/release/context.ts";
 
-interface Observed {
-  target: Target;
-  rendered: Rendered;
-  /** The rendered objects with overrides applied. */
-  objects: readonly Unstructured[];
-}
+type Observed = Pick<RenderContext, "target" | "rendered" | "objects">;
 
 export const observeMode: Mode<Observed> = {
   async select(ctx) {

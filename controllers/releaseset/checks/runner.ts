@@ -135,8 +135,7 @@ export class CheckRunner {
       proxy: this.#proxy,
       onChange: () => onResult(setKey),
       // A set has only a few places in the shared queue, so the polls of another set never wait for all of its own.
-      limit: (poll, signal) =>
-        withPermit(polls, signal, () => withPermit(this.#polls, signal, poll, set.metadata.namespace)),
+      limit: (poll, signal) => polls.run(() => this.#polls.run(poll, signal, set.metadata.namespace), signal),
     }, request);
     const checkIdle = (): void => {
       const run: Run = runs.get(name);
@@ -170,19 +169,5 @@ export class CheckRunner {
     runs?.get(name)?.evaluation.stop();
     runs?.delete(name);
     if (runs?.size === 0) this.#sets.delete(setKey);
-  }
-}
-
-async function withPermit<T>(
-  semaphore: Semaphore,
-  signal: AbortSignal,
-  run: () => Promise<T>,
-  namespace?: string,
-): Promise<T> {
-  const release = await semaphore.acquire(signal, namespace);
-  try {
-    return await run();
-  } finally {
-    release();
   }
 }

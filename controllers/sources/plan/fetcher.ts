@@ -167,8 +167,7 @@ export class PlanFetcher {
           `Cannot fetch: a plan is limited to ${MAX_FETCHES} fetches; split the change`,
         );
       }
-      const release = await this.#semaphore.acquire(signal);
-      return await withTimeLimit(timeoutMs, clock, signal, download).finally(release);
+      return await this.#semaphore.run(() => withTimeLimit(timeoutMs, clock, signal, download), signal);
     });
   }
 

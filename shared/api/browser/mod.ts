@@ -2,6 +2,6 @@
 export { activeRender, type RenderRow, rollbackRender } from "../queries/active_render.ts";
 export { describeRemediation } from "../queries/remediation.ts";
 export { isObserved, monitoredEntries } from "../queries/monitored_entries.ts";
-export { ORIGINAL_REPOSITORY_ANNOTATION, SET_NEXT, SET_ROLLOUT } from "../metadata_keys.ts";
+export * from "../resources.ts";
 export { HUB_CLUSTER, isHubOnly } from "../hub_cluster.ts";
 export { getPullRequests, PULL_REQUESTS_LISTED } from "../queries/pull_requests.ts";

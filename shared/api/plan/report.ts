@@ -1,15 +1,10 @@
 /** The report of a Plan, as `plans/diff` serves it. It contains no Secret data. @module */
 import type { PlanStatus } from "../kinds/plan.ts";
+import type { LiveKey } from "../live/mod.ts";
 
 export type PlanResult = NonNullable<PlanStatus["result"]>;
 
-export interface PlanObject {
-  group: string;
-  kind: string;
-  /** Empty for a cluster-scoped object. */
-  namespace: string;
-  name: string;
-}
+export type PlanObject = LiveKey;
 
 /** The types of consequences, in the order in which they are shown. `Keep` is a removed object that is not deleted. */
 export const CONSEQUENCE_TYPES = ["Delete", "Recreate", "Reject", "Restart", "Hook", "Image", "Keep", "Note"] as const;

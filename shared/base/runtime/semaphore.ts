@@ -80,6 +80,16 @@ export class Semaphore {
     });
   }
 
+  /** Runs a task while holding a permit. The other parameters are those of {@link acquire}. */
+  async run<T>(task: () => Promise<T>, signal?: AbortSignal, tenant?: string): Promise<T> {
+    const release = await this.acquire(signal, tenant);
+    try {
+      return await task();
+    } finally {
+      release();
+    }
+  }
+
   rejectWaiting(reason: unknown): void {
     for (const waiter of [...this.#waiting.values()].flatMap((waiters) => [...waiters])) waiter.reject(reason);
   }

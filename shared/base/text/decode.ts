@@ -1,5 +1,6 @@
 /** Decodes bytes to text without ever substituting replacement characters. @module */
 import { isUtf8 } from "node:buffer";
+import { unlessThrown } from "../errors/mod.ts";
 
 /** A file cannot be read as text. The message names the file, the cause and the fix, and never quotes the content. */
 export class TextError extends Error {
@@ -58,12 +59,7 @@ export function isUtf16(data: Uint8Array): boolean {
 
 /** Like {@link decodeText}, for data that need not be text. Returns undefined if it is not. */
 export function tryDecodeText(data: Uint8Array): string | undefined {
-  try {
-    return decodeText(data, "");
-  } catch (error) {
-    if (error instanceof TextError) return undefined;
-    throw error;
-  }
+  return unlessThrown(TextError, () => decodeText(data, ""));
 }
 
 function findInvalidLine(data: Uint8Array): number {

@@ -7,6 +7,7 @@ import { Positions, YamlError } from "./error.ts";
 import { Section, splitSections } from "./events.ts";
 import { findSyntaxHint } from "./hints.ts";
 import { findDuplicateKeys, measureJsonText, startsLikeJson, tryParseJson } from "./json_text.ts";
+import { unlessThrown } from "../errors/mod.ts";
 
 interface ParseOptions {
   /** The file name to use in error messages. @default "" */
@@ -214,10 +215,8 @@ function rejectControlCharacters(input: Section): void {
 
 /** Returns the value of each document, or undefined if the text is not YAML. Of duplicate keys, the last one counts. */
 export function tryParseDocuments(text: string, options: ParseOptions = {}): JsonValue[] | undefined {
-  try {
-    return parseDocuments(text, { duplicates: "report", ...options }).map(({ value }) => value);
-  } catch (error) {
-    if (error instanceof YamlError) return undefined;
-    throw error;
-  }
+  return unlessThrown(
+    YamlError,
+    () => parseDocuments(text, { duplicates: "report", ...options }).map(({ value }) => value),
+  );
 }

@@ -1,15 +1,10 @@
 import { equalJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import type { Mask, MaskObject } from "../../masking/mod.ts";
-import { toEntryKey } from "../../status/inventory/mod.ts";
+import { type EntryKey, toEntryKey } from "../../status/inventory/mod.ts";
 
 /** Both versions of a changed object. Secret values are masked, so they are safe to display. */
-export interface ObjectChange {
-  group: string;
-  kind: string;
-  /** The namespace, which is empty for cluster-scoped objects. */
-  namespace: string;
-  name: string;
+export interface ObjectChange extends EntryKey {
   from?: Unstructured;
   to?: Unstructured;
 }

@@ -5,16 +5,12 @@ import { toYaml } from "../../base/yaml/mod.ts";
 import { changedFields, type FieldChange } from "./fields.ts";
 import { formatObjectPath, type ObjectChange } from "./objects.ts";
 import { unifiedDiff } from "./unified_diff.ts";
+import type { EntryKey } from "../../status/inventory/mod.ts";
 
 /** The type of change to an object. */
 type Change = "Added" | "Removed" | "Changed";
 
-export interface ReportEntry {
-  group: string;
-  kind: string;
-  /** The namespace, which is empty for cluster-scoped objects. */
-  namespace: string;
-  name: string;
+export interface ReportEntry extends EntryKey {
   change: Change | "Unknown";
   /** The changed fields. Set only if `change` is Changed. */
   fields?: FieldChange[];

@@ -1,13 +1,10 @@
 import { type IgnoreRule, matchesLabels } from "../../api/mod.ts";
 import { parsePattern, type Pattern } from "./path.ts";
+import type { EntryKey } from "../../status/inventory/mod.ts";
 
 export type IgnoreRules = readonly IgnoreRule[];
 
-interface ObjectName {
-  group: string;
-  kind: string;
-  namespace: string;
-  name: string;
+interface ObjectName extends EntryKey {
   /** The labels in the manifest. If omitted, rules with a label selector do not match. */
   labels?: Record<string, string>;
 }

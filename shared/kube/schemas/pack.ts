@@ -4,15 +4,11 @@
  * @module
  */
 import type { OpenApiSchema } from "../ssa/mod.ts";
+import type { Resource } from "../client/mod.ts";
 
 /** The discovery information of a built-in kind. */
-export interface PackedKind {
-  group: string;
-  version: string;
-  kind: string;
-  plural: string;
+export interface PackedKind extends Resource {
   singular: string;
-  namespaced: boolean;
   shortNames?: string[];
   categories?: string[];
   status: boolean;

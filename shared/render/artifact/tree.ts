@@ -8,6 +8,7 @@ import { formatNames } from "../../base/format/mod.ts";
 import { createHash } from "node:crypto";
 import { ArtifactError } from "./error.ts";
 import { partitionPoint } from "../../base/runtime/mod.ts";
+import { unlessThrown } from "../../base/errors/mod.ts";
 
 /** A file or symlink. `sha256` is the hash of the file's content or of the symlink's target path. */
 export interface TreeEntry {
@@ -107,12 +108,7 @@ export class Tree {
 
   /** Like {@link resolve}, but returns undefined for an unsafe symlink. */
   tryResolve(path: string): ReturnType<Tree["resolve"]> {
-    try {
-      return this.resolve(path);
-    } catch (error) {
-      if (error instanceof ArtifactError) return undefined;
-      throw error;
-    }
+    return unlessThrown(ArtifactError, () => this.resolve(path));
   }
 
   /**

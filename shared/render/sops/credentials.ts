@@ -1,8 +1,10 @@
 /** Turns the credentials in a decryption Secret, in Flux's format, into variables for the sops program. @module */
-import { isObject, type JsonObject } from "../../base/json/mod.ts";
+import type { JsonObject } from "../../base/json/mod.ts";
 import { parseYaml, YamlError } from "../../base/yaml/mod.ts";
 import { SopsError } from "./error.ts";
 import type { Provider } from "./service_keys.ts";
+import { unlessThrown } from "../../base/errors/mod.ts";
+import { asRecord } from "../../base/json_fields/mod.ts";
 
 interface CredentialFormat {
   /** The name of the Secret's key. */
@@ -89,11 +91,5 @@ function readFields(
 }
 
 function parseMap(text: string): JsonObject {
-  try {
-    const { value } = parseYaml(text);
-    return isObject(value) ? value : {};
-  } catch (error) {
-    if (error instanceof YamlError) return {};
-    throw error;
-  }
+  return asRecord(unlessThrown(YamlError, () => parseYaml(text).value));
 }

@@ -1,17 +1,13 @@
 /** Identifies and lists the entries and hooks of a ReleaseInventory. @module */
 import type { HookRecord, InventoryEntry, ReleaseInventory } from "../../api/mod.ts";
 import { type KubeObject, parseApiVersion } from "../../kube/client/mod.ts";
+import type { LiveKey } from "../../api/live/mod.ts";
 
 export { isObserved, monitoredEntries, toRenderName } from "../../api/mod.ts";
 export { hookObject, isManifestAssessed } from "../../api/state/mod.ts";
 
 /** The list map keys of an inventory entry. `namespace` is empty for cluster-scoped objects. */
-export interface EntryKey {
-  group: string;
-  kind: string;
-  namespace: string;
-  name: string;
-}
+export type EntryKey = LiveKey;
 
 /** The list map keys of a hook record. */
 export interface HookKey {

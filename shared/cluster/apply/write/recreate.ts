@@ -21,6 +21,7 @@ import { APPLY_MANAGER, wasApplied } from "../common/manager.ts";
 import { checkOwnership } from "../ownership/owner.ts";
 import { SafeStatusError } from "../common/errors.ts";
 import type { Impersonation } from "./requests.ts";
+import { unlessRejected } from "../../../base/errors/mod.ts";
 
 /** `Enabled` on a manifest allows deleting and recreating the object when an immutable field changes. */
 const RECREATE_ANNOTATION = "convoy.kumodo.io/recreate";
@@ -151,13 +152,11 @@ export async function isRecreationFutile(
 export async function createTrialCopy(recreation: Recreation, live: Unstructured): Promise<Unstructured | undefined> {
   const { desired } = recreation;
   const metadata = { ...desired.metadata, name: `${desired.metadata.name.slice(0, 50)}-trial` };
-  try {
-    return await dryRunCreate(recreation, toDryRunReplacement({ ...desired, metadata }, live));
-  } catch (error) {
-    // Some kinds reject the trial name. The dry run under the real name validates the object.
-    if (error instanceof StatusError) return undefined;
-    throw error;
-  }
+  // Some kinds reject the trial name. The dry run under the real name validates the object.
+  return await unlessRejected(
+    StatusError,
+    dryRunCreate(recreation, toDryRunReplacement({ ...desired, metadata }, live)),
+  );
 }
 
 function dryRunCreate(recreation: Recreation, object: Unstructured): Promise<Unstructured> {

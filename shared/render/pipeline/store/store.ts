@@ -19,6 +19,7 @@ import {
   type Unstructured,
 } from "../../../kube/client/mod.ts";
 import type { RenderFacts } from "../../../masking/mod.ts";
+import { unlessRejected } from "../../../base/errors/mod.ts";
 
 /** The maximum data length of a chunk. It keeps the object's JSON under 1 MiB, within etcd's 1.5 MiB limit. */
 export const CHUNK_CHARACTERS = 700 * 1024;
@@ -249,12 +250,7 @@ export async function tryGetRender(
   { namespace = "" }: { namespace?: string },
   renderRef: string,
 ): Promise<StoredRender | undefined> {
-  try {
-    return await getRender(client, namespace, renderRef);
-  } catch (error) {
-    if (error instanceof RenderStoreError) return undefined;
-    throw error;
-  }
+  return await unlessRejected(RenderStoreError, getRender(client, namespace, renderRef));
 }
 
 async function readRender(
