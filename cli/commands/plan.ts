@@ -1,17 +1,17 @@
 /** Implements `convoy plan`. @module */
 import { type Command, Option } from "commander";
-import { GIT_REPOSITORIES, PLANS } from "../../shared/api/mod.ts";
+import { GIT_REPOSITORIES, PLAN_UNFINISHED, PLANS } from "../../shared/api/mod.ts";
 import { formatPlanMarkdown, formatPlanText, type ServedPlanReport } from "../../shared/api/plan/mod.ts";
-import { withConnection } from "../common/connect.ts";
+import { type ApiConnection, withConnection } from "../common/connect.ts";
 import { formatFlag } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { ExitCodeError, serialize, UsageError } from "../common/output.ts";
 import { completeNames, parseName } from "../common/targets.ts";
-import { awaitReport } from "../plan/await_report.ts";
 import { type ChangeOptions, createPlan } from "../plan/create_plan.ts";
-import { parseTimeout } from "../wait/poll.ts";
+import { parseTimeout, poll, type PollOptions } from "../wait/poll.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 import { startTimeout } from "../common/timeout.ts";
+import { collectionPath, StatusError } from "../../shared/kube/client/mod.ts";
 
 const FORMATS = ["text", "markdown", "json", "yaml"] as const;
 const KINDS = [GIT_REPOSITORIES, PLANS];
@@ -35,6 +35,11 @@ const HELP: CommandHelp = {
     "Print an earlier plan without its diffs": "convoy plan plan/apps-x7k2p --summary",
   },
 };
+
+/** A running plan role acknowledges a Plan immediately. This allows for a change of the leader. */
+const START_TIMEOUT_MS = 30_000;
+const NOT_STARTED =
+  'no plan role has picked it up. Check with "convoy check" that the controller manager runs that role';
 
 export function addPlan(program: Command, io: CommandIo): void {
   addConnectOptions(completeNames(addCommand(program, "plan", HELP), KINDS))
@@ -112,4 +117,31 @@ function formatReport(report: ServedPlanReport, { output, summary }: PlanOptions
   if (output === "text") return formatPlanText(report, { withDiffs });
   if (output === "markdown") return formatPlanMarkdown(report, { withDiffs, maxLength: MAX_MARKDOWN_LENGTH });
   return serialize(report, output);
+}
+
+/** Waits for a Plan to finish. @throws Error if the Plan does not finish in time */
+function awaitReport(
+  { client, namespace, clock }: ApiConnection,
+  name: string,
+  options: Pick<PollOptions, "timeoutMs" | "startedAt">,
+): Promise<ServedPlanReport> {
+  const path = `${collectionPath(PLANS, namespace)}/${encodeURIComponent(name)}/diff`;
+  const startDeadline = clock.monotonic() + START_TIMEOUT_MS;
+  return poll<ServedPlanReport>(async (signal) => {
+    try {
+      return { done: await client.raw<ServedPlanReport>({ method: "GET", path, signal }) };
+    } catch (error) {
+      const cause = error instanceof StatusError ? error.status.details?.causes?.[0] : undefined;
+      if (cause?.reason !== PLAN_UNFINISHED) throw error;
+      if (cause.message) return { pending: cause.message };
+    }
+    return clock.monotonic() < startDeadline
+      ? { pending: NOT_STARTED }
+      : { failed: `Plan "${name}" did not start: ${NOT_STARTED}` };
+  }, {
+    ...options,
+    clock,
+    timeoutMessage: `Plan "${name}" did not finish`,
+    timeoutNote: `To keep waiting, run "convoy plan plan/${name} -n ${namespace}"`,
+  });
 }

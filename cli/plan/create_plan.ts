@@ -6,8 +6,7 @@ import { type ApiConnection, type ConnectOptions, findKubeconfigFiles } from "..
 import { Checkout } from "./checkout.ts";
 import { filterByRemotes, findRepository } from "./find_repository.ts";
 import { readLocalFiles } from "./local_files.ts";
-import { findPushedCommit } from "./pushed_commit.ts";
-import { resolveRef } from "./resolve_ref.ts";
+import { findPushedCommit, resolveRef } from "./pushed_commit.ts";
 
 export interface ChangeOptions extends ConnectOptions {
   ref?: string;

@@ -10,21 +10,24 @@ import {
   readFreeze,
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
-import { formatNames } from "../../shared/base/format/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { previewHooks } from "../../shared/release/diff/mod.ts";
 import { formatObjectRef, isObserved, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { sendAction } from "../commands/change.ts";
-import { readRender } from "../commands/preview/compare.ts";
+import { compareThroughHub, compareWithCluster, readRender, readStoredSide } from "../commands/preview/compare.ts";
 import { releasePath } from "../commands/shared.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import { evaluateRollout } from "../wait/evaluate.ts";
 import { readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
-import { findDifference } from "./comparison.ts";
 import { planObserveOnly } from "./observe_only.ts";
 import type { Member } from "./units.ts";
+import { tryOnCluster } from "../commands/preview/preview_request.ts";
+
+/** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
+const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
 
 /** `checks` run after the other tool has stopped. `gitChanges` are due after those, and not before the switch. */
 export async function planTakeover(api: ApiConnection, member: Member, reason: string | undefined): Promise<Part> {
@@ -178,4 +181,34 @@ function awaitRollout(api: ApiConnection, release: Release, reason: string | und
       return { pending: "the sync is requested" };
     },
   };
+}
+
+/** Returns why the Release is not known to match its cluster. It reads the live objects, because `InSync` can lag. */
+async function findDifference(api: ApiConnection, release: Release): Promise<string | undefined> {
+  const { namespace = "", name } = release.metadata;
+  const title = `Release ${keyOf(release)}`;
+  const { Applied: { current: applied }, InSync: { current: inSync } } = readReleaseState(release).conditions;
+  const to = release.status?.next?.renderRef;
+  if (applied && !READY_REASONS.includes(applied.reason)) {
+    return `${title} is not ready to take over: ${applied.reason}: ${applied.message}`;
+  }
+  if (!applied || !to || inSync?.status !== "True" && inSync?.status !== "False") {
+    const cause = inSync ? ` (${inSync.reason}: ${inSync.message})` : "";
+    return `${title} is not compared with its cluster yet${cause}. See "convoy status ${name}".`;
+  }
+  const hint = `See "convoy diff ${name}".`;
+  if (inSync.status === "False") return `${title} differs from its cluster: ${inSync.message}. ${hint}`;
+  const options = { isInventoryOnly: true, format: "text" } as const;
+  const hub = await compareThroughHub(api.client, releasePath(namespace, name), { from: "live", to, ...options });
+  const result = hub.result?.unknown === 0 ? hub.result : await tryOnCluster(api, release, async (cluster, signal) => {
+    const side = await readStoredSide(api.client, release, to);
+    return await compareWithCluster(api, cluster, release, side, { ...options, signal });
+  });
+  if (typeof result === "string" || result.unknown > 0) {
+    return `${title} cannot be compared with its cluster: ${
+      typeof result === "string" ? result : result.warnings?.[0]
+    }`;
+  }
+  if (result.changedObjects === 0) return undefined;
+  return `${title} differs from its cluster in ${formatCount(result.changedObjects, "object")}. ${hint}`;
 }

@@ -6,6 +6,7 @@ import {
   getClusterAccess,
   isHubOnly,
   type Release,
+  type ReleaseInventory,
   RELEASES,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
@@ -17,10 +18,9 @@ import type { CacheStore } from "./caches/cache_store.ts";
 import { Blocked } from "../../shared/release/common/blocked.ts";
 import { isFrozen, isUnchecked } from "../../shared/release/common/queries.ts";
 import { getSourceObject } from "../../shared/hub/source_use/mod.ts";
-import type { ReconcileContext, ReconcilerDeps } from "./context.ts";
+import type { ReconcileContext, ReconcilerDeps, Uses } from "./context.ts";
 import { currentArtifact, getRevisions } from "../../shared/release/render/source.ts";
 import { awaitsInformers } from "./restore/restore.ts";
-import { withoutStaleDrift } from "./stale_results.ts";
 import { bindApproval } from "../../shared/release/gates/manual_sync.ts";
 import { recordEarlyCrash } from "./status/early_crash.ts";
 import { addRelatedRequests } from "./status/related_requests.ts";
@@ -124,4 +124,21 @@ async function ensureFinalizer(
   const updated = await client.update<Release>(RELEASES, { ...release, metadata }, { signal });
   writer.writeCache.record(updated);
   return updated;
+}
+
+/**
+ * Returns the inventory, with all drift results set to Unknown if `spec.drift.mode` is Correct and the drift loop's
+ * results are stale. Drift correction then treats the objects as unchecked, as it does after a cluster outage.
+ */
+export function withoutStaleDrift(
+  { heartbeats }: Uses<"heartbeats">,
+  release: Release,
+  inventory: ReleaseInventory | undefined,
+): ReleaseInventory | undefined {
+  const isStale = release.spec.drift.mode === "Correct" && heartbeats?.describeStale("drift", release);
+  if (!isStale || !inventory?.inventory) return inventory;
+  return {
+    ...inventory,
+    inventory: inventory.inventory.map((e) => e.drift ? { ...e, drift: { ...e.drift, state: "Unknown" } } : e),
+  };
 }

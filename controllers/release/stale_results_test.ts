@@ -12,7 +12,7 @@ import { runDeleteHooks } from "./hooks/uninstall.ts";
 import { evaluateAction } from "./lifecycle/action.ts";
 import type { RolloutResult } from "./rollout/result.ts";
 import { findUnusableHealth } from "./rollout/usable_health.ts";
-import { withoutStaleDrift } from "./stale_results.ts";
+import { withoutStaleDrift } from "./load.ts";
 import { computeStatus } from "./status/compute.ts";
 import { recordRequests } from "./status/requests.ts";
 

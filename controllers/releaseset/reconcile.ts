@@ -1,7 +1,7 @@
 /** The steps of one reconcile of a ReleaseSet, in order. @module */
-import { pendingSetFetch, type ReleaseSet } from "../../shared/api/mod.ts";
+import { type GitRepository, pendingSetFetch, type ReleaseSet } from "../../shared/api/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
-import { RELIST_POLL_MS } from "../common/mod.ts";
+import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
 import { decide, type Decision } from "./decide.ts";
 import type { SetDeps } from "./deps.ts";
 import { execute } from "./execute.ts";
@@ -11,10 +11,9 @@ import { StepCycles } from "./observe/step_cycles.ts";
 import { report, writeStatus } from "./report.ts";
 import { canContinue, resolveNewest } from "./resolve.ts";
 import type { InputWait } from "./revisions/current_inputs.ts";
-import { deleteAbandonedSnapshots } from "./sources/abandoned_snapshots.ts";
+import { deleteAbandonedSnapshots } from "./sources/delete_unused_pins.ts";
 import { hasUnlistedImage } from "./sources/images.ts";
 import { deleteAbandonedReferences } from "./sources/reference_store.ts";
-import { awaitsRestore } from "./sources/restore.ts";
 import { waitingStatus } from "./status.ts";
 
 /**
@@ -85,4 +84,18 @@ export class ReleaseSetReconciler {
     await deleteAbandonedReferences(client, key, signal);
     return { await: "change" };
   }
+}
+
+/**
+ * Whether a set that was restored from a backup must wait for the informers to relist and for its Git snapshots to be
+ * fetched. The set would otherwise replace a snapshot that has no artifact yet, which starts a rollout.
+ */
+function awaitsRestore(
+  { status }: ReleaseSet,
+  informers: Parameters<typeof haveRelisted>[0],
+  snapshots: readonly GitRepository[],
+): boolean {
+  if (status?.restoreRevision === undefined) return false;
+  return !haveRelisted(informers, status.restoreRevision) ||
+    snapshots.some((r) => !r.status?.conditions);
 }

@@ -1,11 +1,10 @@
-/** Writes a set's status, with the previews that it refers to. @module */
+/** Writes a set's status with the previews that it refers to, and emits events for its changes. @module */
 import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { usesExpressions } from "../../shared/api/releaseset/mod.ts";
 import { updateStatus } from "../common/mod.ts";
 import type { SourcePins } from "../../shared/releaseset/resolve/mod.ts";
 import type { Decision } from "./decide.ts";
 import type { SetDeps } from "./deps.ts";
-import { emitEvents } from "./events.ts";
 import type { Pass } from "./load.ts";
 import { recordOutage } from "./observe/observed_health.ts";
 import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
@@ -14,6 +13,8 @@ import { applyRetention } from "./revisions/retention.ts";
 import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
 import { nextStatus } from "./status.ts";
 import { addPendingChanges, listPendingInstalls } from "./upcoming.ts";
+import { describeRevision, describeStep, listSteps } from "../../shared/api/state/mod.ts";
+import { type EventRecorder, findCondition } from "../../shared/kube/controller/mod.ts";
 
 export interface Report {
   stored: ReleaseSet;
@@ -77,4 +78,40 @@ function getInputsDigest({ cache, selected, revisions }: Pass, inputs: CurrentIn
   const key = [revisions.progress.revisions[0]!.revision, ...selected.map(({ metadata }) => metadata.name)].join();
   if (cache.inputsDigest?.key !== key) cache.inputsDigest = { key, value: digestInputs(inputs) };
   return cache.inputsDigest.value;
+}
+
+/** Emits the events for a change of a set's status. */
+function emitEvents(events: EventRecorder, before: ReleaseSet, after: ReleaseSet): void {
+  const isSameRevision = before.status?.revision === after.status?.revision;
+  for (const type of ["RolloutSucceeded", "DeletionBlocked", "EmptySteps"]) {
+    const [a, b] = [before, after].map(({ status }) => findCondition(status?.conditions, type));
+    // Every rollout that has an empty step gets its own warning.
+    const repeats = type === "EmptySteps" && (a?.message !== b?.message || !isSameRevision);
+    if (!b || (a?.status === b.status && a.reason === b.reason && !repeats)) continue;
+    const isWarning = b.status === "False" || type !== "RolloutSucceeded" || b.reason === "WaitingForClusters";
+    events.event(after, isWarning ? "Warning" : "Normal", type === "DeletionBlocked" ? type : b.reason, b.message);
+  }
+  const earlier = listSteps(before);
+  emitPinExpiries(events, before, after);
+  for (const { step, approvedBy, approvedAt } of listSteps(after)) {
+    const known = earlier[step - 1];
+    if (approvedBy !== undefined && (known?.approvedBy !== approvedBy || known.approvedAt !== approvedAt)) {
+      events.event(after, "Normal", "Approved", `Step ${step} was approved by ${approvedBy}`);
+    }
+  }
+}
+
+function emitPinExpiries(events: EventRecorder, before: ReleaseSet, after: ReleaseSet): void {
+  for (const { step, by, expiresAt } of after.spec.pins ?? []) {
+    const pinned = listSteps(before)[step - 1];
+    const current = listSteps(after)[step - 1];
+    if (!expiresAt || pinned?.trigger !== "Pin" || !current || current.trigger === "Pin") continue;
+    if (!after.status?.expired?.includes(expiresAt)) continue;
+    const { revision } = current;
+    const isDowngrade = current.trigger === "Unpin" && revision !== pinned.revision;
+    const verb = isDowngrade ? "returns to" : revision === pinned.revision ? "stays at" : "continues with";
+    const outcome = revision ? `${verb} revision ${describeRevision(after, revision)}` : "waits for a revision";
+    const message = `The pin of ${describeStep(after, step)}${by ? ` by ${by}` : ""} expired at ${expiresAt}`;
+    events.event(after, isDowngrade ? "Warning" : "Normal", "PinEnded", `${message}. The step ${outcome}`);
+  }
 }

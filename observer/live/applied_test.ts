@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Release, ReleaseInventory, ReleaseStatus } from "../../shared/api/mod.ts";
 import type { ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import { activeEntries, isApplied, isRollingOut } from "./mod.ts";
-import { membershipChanged } from "./predicates.ts";
+import { membershipChanged } from "./loop.ts";
 
 const entry = (renderRef: string, overrides: Partial<ManagedEntry> = {}): ManagedEntry => ({
   group: "",

@@ -13,8 +13,6 @@ import { backoffDelay, type Clock } from "../../shared/base/runtime/mod.ts";
 import { type Target, TargetError, type Targets } from "../../shared/cluster/target/mod.ts";
 import { KindWatch, type Observation } from "./kind_watch.ts";
 
-export type { Observation };
-
 export interface LiveChange {
   /** The `namespace/name` of the Release that owns the object. */
   release: string;

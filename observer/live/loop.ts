@@ -1,4 +1,4 @@
-/** Sets up the informers, watches and work queue of the drift or health loop. @module */
+/** Sets up the informers, watches, work queue and heartbeat of the drift or health loop. @module */
 import {
   type Cluster,
   CLUSTERS,
@@ -9,20 +9,20 @@ import {
   RELEASE_INVENTORIES,
   type ReleaseInventory,
   RELEASES,
+  SYSTEM_NAMESPACE,
   tenantKey,
   watchAccess,
 } from "../../shared/api/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
-import { type Enqueue, runController } from "../../shared/kube/controller/mod.ts";
+import { type Enqueue, findCondition, runController } from "../../shared/kube/controller/mod.ts";
 import { limitRenderCache } from "../../shared/render/pipeline/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import type { LoopName } from "../../shared/status/heartbeat/mod.ts";
+import { HeartbeatSender, LOOP_CONDITIONS, type LoopName } from "../../shared/status/heartbeat/mod.ts";
 import { createWriterDeps } from "../../shared/status/release/mod.ts";
 import { type LiveChange, LiveObjects } from "./live_objects.ts";
 import type { ReleaseCache } from "./cache.ts";
-import { startHeartbeat } from "./heartbeat.ts";
-import { membershipChanged } from "./predicates.ts";
 import { type Observer, type ObserverDeps, ObserverReconciler } from "./reconcile.ts";
+import { entryId, hookId, monitoredEntries, recordedHooks } from "../../shared/status/inventory/mod.ts";
 
 /** The loops cache their results and need a Render only while its Release is changing, so a small cache suffices. */
 const MAX_CACHED_RENDERS = 64;
@@ -110,4 +110,73 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
     live.close();
     await heartbeat.stop();
   }
+}
+
+/**
+ * Starts the heartbeat with which the drift or health loop shows that its stored results are current.
+ * Sends heartbeats until `stop` is called. Results that were stored before this loop started are of unknown age, so the
+ * heartbeat lists their Releases as overdue until the loop has reassessed them.
+ */
+function startHeartbeat(
+  ctx: RoleContext,
+  loop: LoopName,
+  enqueue: (key: string) => void,
+): { sender: HeartbeatSender; stop(): Promise<void> } {
+  const releases = ctx.informers.for<Release>(RELEASES);
+  const informers = [releases, ctx.informers.for(RELEASE_INVENTORIES)];
+  const invalidate = (release: Release): void => {
+    if (findCondition(release.status?.conditions, LOOP_CONDITIONS[loop])) sender.invalidate(keyOf(release));
+  };
+  const sender = new HeartbeatSender({
+    ...ctx,
+    loop,
+    namespace: ctx.options.systemNamespace ?? SYSTEM_NAMESPACE,
+    identity: ctx.options.identity,
+    isConnected: () => informers.every(({ synced, isLost }) => synced && !isLost),
+    reassessAll() {
+      for (const release of releases.list()) {
+        invalidate(release);
+        enqueue(keyOf(release));
+      }
+    },
+  });
+  const removeHandler = releases.addHandler({ onAdd: invalidate });
+  const abort = new AbortController();
+  const running = ctx.heartbeats && sender.run(AbortSignal.any([ctx.signal, abort.signal]));
+  if (!ctx.shard) ctx.heartbeats?.localLoops.add(loop);
+  return {
+    sender,
+    async stop() {
+      ctx.heartbeats?.localLoops.delete(loop);
+      removeHandler();
+      abort.abort();
+      await running;
+    },
+  };
+}
+
+/**
+ * Reports whether an entry was added or removed or changed its `renderRef`, version, wave or `stale`, or whether a hook was
+ * added, removed or started. Fields that the drift and health loops write are ignored.
+ */
+export function membershipChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
+  if (old === inventory) return false;
+  const before = new Map((old.inventory ?? []).map((entry) => [entryId(entry), entry]));
+  const after = inventory.inventory ?? [];
+  if (before.size !== after.length || monitoredEntries(old).length !== monitoredEntries(inventory).length) return true;
+  for (const entry of after) {
+    const previous = before.get(entryId(entry));
+    if (
+      !previous || previous.renderRef !== entry.renderRef || previous.version !== entry.version ||
+      previous.wave !== entry.wave || previous.stale !== entry.stale ||
+      previous.observedRenderRef !== entry.observedRenderRef
+    ) return true;
+  }
+  const hooks = new Map(recordedHooks(old).map((hook) => [hookId(hook), hook]));
+  const currentHooks = recordedHooks(inventory);
+  return hooks.size !== currentHooks.length || currentHooks.some((hook) => {
+    const previous = hooks.get(hookId(hook));
+    return !previous || previous.renderRef !== hook.renderRef || previous.run !== hook.run ||
+      previous.startedAt !== hook.startedAt;
+  });
 }

@@ -1,12 +1,12 @@
 /** Verifies OpenID Connect tokens. The options match kube-apiserver's `--oidc-*` flags. @module */
 import { LRUCache } from "lru-cache";
-import type { JsonObject, JsonValue } from "../../../shared/base/json/mod.ts";
-import type { Environment } from "../../../shared/base/net/mod.ts";
-import type { Clock, Logger } from "../../../shared/base/runtime/mod.ts";
-import { createClaimResolver } from "./distributed_claims.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import type { Environment, RequestOptions } from "../../../shared/base/net/mod.ts";
+import { cacheClock, type Clock, type Logger } from "../../../shared/base/runtime/mod.ts";
 import { ALGORITHMS, IdTokenError, readIssuer, readStringList, verifyIdToken } from "./id_token.ts";
-import { IssuerKeys } from "./issuer_keys.ts";
+import { isHttpsUrl, IssuerKeys } from "./issuer_keys.ts";
 import type { TokenResult, TokenVerifier } from "./verifier.ts";
+import { fetchFromIssuer } from "../../../shared/base/oidc/mod.ts";
 
 export interface OidcOptions {
   /** The issuer's HTTPS URL, which must equal the `iss` claim. */
@@ -35,6 +35,15 @@ export interface OidcOptions {
 }
 
 const FETCH_TIMEOUT_MS = 10_000;
+
+/** kube-apiserver caches an authenticated token for this long. */
+const CACHE_MS = 10_000;
+
+/**
+ * Returns the value of the claim, given the claims of a verified token. A claim that cannot be resolved counts as
+ * absent, because a user without groups only has fewer permissions.
+ */
+type ClaimResolver = (claims: JsonObject) => Promise<JsonValue | undefined>;
 
 /** Creates an OIDC verifier that first contacts the issuer when a token arrives. @throws Error for an invalid flag */
 export function createOidcVerifier(options: OidcOptions): TokenVerifier {
@@ -111,5 +120,51 @@ function mapClaimsToUser(options: OidcOptions, claims: JsonObject, claimedGroups
         : {}),
     },
     audiences: [],
+  };
+}
+
+/**
+ * Resolves a claim that an ID token references with `_claim_names` and `_claim_sources`.
+ * @param verify returns the claims of the token that an endpoint responds with
+ */
+function createClaimResolver(
+  name: string,
+  request: RequestOptions & { clock: Clock },
+  logger: Logger,
+  verify: (token: string, issuerUrl: string) => Promise<JsonObject>,
+): ClaimResolver {
+  const cache = new LRUCache<string, Promise<JsonValue | undefined>>({
+    max: 1000,
+    ttl: CACHE_MS,
+    perf: cacheClock(request.clock),
+    ttlResolution: 0,
+  });
+
+  async function fetchClaim(endpoint: JsonValue, accessToken: JsonValue | undefined): Promise<JsonValue | undefined> {
+    try {
+      if (!isHttpsUrl(endpoint)) throw new Error("its endpoint is not an https URL");
+      const headers = accessToken ? { authorization: `Bearer ${accessToken}` } : {};
+      const token = (await fetchFromIssuer(endpoint, { ...request, headers })).trim();
+      const issuer = readIssuer(token);
+      if (!isHttpsUrl(issuer)) throw new Error("the response is not a JWT with an https issuer");
+      const value = (await verify(token, issuer))[name];
+      if (value === undefined) throw new Error("the response does not contain the claim");
+      return value;
+    } catch (error) {
+      logger.error("Cannot resolve a distributed claim, so the user has no groups", error, { claim: name });
+      return undefined;
+    }
+  }
+
+  return async (claims) => {
+    const { _claim_names: names, _claim_sources: sources } = claims;
+    if (Object.hasOwn(claims, name) || !isObject(names) || !Object.hasOwn(names, name)) return claims[name];
+    const source = isObject(sources) ? sources[String(names[name])] : undefined;
+    // An aggregated claim has a JWT instead, which kube-apiserver ignores.
+    if (!isObject(source) || !source.endpoint) return undefined;
+    const key = `${source.endpoint} ${source.access_token}`;
+    const value = cache.get(key) ?? fetchClaim(source.endpoint, source.access_token);
+    if (!cache.has(key)) cache.set(key, value);
+    return await value;
   };
 }

@@ -1,8 +1,9 @@
-/** Interfaces between the simulated controllers and the engine that runs them. @module */
+/** The resources of the simulated controllers, and their interfaces to the engine that runs them. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
 import type { FaultState } from "../faults.ts";
 import type { Delays } from "../types.ts";
+import { builtinResource } from "../../../shared/api/mod.ts";
 
 /** Reads from storage and writes through the API. Returned objects are copies that the caller may modify. */
 export interface SimStore {
@@ -74,3 +75,27 @@ export interface SimController {
   /** Called with the last state of a deleted object. */
   onDelete?(object: JsonObject, ctx: SimContext): Promise<void>;
 }
+
+/** The resources that the simulated controllers read and write. */
+export const RESOURCES = {
+  Namespace: builtinResource("", "namespaces", "Namespace", false),
+  Node: builtinResource("", "nodes", "Node", false),
+  Pod: builtinResource("", "pods", "Pod"),
+  Event: builtinResource("", "events", "Event"),
+  Service: builtinResource("", "services", "Service"),
+  Secret: builtinResource("", "secrets", "Secret"),
+  ServiceAccount: builtinResource("", "serviceaccounts", "ServiceAccount"),
+  PersistentVolume: builtinResource("", "persistentvolumes", "PersistentVolume", false),
+  PersistentVolumeClaim: builtinResource("", "persistentvolumeclaims", "PersistentVolumeClaim"),
+  ReplicationController: builtinResource("", "replicationcontrollers", "ReplicationController"),
+  Deployment: builtinResource("apps", "deployments", "Deployment"),
+  StatefulSet: builtinResource("apps", "statefulsets", "StatefulSet"),
+  DaemonSet: builtinResource("apps", "daemonsets", "DaemonSet"),
+  ReplicaSet: builtinResource("apps", "replicasets", "ReplicaSet"),
+  Job: builtinResource("batch", "jobs", "Job"),
+  Ingress: builtinResource("networking.k8s.io", "ingresses", "Ingress"),
+  PodDisruptionBudget: builtinResource("policy", "poddisruptionbudgets", "PodDisruptionBudget"),
+  StorageClass: builtinResource("storage.k8s.io", "storageclasses", "StorageClass", false),
+  ClusterRole: builtinResource("rbac.authorization.k8s.io", "clusterroles", "ClusterRole", false),
+  APIService: builtinResource("apiregistration.k8s.io", "apiservices", "APIService", false),
+} as const satisfies Record<string, Resource>;

@@ -1,7 +1,7 @@
 /** Simulates the Deployment controller: writes the status and optionally manages ReplicaSets. @module */
 import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import type { Rollout, SimContext, SimController } from "./contract.ts";
+import { RESOURCES, type Rollout, type SimContext, type SimController } from "./contract.ts";
 import {
   buildCondition,
   childMeta,
@@ -15,7 +15,6 @@ import {
   requeueDelay,
   trackRollout,
 } from "./fields.ts";
-import { RESOURCES } from "./resources.ts";
 
 /** Deployments become available `delays.ready` after a change of their template. */
 export const deployments: SimController = {

@@ -2,9 +2,8 @@
 import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { createTimedRollout, type SimController } from "./contract.ts";
+import { createTimedRollout, RESOURCES, type SimController } from "./contract.ts";
 import { buildCondition, getName, getNamespace, getNumber, getUid, hasBrokenImage } from "./fields.ts";
-import { RESOURCES } from "./resources.ts";
 import { podNames, syncPods } from "./pods.ts";
 
 const NO_READY_PODS = { ready: 0, terminating: 0, uncountedTerminatedPods: {} };

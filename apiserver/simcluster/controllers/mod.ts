@@ -28,5 +28,4 @@ export const CONTROLLERS: readonly SimController[] = [
   apiServices,
 ];
 
-export type { SimContext, SimController, SimStore } from "./contract.ts";
-export { RESOURCES } from "./resources.ts";
+export { RESOURCES, type SimContext, type SimController, type SimStore } from "./contract.ts";

@@ -5,10 +5,9 @@
 import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { selectorMatches } from "../../builtin/mod.ts";
-import { createTimedRollout, type SimContext, type SimController } from "./contract.ts";
+import { createTimedRollout, RESOURCES, type SimContext, type SimController } from "./contract.ts";
 import { buildCondition, getGeneration, getName, getNamespace, getUid, hashSuffix } from "./fields.ts";
 import { isReady } from "./pods.ts";
-import { RESOURCES } from "./resources.ts";
 
 /** Derives a stable address in the documentation range 198.51.100.0/24 from an object's UID. */
 function deriveAddress(object: JsonObject): string {

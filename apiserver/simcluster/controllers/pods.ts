@@ -3,7 +3,7 @@ import { getItems, getObject, getString } from "../../../shared/base/json_fields
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { type Behavior, readBehavior } from "./behavior.ts";
-import type { SimContext, SimController } from "./contract.ts";
+import { RESOURCES, type SimContext, type SimController } from "./contract.ts";
 import {
   buildCondition,
   childMeta,
@@ -14,7 +14,6 @@ import {
   hasBrokenImage,
   hashSuffix,
 } from "./fields.ts";
-import { RESOURCES } from "./resources.ts";
 import { getClaimNames } from "./volumes.ts";
 
 /** Pods are scheduled immediately and become ready after `delays.ready`. A Job's pods finish after `delays.job`. */

@@ -1,7 +1,7 @@
 /** Simulated controllers for StatefulSets, DaemonSets, ReplicaSets and ReplicationControllers. @module */
 import { getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import type { Rollout, SimContext, SimController } from "./contract.ts";
+import { RESOURCES, type Rollout, type SimContext, type SimController } from "./contract.ts";
 import {
   countReady,
   getControllerRef,
@@ -14,7 +14,6 @@ import {
   requeueDelay,
   trackRollout,
 } from "./fields.ts";
-import { RESOURCES } from "./resources.ts";
 import { podNames, syncPods } from "./pods.ts";
 
 /** Reports whether the status describes the current generation with all replicas ready. */

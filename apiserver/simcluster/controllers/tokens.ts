@@ -1,6 +1,5 @@
 /** Simulates the token controller. @module */
-import type { SimController } from "./contract.ts";
-import { RESOURCES } from "./resources.ts";
+import { RESOURCES, type SimController } from "./contract.ts";
 import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 
 /** Fills in the token of a ServiceAccount's Secret. */

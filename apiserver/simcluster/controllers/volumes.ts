@@ -1,9 +1,8 @@
 /** Simulates dynamic provisioning and binding of persistent volumes. @module */
 import { asArray, getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { createTimedRollout, type SimContext, type SimController } from "./contract.ts";
+import { createTimedRollout, RESOURCES, type SimContext, type SimController } from "./contract.ts";
 import { getName, getNamespace, getUid } from "./fields.ts";
-import { RESOURCES } from "./resources.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
 
 const PVC_PROTECTION = "kubernetes.io/pvc-protection";

@@ -3,7 +3,7 @@ import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { isOwnEntry, OWNER_ANNOTATION, OWNER_LABEL } from "../../../shared/cluster/apply/mod.ts";
 import { apiVersionOf, ignoreNotFound, type KubeObject, type Resource } from "../../../shared/kube/client/mod.ts";
 import { type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
-import { type Connection, SWITCH_MANAGER } from "./connection.ts";
+import { type Connection, SWITCH_MANAGER } from "./objects.ts";
 
 export const FLUX_PRUNE = { "kustomize.toolkit.fluxcd.io/prune": "disabled" };
 export const HELM_KEEP = { "helm.sh/resource-policy": "keep" };

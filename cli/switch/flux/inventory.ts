@@ -5,8 +5,7 @@ import { SECRETS } from "../../../shared/api/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { formatTitle, ignoreNotFound, type KubeObject, parseApiVersion } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
-import type { Connection } from "./connection.ts";
-import type { FluxObject } from "./objects.ts";
+import type { Connection, FluxObject } from "./objects.ts";
 
 const MAX_RECORD_BYTES = 64 * 2 ** 20;
 

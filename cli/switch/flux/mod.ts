@@ -4,10 +4,9 @@ import { formatTitle, type KubeClient } from "../../../shared/kube/client/mod.ts
 import { listAll } from "../../common/list_all.ts";
 import { createName } from "../../import/names.ts";
 import type { Adapter, Deployer } from "../adapter.ts";
-import { Connection } from "./connection.ts";
+import { Connection, type FluxNode, type FluxObject, HELM_RELEASE, isDeployer, KUSTOMIZATION } from "./objects.ts";
 import { FluxGraph } from "./graph.ts";
 import { readInventory } from "./inventory.ts";
-import { type FluxNode, type FluxObject, HELM_RELEASE, isDeployer, KUSTOMIZATION } from "./objects.ts";
 import { planRemove } from "./remove.ts";
 import { planResume } from "./resume.ts";
 import { planStop } from "./stop.ts";

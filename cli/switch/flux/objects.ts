@@ -1,8 +1,16 @@
-/** The fields of Kustomizations and HelmReleases that a switch reads. @module */
+/** The Kustomizations and HelmReleases of a switch, and the connection that reads and patches them. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import type { Condition, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
+import {
+  type Condition,
+  createRestMapper,
+  type KubeClient,
+  type KubeObject,
+  type Resource,
+  type RestMapper,
+} from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { SWITCH_RECORD } from "../record.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
 
 export const KUSTOMIZATION = { group: "kustomize.toolkit.fluxcd.io", kind: "Kustomization" };
 export const HELM_RELEASE = { group: "helm.toolkit.fluxcd.io", kind: "HelmRelease" };
@@ -49,6 +57,11 @@ export interface FluxNode {
   inventory: EntryKey[];
 }
 
+/** kustomize-controller leaves the fields of this manager alone, whereas it removes those of kubectl. */
+export const SWITCH_MANAGER = "convoy-switch";
+
+export type Address = Pick<FluxNode, "title" | "resource" | "object">;
+
 export function isKustomization({ object }: FluxNode): boolean {
   return object.kind === KUSTOMIZATION.kind;
 }
@@ -64,4 +77,26 @@ export function isDeployer({ group, kind }: EntryKey): boolean {
 
 export function findCondition({ status }: FluxObject, type: string): Condition | undefined {
   return status?.conditions?.find((condition) => condition.type === type);
+}
+
+/** Reads and patches objects on one cluster. */
+export class Connection {
+  readonly mapper: RestMapper;
+
+  constructor(readonly client: KubeClient, readonly clock: Clock) {
+    this.mapper = createRestMapper(client, { clock });
+  }
+
+  get({ resource, object }: Address, signal: AbortSignal): Promise<FluxObject> {
+    return this.client.get<FluxObject>(resource, object.metadata, { signal });
+  }
+
+  patch(
+    { resource, object }: Address,
+    body: JsonObject,
+    signal: AbortSignal,
+    fieldManager: string = SWITCH_MANAGER,
+  ): Promise<FluxObject> {
+    return this.client.patch<FluxObject>(resource, object.metadata, { type: "merge", body }, { fieldManager, signal });
+  }
 }

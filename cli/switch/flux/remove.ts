@@ -2,11 +2,10 @@
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
-import type { Connection } from "./connection.ts";
+import { type Connection, type FluxNode, isSwitched } from "./objects.ts";
 import { checkFollowers, isRendered } from "./followers.ts";
 import { findGenerator } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
-import { type FluxNode, isSwitched } from "./objects.ts";
 
 export function planRemove(flux: Connection, graph: FluxGraph, node: FluxNode, context: SwitchContext): Part {
   const { title, object } = node;

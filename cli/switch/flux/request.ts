@@ -1,9 +1,9 @@
-/** Obtains evidence that a Flux controller has seen a change. @module */
+/** Requests a reconciliation from a Flux controller, and obtains evidence that it has seen the change. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Progress } from "../../wait/poll.ts";
 import type { Step } from "../adapter.ts";
-import type { Address, Connection } from "./connection.ts";
-import { findCondition, type FluxObject } from "./objects.ts";
+import { type Address, type Connection, findCondition, type FluxNode, type FluxObject } from "./objects.ts";
+import { formatTitle, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 
 export const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";
 export const FORCE_AT = "reconcile.fluxcd.io/forceAt";
@@ -24,6 +24,10 @@ export interface RequestOptions {
   /** Evaluates the object once the request has been handled. */
   verify?(live: FluxObject, signal: AbortSignal): Progress<true> | Promise<Progress<true>>;
 }
+
+/** After these results the inventory is up to date. An unhealthy application must be able to go back too. */
+const APPLIED = ["ReconciliationSucceeded", "HealthCheckFailed"];
+const FAILED = ["BuildFailed", "ReconciliationFailed"];
 
 /**
  * Writes a change together with a request to reconcile, and waits until the status repeats the request's token. The
@@ -72,4 +76,50 @@ export function inOrder(...phases: Step["advance"][]): Step["advance"] {
     }
     return { done: true };
   };
+}
+
+/**
+ * Lets a Kustomization apply the newest revision of its source. An outdated artifact would undo Convoy's rollouts, and
+ * put removed objects back into the inventory.
+ */
+export function applyCurrent(flux: Connection, node: FluxNode, options: RequestOptions = {}): Step["advance"] {
+  let advance: Step["advance"] | undefined;
+  return async (signal, warn) => {
+    if (!advance) {
+      // A parent may have changed the reference since the plan was made.
+      const source = await readSource(flux, await flux.get(node, signal));
+      if (typeof source === "string") return { failed: source };
+      const verify = async (live: FluxObject, signal: AbortSignal): Promise<Progress<true>> => {
+        const { reason = "", message } = findCondition(live, "Ready") ?? {};
+        const revision = (await flux.get(source, signal)).status?.artifact?.revision;
+        if (APPLIED.includes(reason) && live.status?.lastAttemptedRevision === revision) return { done: true };
+        const pending = `${node.title} has not applied ${revision} (${reason}: ${message})`;
+        return { pending, ...FAILED.includes(reason) && { failsIfLasting: pending } };
+      };
+      // No controller of Flux handles requests for an ExternalArtifact.
+      const fetch = source.object.kind === "ExternalArtifact" ? [] : [fetchSource(flux, source)];
+      advance = inOrder(...fetch, requestReconcile(flux, node, { ...options, verify }));
+    }
+    return await advance(signal, warn);
+  };
+}
+
+/** Returns the Kustomization's source, or why it cannot be used. */
+export async function readSource(flux: Connection, kustomization: FluxObject): Promise<Address | string> {
+  const { kind = "", namespace = kustomization.metadata.namespace!, name = "" } = kustomization.spec.sourceRef ?? {};
+  const title = `${kind} ${namespace}/${name}`;
+  const resource = await flux.mapper.resourceFor({ group: "source.toolkit.fluxcd.io", kind });
+  const object = resource && await ignoreNotFound(flux.client.get<FluxObject>(resource, { namespace, name }));
+  const subject = `${title}, the source of ${formatTitle(kustomization)},`;
+  if (!resource || !object) return `${subject} does not exist: create it again.`;
+  return object.spec?.suspend ? `${subject} is suspended and may be outdated: resume it.` : { title, resource, object };
+}
+
+function fetchSource(flux: Connection, source: Address): Step["advance"] {
+  return requestReconcile(flux, source, {
+    verify(live) {
+      const ready = findCondition(live, "Ready");
+      return ready?.status === "True" ? { done: true } : { pending: `${source.title} is not ready: ${ready?.message}` };
+    },
+  });
 }

@@ -9,17 +9,19 @@ import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import { readRecord, SWITCH_RECORD } from "../record.ts";
-import { applyCurrent, readSource } from "./apply_current.ts";
-import { Connection } from "./connection.ts";
+import { applyCurrent, FORCE_AT, inOrder, readSource, requestReconcile } from "./request.ts";
+import { Connection, type FluxNode, isDeployer, isKustomization, isSwitched } from "./objects.ts";
 import { findGenerator } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
 import { readInventory } from "./inventory.ts";
-import { type FluxNode, isDeployer, isKustomization, isSwitched } from "./objects.ts";
 import { findForced, FLUX_FORCE, FLUX_PRUNE, HELM_KEEP, returnFields, setKeepMarker } from "./deployed.ts";
-import { ADOPTED_MANAGER, awaitAdoption, PROBE, updateFromParents } from "./parents.ts";
-import { FORCE_AT, inOrder } from "./request.ts";
 import { findMove, planHelmResume } from "./resume_helm_release.ts";
-import { type Restore, suspend, toResumed } from "./suspend.ts";
+import { RECONCILE, type Restore, suspend, toResumed } from "./stop.ts";
+
+/** A parent adopts the fields of managers whose name starts with `kubectl`, and removes those that Git lacks. */
+const ADOPTED_MANAGER = "kubectl-convoy-switch";
+/** An annotation whose removal shows that a parent has applied the object. */
+const PROBE = "convoy.kumodo.io/switch-probe";
 
 export async function planResume(
   flux: Connection,
@@ -137,4 +139,43 @@ function listNotes(graph: FluxGraph, { title, object, inventory }: FluxNode, con
     notes.push(`${title} creates ${child.kind} ${child.namespace}/${child.name} again if that is still in Git.`);
   }
   return notes;
+}
+
+/**
+ * Lets parent Kustomizations apply an object on the way back. A parent's health check may wait for that very object, so
+ * these steps end when the parent has applied it, and not when the parent's reconciliation ends.
+ * The object stays suspended, unless Git sets `suspend: false`.
+ */
+function updateFromParents(
+  flux: Connection,
+  node: FluxNode,
+  parents: FluxNode[],
+  context: SwitchContext,
+): Step["advance"] {
+  const enable: Step["advance"] = async (signal) => {
+    const before = readRecord<Restore>(await flux.get(node, signal))?.restore.annotations?.[RECONCILE] ?? null;
+    await flux.patch(
+      node,
+      { metadata: { annotations: { [RECONCILE]: before, [PROBE]: "1" } } },
+      signal,
+      ADOPTED_MANAGER,
+    );
+    return { done: true };
+  };
+  const isEnough = async (signal: AbortSignal): Promise<boolean> =>
+    !(await flux.get(node, signal)).metadata.annotations?.[PROBE];
+  return inOrder(
+    // After this, no reconciliation with an older revision can remove the probe.
+    ...parents.map((parent) => applyCurrent(flux, parent)),
+    enable,
+    ...parents.map((parent) => applyCurrent(flux, parent, { isEnough })),
+    suspend(flux, node, [], context),
+  );
+}
+
+/** Waits until Git's values have replaced the restored ones, which may be older. */
+function awaitAdoption(flux: Connection, node: FluxNode, parents: FluxNode[]): Step["advance"] {
+  const isEnough = async (signal: AbortSignal): Promise<boolean> =>
+    !(await flux.get(node, signal)).metadata.managedFields?.some(({ manager }) => manager === ADOPTED_MANAGER);
+  return inOrder(...parents.map((parent) => requestReconcile(flux, parent, { isEnough })));
 }

@@ -3,10 +3,9 @@ import { activeRender } from "../../../shared/api/mod.ts";
 import { formatTitle, keyOf } from "../../../shared/kube/client/mod.ts";
 import type { Progress } from "../../wait/poll.ts";
 import type { Part, SwitchContext } from "../adapter.ts";
-import type { Connection } from "./connection.ts";
-import { findCondition, type FluxNode, type FluxObject } from "./objects.ts";
+import { type Connection, findCondition, type FluxNode, type FluxObject } from "./objects.ts";
 import { requestReconcile } from "./request.ts";
-import { toResumed } from "./suspend.ts";
+import { toResumed } from "./stop.ts";
 
 const MAX_RELEASE_NAME = 53;
 /** The number of characters that helm-controller keeps of a longer name, before it appends a hash. */

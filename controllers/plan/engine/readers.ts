@@ -4,7 +4,7 @@ import type { ClusterEdits } from "../predict/types.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import { getRelease, type Subject } from "./types.ts";
-import { mayRead } from "../predict/check_reader.ts";
+import { mayRead } from "../predict/cluster_reads.ts";
 
 /** The edits of the planned Releases at one location. */
 export interface LocatedEdits extends ClusterEdits {

@@ -3,7 +3,7 @@ import type { Release } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
-import type { PlanContext } from "./context.ts";
+import type { PlanContext } from "./types.ts";
 import type { Findings } from "./findings.ts";
 import type { PlannedPeers } from "./planned_peers.ts";
 import type { BaseRender, MergedRender } from "./render_change.ts";

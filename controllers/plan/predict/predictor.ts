@@ -5,12 +5,10 @@ import { createBackgroundTargets, createTargets } from "../../../shared/cluster/
 import { createEngines, MissingDependencyCache, RenderGate } from "../../../shared/render/pipeline/mod.ts";
 import { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
-import type { ChangedRead, ClusterEdits, ReleaseChange, ReleaseSide, RenderedChange } from "./types.ts";
+import type { ChangedRead, ClusterEdits, PlanContext, ReleaseChange, ReleaseSide, RenderedChange } from "./types.ts";
 import { addIndexes } from "../../../shared/release/common/indexes.ts";
 import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
-import { checkReader } from "./check_reader.ts";
-import { explainChangedRead } from "./cluster_reads.ts";
-import type { PlanContext } from "./context.ts";
+import { checkReader, explainChangedRead } from "./cluster_reads.ts";
 import { Pacer } from "./pacer.ts";
 import { findEdited } from "./placeholders/references.ts";
 import { recordBase } from "./planned_peers.ts";

@@ -14,9 +14,8 @@ import {
   tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import { hasPlaceholder } from "./placeholders/placeholder.ts";
-import type { ReleaseChange, ReleaseSide } from "./types.ts";
+import type { PlanContext, ReleaseChange, ReleaseSide } from "./types.ts";
 import { checkEmptyRender } from "../../../shared/release/render/render_release.ts";
-import type { PlanContext } from "./context.ts";
 import { replaceGuesses } from "./guesses.ts";
 import { Placeholders } from "./placeholders/placeholders.ts";
 import { isKnownPure } from "./placeholders/purity.ts";

@@ -2,14 +2,15 @@
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { checkOwnership, typingErrors } from "../../../shared/cluster/apply/mod.ts";
 import { createRedactor, type Redact } from "../../../shared/masking/mod.ts";
-import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isKubeMessage, type KubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
-import { findLive } from "../../../shared/release/changes/live.ts";
+import { findLive, isTransient } from "../../../shared/release/changes/live.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import type { Findings } from "./findings.ts";
 import { findEditedParameter } from "./new_rules.ts";
-import { explainMissingDryRun, findRemedy, isOutage, type Surroundings } from "./rejections.ts";
+import { findCustomKinds } from "../../../shared/release/desired/items.ts";
+import type { PlannedPeers } from "./planned_peers.ts";
 
 export interface ReportContext extends Uses<"release" | "target" | "signal">, Omit<Surroundings, "deleted"> {
   findings: Findings;
@@ -24,6 +25,27 @@ export interface ReportContext extends Uses<"release" | "target" | "signal">, Om
   /** Whether the manifest in the dry run had a placeholder or a generated value. */
   isApproximate(key: EntryKey): Promise<boolean>;
 }
+
+/** What the change does to the cluster before, or together with, the request that failed. */
+interface Surroundings {
+  peers: PlannedPeers;
+  /** Lists the objects that any Release on the cluster adds, edits or removes. */
+  listEdits(): readonly Unstructured[];
+  /** The objects that this Release deletes. */
+  deleted: readonly EntryKey[];
+}
+
+/** The messages of kube-apiserver, and the kinds that can make it accept such a request. */
+const REMEDIES: readonly [message: KubeMessage, kind: RegExp][] = [
+  ["NeedsRole", /^(Cluster)?Role(Binding)?$/],
+  ["FromAdmission", /AdmissionPolicy|WebhookConfiguration$|^(Cluster)?Policy|^Namespace$/],
+  ["NamesQuota", /^(ResourceQuota|LimitRange)$/],
+  ["LimitRangeViolated", /^LimitRange$/],
+  ["PodSecurityViolated", /^Namespace$/],
+  ["NamesServiceAccount", /^ServiceAccount$/],
+  ["NamesClass", /^(Priority|Runtime|Storage)Class$/],
+  ["NamesGrant", /^Grant$/],
+];
 
 export async function reportPreviews(ctx: ReportContext, previews: readonly ObjectPreview[]): Promise<void> {
   const { findings, peers, release } = ctx;
@@ -86,4 +108,57 @@ async function redactFailure(ctx: ReportContext, { key, cause, error, note }: Ob
   // A typing error quotes only the fields that the change has written.
   const isTyping = typingErrors(cause.cause instanceof StatusError ? cause.cause : cause);
   return isTyping ? keepWords(shown) : mask(keepWords(reviewed));
+}
+
+/** Whether the cluster could not answer, so that a later attempt may have another result. */
+function isOutage({ cause }: ObjectPreview): boolean {
+  if (!(cause instanceof StatusError)) return cause === undefined;
+  // Server-Side Apply reports a field of the wrong type as an internal error.
+  return isTransient(cause) && !typingErrors(cause.cause instanceof StatusError ? cause.cause : cause);
+}
+
+/** Returns why any dry run of the object uses another schema than the rollout, if it does. */
+function explainNewSchema(
+  { group, kind }: EntryKey,
+  { listEdits }: Pick<Surroundings, "listEdits">,
+): string | undefined {
+  const crd = group.includes(".") && findCustomKinds(listEdits()).get(`${group}/${kind}`);
+  return crd ? `no dry run is possible before the change has applied CustomResourceDefinition ${crd.name}` : undefined;
+}
+
+/** Returns why the object cannot have a dry run, if that is the cause of the failure. */
+function explainMissingDryRun({ key, cause }: ObjectPreview, around: Surroundings): string | undefined {
+  if (cause instanceof StatusError && cause.code === 404 && cause.status.details?.kind === "namespaces") {
+    const isCreated = around.peers.createsNamespace(key.namespace) ||
+      around.listEdits().some(({ kind, metadata }) => kind === "Namespace" && metadata.name === key.namespace);
+    if (isCreated) return `no dry run is possible before the change has created namespace ${key.namespace}`;
+  }
+  if (cause instanceof StatusError && isKubeMessage(cause.message, "DryRunUnsupported")) {
+    return "an admission webhook does not support dry runs";
+  }
+  return cause === "Conflict" ? undefined : explainNewSchema(key, around);
+}
+
+/** Returns how another part of the change may resolve the rejection, if one may. */
+function findRemedy(
+  { key, cause, owner }: ObjectPreview,
+  { peers, listEdits, deleted }: Surroundings,
+): string | undefined {
+  if (cause === "Conflict") {
+    return owner && peers.mayRelease(owner, key) ? `the change also affects Release ${owner}` : undefined;
+  }
+  const isMissing = cause === "Unserved" || (cause instanceof StatusError && cause.code === 404);
+  const [unknown] = isMissing ? peers.listUnknown() : [];
+  if (unknown) return `the objects of Release ${unknown} are unknown`;
+  if (!(cause instanceof StatusError)) return undefined;
+  const { message } = cause;
+  if (isKubeMessage(message, "PossibleConflict") && deleted.some(({ kind }) => kind === key.kind)) {
+    return `the change also deletes a ${key.kind}`;
+  }
+  const kinds = REMEDIES.find(([type]) => isKubeMessage(message, type))?.[1];
+  const isSelf = ({ kind, metadata }: Unstructured) => kind === key.kind && metadata.name === key.name;
+  const isNear = ({ kind, metadata }: Unstructured) =>
+    (kind === "Namespace" ? metadata.name : metadata.namespace ?? key.namespace) === key.namespace;
+  const remedy = listEdits().find((object) => kinds?.test(object.kind) && isNear(object) && !isSelf(object));
+  return remedy && `the change also affects ${remedy.kind} ${remedy.metadata.name}`;
 }

@@ -15,12 +15,11 @@ import {
   tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import type { DecryptionKeys } from "../../../shared/render/sops/mod.ts";
-import type { ReleaseSide } from "./types.ts";
+import type { PlanContext, ReleaseSide } from "./types.ts";
 import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
 import type { Source } from "../../../shared/release/render/source.ts";
 import { getTarget } from "../../../shared/release/common/access.ts";
 import { loadSource, prepareJob, renderRelease } from "../../../shared/release/render/render_release.ts";
-import type { PlanContext } from "./context.ts";
 import { type GeneratedValues, withPlaceholders } from "./placeholders/engines.ts";
 import type { Placeholders } from "./placeholders/placeholders.ts";
 import { readRealData, readWithPlaceholders } from "./placeholders/references.ts";

@@ -1,9 +1,16 @@
-/** The input and the result of the prediction for one Release. @module */
+/** The input, the context and the result of the prediction for one Release. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import type { Consequence, NotChecked, PlanDiff, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Informer, Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
+import type { Engines, RenderGate } from "../../../shared/render/pipeline/mod.ts";
+import type { SopsProgram } from "../../../shared/render/sops/mod.ts";
+import type { Uses } from "../../../shared/release/context.ts";
+import type { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
+import type { Pacer } from "./pacer.ts";
+import type { ReleaseInformers } from "../../../shared/release/common/informers.ts";
+import type { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 
 /** A Release at the base commit, or after the merge. */
 export interface ReleaseSide {
@@ -84,4 +91,16 @@ export interface Prediction {
   notChecked: Omit<NotChecked, "subject">[];
   /** Whether something was not checked because of an outage, so that a later plan may be complete. */
   isTransient: boolean;
+}
+
+/** `targets` are read-only, and no rollout uses the engines. */
+export interface PlanContext
+  extends ReleaseInformers, Uses<"targets" | "client" | "clock" | "artifacts" | "missingDependencies" | "signal"> {
+  setOrder: SetOrder;
+  fleet?: PlannedFleet | undefined;
+  engines: Engines;
+  pacer: Pacer;
+  gate: RenderGate;
+  loader: Pick<RenderInputLoader, "capabilities">;
+  sops: SopsProgram;
 }

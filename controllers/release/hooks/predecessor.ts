@@ -10,9 +10,9 @@ import {
   impersonation,
   resolveObjectNamespace,
 } from "../../../shared/cluster/apply/mod.ts";
-import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
+import { dataLossWarning, field, listField } from "../../../shared/cluster/deletion/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
-import { hasReason, StatusError } from "../../../shared/kube/client/mod.ts";
+import { hasReason, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   belongsToHookRun,
   hasHookAnnotation,
@@ -23,12 +23,13 @@ import {
 } from "../../../shared/render/pipeline/mod.ts";
 import { formatObjectRef, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
-import { hasRunningContainer } from "./active.ts";
 import { HOOK_RENDER_ANNOTATION, type HookContext, hookKey } from "./context.ts";
 import { deleteLive, isInInventory } from "./live.ts";
 import { findLive, isTransient, type LiveObject } from "../../../shared/release/changes/live.ts";
 import type { RenderHook } from "../../../shared/release/diff/mod.ts";
 import { finishTime } from "./state.ts";
+import { unconfined } from "../../../shared/cluster/target/mod.ts";
+import type { Uses } from "../context.ts";
 
 /**
  * Deletes the existing object if the hook has to replace it. Returns undefined once the hook can be applied.
@@ -134,4 +135,46 @@ async function shouldRecreate(ctx: HookContext, hook: RenderHook, { resource }: 
     if (!(error instanceof StatusError) || isTransient(error)) throw error;
     return error.reason === "AlreadyExists";
   }
+}
+
+/**
+ * Whether a Job or Pod has a running container. One that cannot start or keeps crashing does not count, because it
+ * would block the commit that fixes it.
+ */
+async function hasRunningContainer(ctx: Uses<"target" | "signal">, live: Unstructured): Promise<boolean> {
+  const { kind, status } = live;
+  if (kind !== "Job") return isPodRunning(live);
+  const count = (field: string) => isObject(status) && typeof status[field] === "number" ? status[field] : 0;
+  // A pod with a readiness probe can run without being ready.
+  if (count("ready") > 0) return true;
+  if (count("active") === 0) return false;
+  const pods = await listPods(ctx, live);
+  return pods.length === 0 || pods.some(isPodRunning);
+}
+
+/** Returns the Job's pods, or none if they cannot be listed. */
+async function listPods(
+  { target, signal }: Uses<"target" | "signal">,
+  { metadata: { namespace, uid }, spec }: Unstructured,
+): Promise<Unstructured[]> {
+  const resource = await target.resourceFor({ group: "", kind: "Pod" });
+  if (!resource) return [];
+  const selector = field(spec, "selector", "matchLabels");
+  const labelSelector = Object.entries(isObject(selector) ? selector : {}).map(([k, v]) => `${k}=${v}`).join(",");
+  try {
+    const { items } = await unconfined(target).client.list<Unstructured>(resource, {
+      ...(namespace ? { namespace } : {}),
+      ...(labelSelector ? { labelSelector } : {}),
+      signal,
+    });
+    return items.filter((pod) => pod.metadata.ownerReferences?.some((owner) => owner.uid === uid));
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    return [];
+  }
+}
+
+function isPodRunning({ status }: Unstructured): boolean {
+  const containers = [...listField(status, "initContainerStatuses"), ...listField(status, "containerStatuses")];
+  return containers.some((container) => isObject(field(container, "state", "running")));
 }

@@ -1,7 +1,7 @@
 /** Mode Manage: rolls the pinned or newest Render out, or maintains the active one while that is blocked. @module */
 import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import type { ReconcileContext } from "../context.ts";
+import type { ReconcileContext, Uses } from "../context.ts";
 import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import { type DesiredState, isSettled, type SettledState } from "../../../shared/release/desired/desired_state.ts";
@@ -19,10 +19,12 @@ import { computeStatus } from "../status/compute.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { recordStart } from "../status/start.ts";
 import { withRenderReports } from "../status/waiting.ts";
-import { confirmTimeout } from "./confirm_timeout.ts";
 import { continueObservation } from "./observe.ts";
 import { storeRender } from "../retention.ts";
 import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/release/gates/gates.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { rolloutStatus } from "../../../shared/release/common/queries.ts";
 
 type Subject = DesiredState | SettledState;
 
@@ -112,4 +114,27 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
  */
 function describeSourceRender({ digest, ...revisions }: Subject["source"], renderRef: string): Outcome["sourceRender"] {
   return digest === undefined ? undefined : { ...revisions, renderRef };
+}
+
+/**
+ * Keeps an unnoticed outage from failing a revision.
+ * Sends one request before a running rollout fails for lack of time. A connection that drops packets looks like a
+ * cluster on which nothing changes, until a ping fails. Returns a blocked outcome if the cluster does not respond.
+ */
+async function confirmTimeout(
+  { release, status, signal }: Uses<"release" | "status" | "signal">,
+  target: Target,
+  outcome: Outcome,
+): Promise<Outcome> {
+  const { rollout, action: _, ...rest } = outcome;
+  const mayBeTimeout = ["TimedOut", "HookFailed"].includes(rollout?.verdict.reason ?? "");
+  if (!mayBeTimeout || rolloutStatus(outcome.started ?? status) !== "Unknown") return outcome;
+  const result = await catchTargetErrors(
+    release,
+    () =>
+      target.client.raw({ method: "GET", path: "/version", signal }).catch((error) => {
+        if (!(error instanceof StatusError)) throw error;
+      }),
+  );
+  return result instanceof Blocked ? { ...rest, blocked: result } : outcome;
 }

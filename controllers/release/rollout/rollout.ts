@@ -1,5 +1,11 @@
 /** One reconcile of a rollout: write the inventory, apply, prune, evaluate. @module */
-import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import {
+  entryId,
+  entryKey,
+  formatObjectRef,
+  managedEntries,
+  membershipWriter,
+} from "../../../shared/status/inventory/mod.ts";
 import { type ApplySummary, summarizeApply } from "../apply/apply.ts";
 import { checkMovingAutoscalers } from "../apply/autoscalers.ts";
 import { correctDrift } from "../apply/correct.ts";
@@ -12,17 +18,23 @@ import { correctsDrift } from "../caches/drift_cache.ts";
 import type { Blocked } from "../../../shared/release/common/blocked.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { earliestRequeue, POLL_MS, requeueDelay } from "../../../shared/release/common/requeue.ts";
-import type { RolloutContext } from "../context.ts";
+import type { RolloutContext, Uses } from "../context.ts";
 import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
 import { checkOwnershipBeforeHooks, rolloutHookContext, runFailureHooks } from "../hooks/rollout.ts";
 import { hookStates } from "../hooks/context.ts";
 import { formatHooks, type HookState, nextHookStep } from "../hooks/plan.ts";
 import type { HooksVerdict } from "./evaluate.ts";
 import { executePlan, type Execution, startHooksInNamespaces } from "./execute.ts";
-import { writeInventory } from "./inventory.ts";
-import type { Step } from "./plan.ts";
+import { planInventory, type Step } from "./plan.ts";
 import { rolloutEntries, type RolloutResult, toRolloutResult } from "./result.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import { dropEntries, handOver, type HandoverContext } from "../prune/handover.ts";
+import type { StaleObjects } from "../prune/prune.ts";
+import { loadOrRecoverEntries } from "../prune/remove_all.ts";
+import { createManifestFinder } from "../../../shared/hub/mod.ts";
+import { findUnchangedManifests } from "../../../shared/release/changes/unchanged_manifests.ts";
 
 /** Server errors fail the rollout after this many attempts in a row, which takes about a minute. */
 const MAX_TRANSIENT_ATTEMPTS = 4;
@@ -140,4 +152,34 @@ function evaluateHooks(next: Step, all: readonly HookState[]): HooksVerdict | un
   const hint = `Not run until all objects are healthy: ${formatHooks(pending)}. ` +
     "If the objects need a hook to become healthy, set spec.postHooks: AfterApply";
   return { upcoming: `Waiting for ${formatHooks(pending)}`, hint };
+}
+
+/**
+ * Writes the inventory ahead of the apply, so that a crash leaves no untracked objects.
+ * Records the Render's objects and the stale ones, and hands over stale objects that another Release claims.
+ */
+async function writeInventory(
+  ctx: HandoverContext & Uses<"status" | "rendered" | "objects" | "client" | "writer" | "inventory">,
+  items: readonly ApplyItem[],
+): Promise<StaleObjects> {
+  const { release, rendered: { digest, revision, renderRef, isFallback } } = ctx;
+  const known = await loadOrRecoverEntries(ctx);
+  const unchanged = await findUnchangedManifests(ctx, items, known);
+  const { entries, stale } = planInventory(renderRef, items, known);
+  const marked = entries.map((entry) => ({
+    ...entry,
+    unchanged: entry.unchanged || unchanged.has(entryId(entry)),
+    stale: entry.renderRef !== renderRef,
+  }));
+  await membershipWriter.run({ writer: ctx.writer, release, inventory: ctx.inventory(), entries: marked });
+  if (digest !== undefined && !isFallback) {
+    ctx.peers.recordRender(keyOf(release), { generation: release.metadata.generation, digest, revision, renderRef });
+  }
+  if (stale.length === 0) return { entries: [], handoverErrors: new Map() };
+  const { ids, handoverErrors } = await handOver(ctx, stale);
+  // An object that has become a hook leaves the inventory but is not pruned.
+  const find = createManifestFinder(ctx.objects, release, { hooks: true });
+  const dropped = ids.union(new Set(stale.filter((entry) => find(entryKey(entry))).map(entryId)));
+  await dropEntries(ctx, dropped);
+  return { entries: stale.filter((entry) => !dropped.has(entryId(entry))), handoverErrors };
 }

@@ -2,8 +2,7 @@
 import { reportQueued } from "../status/waiting.ts";
 import { onAccessChange, onClusterChange, onConnectionChange } from "./clusters.ts";
 import { onInventoryChange, onStalenessChange } from "./observer.ts";
-import { onDependencyChange, onReleaseProgress, onRestore, onSetProgress } from "./releases.ts";
-import { onSetPreview } from "./set_preview.ts";
+import { onDependencyChange, onReleaseProgress, onRestore, onSetPreview, onSetProgress } from "./releases.ts";
 import { onReferenceChange, onSourceChange } from "./sources.ts";
 import type { Trigger } from "./types.ts";
 

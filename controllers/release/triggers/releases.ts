@@ -1,5 +1,5 @@
 /** Triggers for changes of Releases. A status write never enqueues the Release that was written. @module */
-import { GROUP, type Release } from "../../../shared/api/mod.ts";
+import { GROUP, type Release, SET_NEXT } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import {
@@ -74,3 +74,16 @@ export const onRestore: Trigger = ({ releases }, enqueue) => [releases.addHandle
     if (restoreChanged(old, release)) enqueue.add(keyOf(release));
   },
 })];
+
+/** The trigger for the preview of a ReleaseSet's next revision. */
+export const onSetPreview: Trigger = ({ releases, previews }, enqueue) => {
+  previews.onResult = (key) => enqueue.add(key);
+  return [releases.addHandler({
+    onUpdate(old, release) {
+      if (old.metadata.annotations?.[SET_NEXT] !== release.metadata.annotations?.[SET_NEXT]) {
+        enqueue.add(keyOf(release));
+      }
+    },
+    onDelete: (release) => previews.remove(keyOf(release)),
+  })];
+};

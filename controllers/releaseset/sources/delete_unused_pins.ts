@@ -1,6 +1,15 @@
 /** Deletes the objects that a set created for pins that are no longer used. @module */
-import { GIT_REPOSITORIES, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
-import { keyOf } from "../../../shared/kube/client/mod.ts";
+import {
+  GIT_REPOSITORIES,
+  type GitRepository,
+  listSourceUses,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+  sourceObjectKey,
+} from "../../../shared/api/mod.ts";
+import { ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { inParallel } from "../../../shared/base/runtime/mod.ts";
 import type { SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
 import { listMembers, listRepositoryReleases, listSnapshots } from "../indexes.ts";
@@ -37,4 +46,24 @@ export async function deleteUnusedPins(
 
 function listReferences(releases: Iterable<Release>): Set<string> {
   return new Set([...releases].flatMap(({ spec }) => spec.pinnedInputs?.references ?? []));
+}
+
+/**
+ * Deletes the Git snapshots that a deleted set has left in other namespaces, where the set's user may lack the
+ * permission to delete them.
+ * Deletes those that no Release references. Reads from the API server, because a cache may lag after a restore.
+ */
+export async function deleteAbandonedSnapshots(
+  client: KubeClient,
+  setKey: string,
+  snapshots: readonly GitRepository[],
+  signal: AbortSignal,
+): Promise<void> {
+  const [namespace = "", name = ""] = setKey.split("/");
+  if (snapshots.length === 0 || await ignoreNotFound(client.get(RELEASE_SETS, { namespace, name }, { signal }))) return;
+  const { items } = await client.list<Release>(RELEASES, { namespace, signal });
+  const referenced = new Set(items.flatMap(listSourceUses).map(sourceObjectKey));
+  for (const snapshot of snapshots) {
+    if (!referenced.has(keyOf(snapshot))) await deleteIfUnchanged(client, GIT_REPOSITORIES, snapshot, signal);
+  }
 }

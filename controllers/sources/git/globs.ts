@@ -2,8 +2,6 @@
 import { compileGlobs, GlobError, type PathFilter } from "../../../shared/base/globs/mod.ts";
 import { SourceFailure } from "../common/mod.ts";
 
-export type { PathFilter };
-
 /** @throws SourceFailure (InvalidPattern) */
 export function pathFilter(include?: readonly string[], exclude?: readonly string[]): PathFilter {
   try {

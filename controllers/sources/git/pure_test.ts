@@ -4,9 +4,8 @@ import { parseAddress } from "./address.ts";
 import { SourceFailure } from "../common/mod.ts";
 import { classifyGitError } from "./failure.ts";
 import { pathFilter } from "./globs.ts";
-import { formatRevision, parseRevision, pickRef, refPatterns, type RefSpec } from "./remote_refs.ts";
+import { formatRevision, parseRevision, pickRef, refPatterns, type RefSpec, tagsInRange } from "./remote_refs.ts";
 import { resolveAddress } from "./submodules.ts";
-import { tagsInRange } from "./versions.ts";
 
 const failed = (reason: string, message = /./) => (e: unknown) =>
   e instanceof SourceFailure && e.reason === reason && message.test(e.message);

@@ -3,7 +3,7 @@ import type { GitRepositorySpec, Secret } from "../../../shared/api/mod.ts";
 import { isLfsPointer, type NewEntry } from "../../../shared/render/artifact/mod.ts";
 import type { Address } from "./address.ts";
 import { SourceFailure } from "../common/mod.ts";
-import type { PathFilter } from "./globs.ts";
+import type { PathFilter } from "../../../shared/base/globs/mod.ts";
 import { type RemoteOptions, RemoteRepository } from "./repository.ts";
 import { GITMODULES, listSubmodules, type Submodule, SubmoduleFailure } from "./submodules.ts";
 import { listTree, readEntries, SUBMODULE, type TreeLimits } from "./tree_reader.ts";

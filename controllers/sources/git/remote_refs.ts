@@ -1,7 +1,7 @@
 /** Resolves `spec.ref` against the output of `git ls-remote`. @module */
 import { SourceFailure } from "../common/mod.ts";
-import { type Tag, tagsInRange } from "./versions.ts";
 import type { GitRepositorySpec } from "../../../shared/api/mod.ts";
+import { compareVersions, parseVersion, Range, type Version } from "../../../shared/base/semver/mod.ts";
 
 export type RefSpec = NonNullable<GitRepositorySpec["ref"]>;
 
@@ -10,6 +10,11 @@ export interface ResolvedRef {
   name: string;
   /** The full ref, such as `refs/heads/main`. Empty for `spec.ref.commit`. */
   ref: string;
+  commit: string;
+}
+
+interface Tag {
+  name: string;
   commit: string;
 }
 
@@ -135,4 +140,24 @@ export function parseRevision(revision: string): { name: string; commit: string 
   const at = revision.lastIndexOf("@");
   const id = revision.slice(at + 1);
   return { name: at < 0 ? "" : revision.slice(0, at), commit: id.slice(id.indexOf(":") + 1) };
+}
+
+/**
+ * Returns the tags with the highest version in `range`, sorted by name. There are several only if they differ just in
+ * build metadata. A tag whose name equals `range` takes precedence. Returns undefined if the range is invalid.
+ */
+export function tagsInRange(tags: readonly Tag[], range: string): Tag[] | undefined {
+  const exact = tags.find((tag) => tag.name === range);
+  if (exact) return [exact];
+  const parsedRange = Range.parse(range);
+  if (!parsedRange) return undefined;
+  let best: { tags: Tag[]; version: Version } | undefined;
+  for (const tag of tags) {
+    const version = parseVersion(tag.name);
+    if (!version || !parsedRange.has(version)) continue;
+    const order = best ? compareVersions(version, best.version) : 1;
+    if (order > 0) best = { tags: [tag], version };
+    else if (order === 0) best!.tags.push(tag);
+  }
+  return (best?.tags ?? []).sort((a, b) => a.name < b.name ? -1 : 1);
 }

@@ -1,6 +1,5 @@
 /** Schemas that several kinds share. Kubernetes OpenAPI extensions are attached with `.meta()`. @module */
 import * as z from "zod";
-import type { Condition } from "../../kube/client/mod.ts";
 import { duration, objectName, withRules } from "./rules.ts";
 
 /** Returns an int64 schema with optional inclusive bounds. */
@@ -78,8 +77,6 @@ const condition = z.object({
 });
 
 export const conditions = () => listMap(condition, "type").describe("The current conditions, one for each type.");
-
-export type { Condition };
 
 export const commit = () =>
   z.object({

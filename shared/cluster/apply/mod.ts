@@ -21,10 +21,10 @@ export {
   toJsonPointer,
   wasLabeledManually,
 } from "./ownership/attribution.ts";
-export { resolveIgnoreRules } from "./preserve/ignore_rules.ts";
+export { resolveIgnoreRules } from "./preserve/policy.ts";
 export { dependsOnAutoscalers, isAutoscaler, isScaleTarget } from "./preserve/autoscaled.ts";
 export { desiredObject, resolveObjectNamespace } from "./common/desired.ts";
-export { dryRunApply, isApplyNoOp } from "./predict/dry_run.ts";
+export { dryRunApply, isApplyNoOp, predictTakeover } from "./predict/dry_run.ts";
 export { type ApplyPreview, previewApply } from "./predict/preview.ts";
 export { digestDriftSettings, isUntouched } from "./predict/verified.ts";
 export { impersonation } from "./write/impersonation.ts";
@@ -56,6 +56,5 @@ export {
   overridesKey,
   REPLICAS_ANNOTATION,
 } from "./overrides/overrides.ts";
-export { predictTakeover } from "./predict/takeover.ts";
 export { typingErrors } from "./common/errors.ts";
 export { ObjectSizes } from "./common/size_limits.ts";

@@ -1,6 +1,6 @@
 /** Assesses the health of one live object, and holds the table of built-in rules. @module */
-import { asStrings, getField, getString } from "../../base/json_fields/mod.ts";
-import { isObject, type JsonObject } from "../../base/json/mod.ts";
+import { asStrings, getField, getNumber, getString } from "../../base/json_fields/mod.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
 import { parseApiVersion } from "../../kube/client/mod.ts";
 import { OWNER_LABEL } from "../target/mod.ts";
 import { assessCustom, findPauseMarker, findProjectRule } from "./custom.ts";
@@ -17,7 +17,7 @@ import {
 } from "./platform.ts";
 import { lacksUpdateStatus, markOutdatedPods } from "./outdated_pods.ts";
 import { assessCronJob, assessJob, assessPod } from "./pods.ts";
-import { checkStaleStatus, healthy, progressing, unknown } from "./helpers.ts";
+import { checkStaleStatus, healthy, progressing, selectFields, unknown } from "./helpers.ts";
 import {
   assessIngress,
   assessPersistentVolume,
@@ -27,8 +27,10 @@ import {
 } from "./storage_network.ts";
 import { type Assessment, HEALTH_ANNOTATION, type HealthContext, type KindRule, MAX_MESSAGE_LENGTH } from "./types.ts";
 import { assessDaemonSet, assessDeployment, assessReplicaSet, assessStatefulSet } from "./workloads.ts";
-import { formatRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
+import { formatRuleSuffix, getRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
 import { assessRelease, assessReleaseSet } from "./children.ts";
+import { isDeepStrictEqual } from "node:util";
+import { isBlank } from "./generic.ts";
 
 /** The API groups of Kubernetes itself. The group of a custom kind always contains a dot. */
 const BUILT_IN_GROUP =
@@ -60,6 +62,17 @@ const BUILT_IN_RULES: ReadonlyMap<string, KindRule> = new Map<string, KindRule>(
   ["convoy.kumodo.io/Release", assessRelease],
   ["convoy.kumodo.io/ReleaseSet", assessReleaseSet],
 ]);
+
+/** `HEALTH_PREFIXES.AwaitingOperator` names this period. */
+const GRACE_MS = 10_000;
+const GENERATION_PARENTS = ["status", "status.conditions.*", "status.*.*.conditions.*"];
+
+export interface ObservedVersion {
+  generation: number;
+  status: JsonValue | undefined;
+  /** The end of the grace period, in milliseconds on the monotonic clock, which makes clock skew irrelevant. */
+  graceEndsAt: number;
+}
 
 /**
  * Assesses a live object, or returns Missing if it is undefined. Malformed fields are treated as unset, and the
@@ -123,4 +136,42 @@ function nameRule(result: Assessment, rule: string): Assessment {
 function toSingleLine(text: string, maxLength = MAX_MESSAGE_LENGTH): string {
   const line = text.replace(/\s+/g, " ").trim();
   return line.length > maxLength ? `${line.slice(0, maxLength - 1)}…` : line;
+}
+
+/**
+ * The grace period after a spec change, for operators that report no `observedGeneration`.
+ * Starts the grace period if the generation changed but the status did not, and ends it when the status changes.
+ * Returns undefined for an object that needs no grace period.
+ * @param mayHaveChanged whether to assume a recent spec change if there is no previous version to compare with
+ */
+export function trackSpecChange(
+  object: object | undefined,
+  previous: ObservedVersion | undefined,
+  mayHaveChanged: boolean,
+  now: number,
+): ObservedVersion | undefined {
+  if (!isObject(object) || !isCustomKind(object) || isIgnored(object) || reportsGeneration(object)) return undefined;
+  const { status } = object;
+  const generation = getNumber(object, "metadata", "generation") ?? 1;
+  if (isBlank(status) || previous && !isDeepStrictEqual(previous.status, status)) {
+    return { generation, status, graceEndsAt: 0 };
+  }
+  const hasChanged = previous ? generation > previous.generation : mayHaveChanged && generation > 1;
+  return { generation, status, graceEndsAt: hasChanged ? now + GRACE_MS : previous?.graceEndsAt ?? 0 };
+}
+
+function reportsGeneration(object: JsonObject): boolean {
+  const generation = getNumber(object, "metadata", "generation");
+  return GENERATION_PARENTS.some((path) =>
+    selectFields(object, `${path}.observedGeneration`).some(({ value }) =>
+      value === generation || value === `${generation}`
+    )
+  );
+}
+
+/** Replaces a Healthy or Suspended result with Progressing during the grace period. */
+export function applyGracePeriod(result: Assessment, version: ObservedVersion | undefined, now: number): Assessment {
+  const after = version ? version.graceEndsAt - now : 0;
+  if (after <= 0 || result.state !== "Healthy" && result.state !== "Suspended") return result;
+  return { state: "Progressing", message: HEALTH_PREFIXES.AwaitingOperator + getRuleSuffix(result.message), after };
 }

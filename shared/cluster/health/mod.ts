@@ -1,10 +1,9 @@
 /** Built-in and user-defined health rules. See docs/reference/health.md. @module */
-export { assess, isIgnored } from "./assess.ts";
+export { applyGracePeriod, assess, isIgnored, type ObservedVersion, trackSpecChange } from "./assess.ts";
 export { compileHealthRules, type HealthRule, healthRuleError, type NamedHealthRule } from "./cel_rules.ts";
 export type { Assessment, CompiledHealthRules, HealthContext, StorageClassInfo } from "./types.ts";
 export { crdExpectsStatus } from "./expected_status.ts";
 export { matchCondition } from "./helpers.ts";
 export { assessOnTarget } from "./assess_on_target.ts";
-export { applyGracePeriod, type ObservedVersion, trackSpecChange } from "./spec_change.ts";
 export { formatSelector, PODS } from "./pod_selector.ts";
 export { describePod, describeRejection, hasContainerLog } from "./pod_causes.ts";

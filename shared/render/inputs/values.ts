@@ -4,14 +4,14 @@ import { TextError } from "../../base/text/mod.ts";
 import type { Release } from "../../api/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
-import { type ChartValues, decodeEntry, decodeVariable, type Variable } from "../pipeline/mod.ts";
+import { type ChartValues, decodeEntry, decodeVariable, tryGetRender, type Variable } from "../pipeline/mod.ts";
 import { AgeIdentities, CREDENTIAL_KEYS, SopsError } from "../sops/mod.ts";
 import { ValuesError } from "./errors.ts";
 import { hasHashSuffix } from "./generated_names.ts";
 import type { ObjectReference as Reference } from "./object_reference.ts";
-import { readPinnedData } from "./pinned_data.ts";
 import type { ReferenceWatches } from "./reference_watches.ts";
 import { type ConnectTarget, type Data, describeReference, ReferencedData } from "./referenced_data.ts";
+import { type DataReference, decodePinnedReferences, findPinnedData, listHubReferences } from "./pinned_references.ts";
 
 /** Returns the data to use for an entry of `valuesFrom` or `variablesFrom`. `read` returns the real data. */
 export type ReplaceData = (
@@ -157,4 +157,32 @@ function extractKeys(
   const toTexts = (found: Entry[]) =>
     Object.fromEntries(found.map(([name, data]) => [name, decodeVariable(name, data, name).value]));
   return { ageKeys, pgpKeys: toTexts(pgp), sopsCredentials: toTexts(credentials) };
+}
+
+/**
+ * Returns the pinned data by entry of the Release's own `valuesFrom` and `variablesFrom`. Nothing else in the Render is
+ * returned, so naming it gives access to no other Secret.
+ * @throws ValuesError if the Render cannot be read
+ */
+async function readPinnedData(
+  client: KubeClient,
+  { metadata: { namespace = "" }, spec }: Release,
+): Promise<Map<DataReference, Data>> {
+  const name = spec.pinnedInputs?.references;
+  const references = listHubReferences(spec);
+  const found = new Map<DataReference, Data>();
+  if (name === undefined || references.length === 0) return found;
+  const render = await tryGetRender(client, { namespace }, name);
+  const pinned = render && decodePinnedReferences(render.objects);
+  if (!pinned) {
+    throw new ValuesError(
+      `Render ${namespace}/${name} is missing or has no pinned ConfigMaps and Secrets: roll out a newer revision of ` +
+        "the ReleaseSet, or remove spec.pinnedInputs from a Release that is not in a set",
+    );
+  }
+  for (const reference of references) {
+    const entries = findPinnedData(pinned, reference);
+    if (entries) found.set(reference, { entries, binary: new Map() });
+  }
+  return found;
 }

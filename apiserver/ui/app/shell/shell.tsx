@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { disconnectedLists } from "../api/list_watch.ts";
 import { signOutAndRevoke } from "../api/refresh.ts";
-import { session } from "../api/session.ts";
+import { session, settings } from "../api/session.ts";
 import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { Empty, Loading } from "../components/states.tsx";
@@ -12,13 +12,20 @@ import { matchPath, navigate, useLocation, withQuery } from "../router.ts";
 import { type Route, ROUTES } from "../routes.tsx";
 import { useStore } from "../store.ts";
 import { Brand } from "./brand.tsx";
-import { loadIdentity, rememberNamespace } from "./identity.ts";
-import { NamespacePicker } from "./namespace_picker.tsx";
 import { SignInPage } from "./sign_in.tsx";
 import { ThemeButton } from "./theme.tsx";
+import { requestJson } from "../api/client.ts";
+import { canI, useGet } from "../api/hooks.ts";
+import { apiPath, type KubeObject, NAMESPACES, RELEASES } from "../api/resources.ts";
 
 /** The first route of each section, which lists its objects. */
 const SECTIONS = ROUTES.filter((route) => ROUTES.find(({ section }) => section === route.section) === route);
+
+interface Identity {
+  user: string;
+  /** Empty if the user may list Releases in all namespaces. */
+  namespace: string;
+}
 
 export function Shell(): JSX.Element {
   const { token, startedAt, notice } = useStore(session);
@@ -101,5 +108,48 @@ function Page({ route, pathname }: { route: Route | undefined; pathname: string 
         <a href="/ui/">Go to the Fleet</a>
       </Empty>
     </>
+  );
+}
+
+/**
+ * Finds out who the user is and where to start.
+ * Never rejects. If the server is unreachable, the pages report that and retry.
+ */
+async function loadIdentity(): Promise<Identity> {
+  const [user, seesAll] = await Promise.all([
+    requestJson<{ status: { userInfo: { username: string } } }>("/apis/authentication.k8s.io/v1/selfsubjectreviews", {
+      method: "POST",
+      body: { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" },
+    }).then(({ status }) => status.userInfo.username).catch(() => ""),
+    canI({ verb: "list", resource: RELEASES }).catch(() => true),
+  ]);
+  const ofAccount = /^system:serviceaccount:([^:]+):/.exec(user)?.[1];
+  const namespace = settings.namespace ?? localStorage.getItem(`namespace of ${user}`) ?? ofAccount ?? "default";
+  return { user, namespace: seesAll ? "" : namespace };
+}
+
+/** Makes a namespace the starting point of the user's next visit. */
+function rememberNamespace(user: string, namespace: string): void {
+  if (namespace) localStorage.setItem(`namespace of ${user}`, namespace);
+}
+
+/** Selects the namespace of list pages. It takes free text, because a user may be unable to list namespaces. */
+function NamespacePicker({ value, onChange }: { value: string; onChange(value: string): void }): JSX.Element {
+  const { data } = useGet<{ items: KubeObject[] }>(apiPath(NAMESPACES));
+  return (
+    <label class="namespace">
+      Namespace
+      <input
+        key={value}
+        list="namespaces"
+        defaultValue={value}
+        placeholder={defaultNamespace.get() || "All namespaces"}
+        spellcheck={false}
+        onChange={(event) => onChange(event.currentTarget.value.trim())}
+      />
+      <datalist id="namespaces">
+        {data?.items.map(({ metadata: { name } }) => <option key={name} value={name} />)}
+      </datalist>
+    </label>
   );
 }

@@ -10,7 +10,7 @@ import { compact, dropIfSet } from "../values.ts";
 import { createDrafts, type Draft, toVariableName } from "./draft.ts";
 import { findGenerator, generate, toItems } from "./generators.ts";
 import { findIdentity, namesCluster } from "./identity.ts";
-import { adjustToLocalPaths } from "./local_paths.ts";
+import { adjustToLocalPaths } from "./git_generator.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { hasPlaceholder, NeedsExpansion, Placeholders } from "../placeholders.ts";
 import { reportPullRequests } from "./pull_request_sources.ts";

@@ -13,7 +13,7 @@ import {
 import { isCurrent } from "../../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../../shared/base/json/mod.ts";
 import { HostDeniedError } from "../../../../shared/base/net/mod.ts";
-import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import { type Condition, keyOf } from "../../../../shared/kube/client/mod.ts";
 import { type Action, findCondition, setCondition } from "../../../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../../../shared/role/mod.ts";
 import { createResponseCache, GitHostClient, GitHostError, type ResponseCache } from "../../../common/git_host/mod.ts";
@@ -30,8 +30,8 @@ import {
 } from "../../common/mod.ts";
 import { GitHubApps } from "../../git/mod.ts";
 import { readAuthorization, readTls, resolveAddress } from "./access.ts";
-import { describeHostError, describeListing, type ListingCondition } from "./condition.ts";
-import { listPullRequests } from "./listing.ts";
+import { type Listing, listPullRequests } from "./listing.ts";
+import { formatCount } from "../../../../shared/base/format/mod.ts";
 
 /** A status that the API server rejects for its size would also block new commits. */
 const MAX_LISTING_BYTES = 256 * 1024;
@@ -54,6 +54,8 @@ interface Poll {
   condition?: ListingCondition;
   commitTimes: LRUCache<string, number>;
 }
+
+type ListingCondition = Pick<Condition, "status" | "reason" | "message">;
 
 export class PullRequestLister {
   readonly #polls = new Map<string, Poll>();
@@ -200,4 +202,36 @@ export function findFollowedRef(repository: GitRepository): string | undefined {
   const ready = findCondition(status?.conditions, "Ready");
   const isResolved = ready?.status === "True" && isCurrent(ready, repository) || getPullRequests(repository);
   return isResolved ? status?.observedRef ?? "HEAD" : undefined;
+}
+
+/** Describes the result of a listing for the PullRequestsListed condition. */
+function describeListing({ items, skipped, unread }: Listing, branch: string): ListingCondition {
+  if (unread) {
+    const subject = `Cannot read pull request ${unread.number}`;
+    if (unread.error.status !== 404) return describeHostError(subject, unread.error);
+    const message = `${subject}: it was not found. If it was deleted, delete its Releases`;
+    return { status: "True", reason: "PullRequestMissing", message };
+  }
+  const message = `Listed ${formatCount(items.length, "pull request")} into ${branch}`;
+  if (!skipped) return { status: "True", reason: "Succeeded", message };
+  const fix = "increase spec.pullRequests.limit, or set its labels or maxAge";
+  return { status: "True", reason: "LimitReached", message: `${message}, and skipped ${skipped}: ${fix}` };
+}
+
+function describeHostError(subject: string, error: GitHostError): ListingCondition {
+  const [reason, fix] = classify(error);
+  return { status: "False", reason, message: `${subject}. ${error.message}: ${fix}` };
+}
+
+function classify({ status, retryAfterMs }: GitHostError): [reason: string, fix: string] {
+  const address = "check type, apiURL and repository in spec.pullRequests";
+  if (retryAfterMs > 0 && status < 500) {
+    return ["RateLimited", "if this recurs, use a webhook and increase spec.interval"];
+  }
+  if (status === 401 || status === 403) {
+    return ["AuthFailed", "check that the Secret has a token that may read pull requests"];
+  }
+  if (status === 404) return ["NotFound", `${address}, and the token's access`];
+  if (status >= 300 && status < 400) return ["FetchFailed", `redirects are not followed, so ${address}`];
+  return ["FetchFailed", `if this persists, ${address}`];
 }

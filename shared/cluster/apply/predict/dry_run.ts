@@ -1,22 +1,54 @@
 /** Predicts the result of {@link ./apply.ts applyObject} without changing anything. @module */
 import type { Release } from "../../../api/mod.ts";
-import { type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
-import type { Target } from "../../target/mod.ts";
+import { isKubeMessage, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import { OWNER_ANNOTATION, OWNER_LABEL, type Target } from "../../target/mod.ts";
 import { findSkip } from "../common/annotations.ts";
 import { findAutoscaledPaths } from "../preserve/autoscaled.ts";
-import type { ClusterRules } from "../preserve/ignore_rules.ts";
+import { type ClusterRules, resolveApplyPolicy } from "../preserve/policy.ts";
 import { withoutIgnoredPaths } from "../preserve/ignored_paths.ts";
 import { planOwnershipChange } from "../write/managed_fields.ts";
-import { resolveApplyPolicy } from "../preserve/policy.ts";
 import { explainRejection } from "../common/errors.ts";
 import { getLive, objectKey, type RequestOptions } from "../write/requests.ts";
 import { isSettled } from "../write/settled.ts";
 import { patchMerged, updateObject } from "../write/write.ts";
+import { parseEntryFields } from "../common/manager.ts";
+import { mergeManifest } from "../write/merge.ts";
+import { estimateServerResult } from "./server_defaults.ts";
 
 interface DryRun {
   live: Unstructured;
   /** The object as it would be after an apply. */
   result: Unstructured;
+}
+
+/** The metadata by which Convoy, Flux, Argo CD, Helm and kubectl track an object. */
+const TRACKING = {
+  labels: [
+    OWNER_LABEL,
+    "kustomize.toolkit.fluxcd.io/name",
+    "kustomize.toolkit.fluxcd.io/namespace",
+    "helm.toolkit.fluxcd.io/name",
+    "helm.toolkit.fluxcd.io/namespace",
+    "argocd.argoproj.io/instance",
+  ],
+  annotations: [
+    OWNER_ANNOTATION,
+    "argocd.argoproj.io/tracking-id",
+    "argocd.argoproj.io/installation-id",
+    "meta.helm.sh/release-name",
+    "meta.helm.sh/release-namespace",
+    "kubectl.kubernetes.io/last-applied-configuration",
+  ],
+};
+const INSTANCE_LABEL = "app.kubernetes.io/instance";
+const MANAGED_BY_LABEL = "app.kubernetes.io/managed-by";
+
+interface Prediction {
+  live: Unstructured;
+  /** The object after a takeover, but with the live object's tracking metadata. */
+  result: Unstructured;
+  /** The result was computed locally, because the credentials may not send a dry run. */
+  isEstimate: boolean;
 }
 
 /**
@@ -67,4 +99,68 @@ export function isApplyNoOp(
   const policy = resolveApplyPolicy(release, desired, live, target);
   return !planOwnershipChange(live, desired, policy) &&
     isSettled(live, withoutIgnoredPaths(desired, live, policy).body);
+}
+
+/**
+ * Predicts what taking over an object from another tool would change.
+ * Like {@link dryRunApply}, but ignores tracking metadata and needs only the permission to read the object.
+ */
+export async function predictTakeover(...args: Parameters<typeof dryRunApply>): Promise<Prediction | undefined> {
+  let dryRun: Omit<Prediction, "isEstimate"> | undefined;
+  let isEstimate = false;
+  try {
+    dryRun = await dryRunApply(...args);
+  } catch (error) {
+    if (!isPatchDenied(error)) throw error;
+    dryRun = await mergeLocally(...args);
+    isEstimate = true;
+  }
+  return dryRun && { live: dryRun.live, result: withLiveTracking(dryRun.result, dryRun.live), isEstimate };
+}
+
+/** Distinguishes RBAC from an admission denial, which would also fail the takeover. */
+function isPatchDenied(error: unknown): boolean {
+  return error instanceof StatusError && error.code === 403 && isKubeMessage(error.message, "PatchDenied");
+}
+
+async function mergeLocally(
+  target: Parameters<typeof dryRunApply>[0],
+  resource: Resource,
+  desired: Unstructured,
+  release: Release,
+  { live: _, ...options }: Parameters<typeof dryRunApply>[4] = {},
+): Promise<Omit<Prediction, "isEstimate"> | undefined> {
+  // The cached object was read with the Cluster's credentials, and the Release's may not be allowed to see it.
+  const live = await getLive(target, resource, objectKey(desired), options.signal, options.impersonate);
+  if (!live) return undefined;
+  const autoscaled = await findAutoscaledPaths(target, release, desired, live, options);
+  const policy = resolveApplyPolicy(release, desired, live, target, autoscaled);
+  const { body } = withoutIgnoredPaths(desired, live, policy);
+  const managedFields = planOwnershipChange(live, desired, policy)?.entries.filter((entry) => entry !== undefined);
+  const merged = mergeManifest(body, managedFields ? { ...live, metadata: { ...live.metadata, managedFields } } : live);
+  return { live, result: estimateServerResult(merged.object, live) };
+}
+
+function withLiveTracking(result: Unstructured, live: Unstructured): Unstructured {
+  const metadata = { ...result.metadata };
+  const keys = { ...TRACKING, labels: [...TRACKING.labels, ...findOverwrittenLabels(live)] };
+  for (const section of ["labels", "annotations"] as const) {
+    const entries = [
+      ...Object.entries(metadata[section] ?? {}).filter(([key]) => !keys[section].includes(key)),
+      ...Object.entries(live.metadata[section] ?? {}).filter(([key]) => keys[section].includes(key)),
+    ];
+    if (entries.length > 0) metadata[section] = Object.fromEntries(entries);
+    else delete metadata[section];
+  }
+  return { ...result, metadata };
+}
+
+/** Returns the standard labels that Helm or Argo CD has set, whatever the manifest specifies. */
+function findOverwrittenLabels({ metadata: { labels, annotations, managedFields = [] } }: Unstructured): string[] {
+  const isHelm = labels?.[MANAGED_BY_LABEL] === "Helm" && annotations?.["meta.helm.sh/release-name"] !== undefined;
+  const isArgo = managedFields.some((entry) =>
+    entry.manager?.startsWith("argocd-") &&
+    parseEntryFields(entry)?.has(["f:metadata", "f:labels", `f:${INSTANCE_LABEL}`])
+  );
+  return [...isHelm ? [MANAGED_BY_LABEL] : [], ...isArgo ? [INSTANCE_LABEL] : []];
 }

@@ -6,7 +6,7 @@ import type { Target } from "../../target/mod.ts";
 import { findSkip } from "../common/annotations.ts";
 import { type ApplyOptions, type ApplyOutcome, findObstacle } from "../apply.ts";
 import { copyLeaves, findOverwrittenLeaves } from "../ownership/attribution.ts";
-import { dryRunApply } from "./dry_run.ts";
+import { dryRunApply, predictTakeover } from "./dry_run.ts";
 import { explainRejection, typingErrors } from "../common/errors.ts";
 import {
   checkRecreation,
@@ -17,7 +17,6 @@ import {
   withLiveFields,
 } from "../write/recreate.ts";
 import { getLive, objectKey } from "../write/requests.ts";
-import { predictTakeover } from "./takeover.ts";
 import { createObject } from "../write/write.ts";
 
 export type ApplyPreview =

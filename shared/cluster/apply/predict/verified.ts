@@ -4,12 +4,11 @@ import type { Release } from "../../../api/mod.ts";
 import { canonicalJson } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import type { IgnoreRules } from "../../drift/mod.ts";
-import type { ClusterRules } from "../preserve/ignore_rules.ts";
+import { type ClusterRules, resolveApplyPolicy } from "../preserve/policy.ts";
 import { withoutIgnoredPaths } from "../preserve/ignored_paths.ts";
 import { overridesKey } from "../overrides/overrides.ts";
 import { checkOwnership } from "../ownership/owner.ts";
 import { planOwnershipChange } from "../write/managed_fields.ts";
-import { resolveApplyPolicy } from "../preserve/policy.ts";
 import { ownsExactly } from "../write/settled.ts";
 
 /** Returns a digest of everything except the manifest and the live object that affects a drift result. */

@@ -1,12 +1,13 @@
 import type { Release } from "../../../api/mod.ts";
-import type { Pattern } from "../../drift/mod.ts";
+import { type CompiledIgnore, compileIgnore, type IgnoreRules, type Pattern } from "../../drift/mod.ts";
 import { isObject } from "../../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { type Adoption, resolveAdoption } from "../ownership/adoption.ts";
-import { type ClusterRules, resolveIgnoreRules } from "./ignore_rules.ts";
 import { isOwnEntry, ownFields, parseEntryFields } from "../common/manager.ts";
 import { preservedPaths } from "./preserved.ts";
 import { isSuspendable, REPLICAS_ANNOTATION } from "../overrides/overrides.ts";
+import type { Target } from "../../target/mod.ts";
+import { findManagerPaths } from "../ownership/attribution.ts";
 
 /** Combines the Release's spec, the object's annotations and the built-in rules. */
 export interface ApplyPolicy extends Adoption {
@@ -15,6 +16,11 @@ export interface ApplyPolicy extends Adoption {
   /** Returns the field of the object's spec that Convoy manages even if it is ignored. */
   enforcedField(live: Unstructured): string | undefined;
 }
+
+export type ClusterRules = Pick<Target, "ignoreRules">;
+
+// Compiled rules are cached by identity, because an unchanged Release or Cluster keeps the same rules object.
+const compiled = new WeakMap<IgnoreRules, CompiledIgnore>();
 
 /** Builds the policy for one apply. `live` must include its managedFields. */
 export function resolveApplyPolicy(
@@ -56,4 +62,24 @@ function suspensionField(live: Unstructured, release: Release): string | undefin
   // If the replica count was recorded, the resume action restores it.
   const isSuspended = (spec[field] === 0 || spec[field] === true) && !metadata.annotations?.[REPLICAS_ANNOTATION];
   return isSuspended && ownFields(live)?.has(["f:spec", `f:${field}`]) ? field : undefined;
+}
+
+/**
+ * Evaluates `spec.drift.ignore` of a Release and its Cluster. Applies, drift checks and diffs all use the result.
+ * Returns an object's ignored field managers, and its ignored paths including theirs. `live` needs its managedFields.
+ */
+export function resolveIgnoreRules(
+  release: Release,
+  { apiVersion, kind, metadata }: Unstructured,
+  live: Unstructured,
+  target: ClusterRules,
+): { paths: Pattern[]; managers: string[] } {
+  const ruleSets = [release.spec.drift?.ignore, target.ignoreRules].flatMap((rules) => {
+    if (!rules?.length) return [];
+    return compiled.getOrInsertComputed(rules, () => compileIgnore(rules));
+  });
+  const { name, namespace = "", labels = {} } = metadata;
+  const object = { group: parseApiVersion(apiVersion).group, kind, namespace, name, labels };
+  const managers = ruleSets.flatMap((rules) => rules.managersFor(object));
+  return { managers, paths: [...ruleSets.flatMap((rules) => rules.for(object)), ...findManagerPaths(live, managers)] };
 }

@@ -9,9 +9,9 @@
  * @module
  */
 import { advance, covers, type Pattern } from "../../drift/mod.ts";
-import type { JsonObject, JsonValue } from "../../../base/json/mod.ts";
-import type { ManagedFieldsEntry, Unstructured } from "../../../kube/client/mod.ts";
-import { FieldSet, parseElement, serializeFieldsV1 } from "../../../kube/ssa/mod.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
+import { type ManagedFieldsEntry, parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
+import { FieldSet, parseElement, type SchemaNode, serializeFieldsV1 } from "../../../kube/ssa/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL } from "../../target/mod.ts";
 import {
   APPLY_MANAGER,
@@ -21,8 +21,8 @@ import {
   parseEntryFields,
   resolveElement,
 } from "../common/manager.ts";
-import { withoutEmptyMaps } from "../ownership/empty_maps.ts";
 import type { ApplyPolicy } from "../preserve/policy.ts";
+import { findBuiltinSchema } from "../../../kube/schemas/mod.ts";
 
 /** An edit of `managedFields` that leaves the object's values unchanged. */
 export interface OwnershipChange {
@@ -114,6 +114,32 @@ function withoutIgnored(set: FieldSet, value: JsonValue | undefined, ignore: rea
     const below = node.below && withoutIgnored(node.below, child, remaining);
     // An emptied parent is given up too: omitting an owned parent would remove the ignored fields in it.
     if (!below?.empty) out.attach(element, node.member, below);
+  }
+  return out;
+}
+
+/**
+ * Flux converts a manifest to its Go type, and so applies empty maps such as a pod template's `metadata`. If Convoy
+ * adopted and then omitted such a map, the server would remove it with the values that it generated, such as a Job's labels.
+ * Returns `fields` without the maps that were applied empty and have been filled by someone else.
+ */
+function withoutEmptyMaps(fields: FieldSet, live: Unstructured): FieldSet {
+  const { group, version } = parseApiVersion(live.apiVersion);
+  return filter(fields, live as unknown as JsonObject, findBuiltinSchema(group, version, live.kind));
+}
+
+function filter(fields: FieldSet, parent: JsonValue | undefined, parentSchema: SchemaNode | undefined): FieldSet {
+  if (!parentSchema) return fields;
+  const out = new FieldSet();
+  for (const [element, node] of fields.nodes) {
+    const { step, value } = resolveElement(element, parent);
+    // Clients built before Kubernetes 1.34 send a null timestamp in all metadata.
+    if (element === "f:creationTimestamp" && (value ?? null) === null) continue;
+    const schema = ("key" in step ? parentSchema.fields?.get(step.key) : undefined) ?? parentSchema.element;
+    const below = node.below && filter(node.below, value, schema);
+    const isFilled = schema?.kind === "struct" && !schema.atomic && isObject(value) && Object.keys(value).length > 0;
+    if (below && !below.empty) out.attach(element, node.member, below);
+    else if (node.member && !(isFilled && "key" in step)) out.attach(element, true, undefined);
   }
   return out;
 }

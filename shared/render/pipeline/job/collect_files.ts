@@ -1,15 +1,21 @@
 /** Reads the files of a render. No later step has access to the source, so these reads are all of its inputs. @module */
 import type { ReleaseSpec } from "../../../api/mod.ts";
 import { collectChart } from "../helm/chart.ts";
-import type { EngineFile, KustomizeJob } from "../engine/contract.ts";
-import { createFileError } from "../common/error.ts";
+import type { EngineFile, JsonnetJob, KustomizeJob } from "../engine/contract.ts";
+import { createFileError, createProblem, RenderError, type RenderProblem } from "../common/error.ts";
 import type { FileSettings } from "./file_settings.ts";
-import { KUSTOMIZATION_NAMES } from "../kustomize/kustomization_file.ts";
-import { createKustomizeJob, createPostRenderJob } from "../kustomize/overlay.ts";
-import { type PlainFolder, readPlainFolder } from "./plain_folder.ts";
+import { KUSTOMIZATION_NAMES, parseText } from "../kustomize/kustomization_file.ts";
+import { createKustomizeJob, createPostRenderJob, hasChanges } from "../kustomize/overlay.ts";
 import type { ChartValues } from "../secrets/secret_texts.ts";
-import type { FileDecryptor, SourceFiles } from "../files/source_files.ts";
+import { type FileDecryptor, readFiles, type SourceFiles } from "../files/source_files.ts";
 import { readValuesFiles } from "../helm/values_files.ts";
+import { posix } from "node:path";
+import { compileGlobs, GlobError } from "../../../base/globs/mod.ts";
+import { isObject } from "../../../base/json/mod.ts";
+import { ParseBudget } from "../../../base/yaml/mod.ts";
+import { isManifest, type ManifestFile } from "../common/documents.ts";
+import { createJsonnetJob } from "../jsonnet/jsonnet.ts";
+import { decodeFile } from "../common/text_encoding.ts";
 
 export type RenderType = Exclude<ReleaseSpec["render"]["type"], "Auto">;
 
@@ -23,6 +29,20 @@ export type CollectedFiles =
   | ({ type: "Manifests" } & PlainFolder)
   | { type: "Kustomize"; job: KustomizeJob }
   | { type: "Helm"; chart: EngineFile[]; values: ChartValues[]; postRender: KustomizeJob | undefined };
+
+const KUSTOMIZE_GROUP = "kustomize.config.k8s.io/";
+
+type Settings = Omit<FileSettings, "helm">;
+
+export interface PlainFolder {
+  /** The manifests, decrypted. */
+  files: readonly EngineFile[];
+  jsonnet: JsonnetJob | undefined;
+  /** Builds the kustomizations in subdirectories and applies `render.kustomize`. The other objects are added later. */
+  postRender: KustomizeJob | undefined;
+  /** Warnings about files and settings that have no effect. */
+  notes: RenderProblem[];
+}
 
 /** Reads only the files that the render needs, which can be anywhere in the source. @throws RenderError */
 export async function collectFiles(
@@ -64,4 +84,100 @@ export function detectRenderType(paths: readonly string[], folder: string): Rend
   const names = new Set(paths.map((p) => prefix ? p.startsWith(`${prefix}/`) ? p.slice(prefix.length + 1) : "" : p));
   if (names.has("Chart.yaml")) return "Helm";
   return KUSTOMIZATION_NAMES.some((n) => names.has(n)) ? "Kustomize" : "Manifests";
+}
+
+/**
+ * Reads a directory that is neither a chart nor a kustomization: its manifests, Jsonnet files and kustomizations.
+ * @throws RenderError if a file is missing or too large
+ */
+async function readPlainFolder(
+  source: SourceFiles,
+  path: string,
+  settings: Settings,
+  decryption: FileDecryptor,
+  ignoresOverlay = false,
+): Promise<PlainFolder> {
+  const selected = selectFiles(source, path, settings);
+  const notes: RenderProblem[] = [];
+  const bases = await findKustomizations(selected, path);
+  const loose = selected.filter((file) => !isInside(file.path, bases));
+  const manifests = loose.filter((file) => isManifest(file.path));
+  const programs = loose.filter((file) => file.path.endsWith(".jsonnet"));
+
+  // Version 0.1.0 ignored Jsonnet files. An upgrade must not change what is deployed.
+  if (!settings.jsonnet) {
+    const message = "Jsonnet is not evaluated: set render.jsonnet: {}, or add the file to render.exclude";
+    notes.push(...programs.map((file) => createProblem(file.path, 0, message)));
+    if (notes.length > 0 && manifests.length + bases.size === 0) throw new RenderError(notes);
+  }
+  notes.push(...findUnmatchedPatterns(settings, source.listFiles(path).map((file) => toRelative(file, path))));
+  const usesOverlay = !ignoresOverlay || bases.size > 0;
+  if (!usesOverlay && hasChanges(settings.kustomize)) {
+    const message = "render.kustomize is ignored, as it was before Convoy was upgraded. The next change of the spec " +
+      "applies it: set render.type: Manifests to apply it now, or remove render.kustomize";
+    notes.push(createProblem(path || ".", 0, message));
+  }
+  return {
+    files: await decryption.decryptFiles(await readFiles(manifests)),
+    jsonnet: settings.jsonnet && await createJsonnetJob(source, path, programs, settings.jsonnet, notes),
+    postRender: await createPostRenderJob(source, path, usesOverlay ? settings.kustomize : undefined, decryption, [
+      ...bases,
+    ]),
+    notes,
+  };
+}
+
+/** Returns the subdirectories that are built with Kustomize. */
+export async function listKustomizations(source: SourceFiles, path: string, settings: Settings): Promise<string[]> {
+  return [...await findKustomizations(selectFiles(source, path, settings), path)];
+}
+
+function selectFiles(files: SourceFiles, path: string, { include, exclude = [], recurse }: Settings): ManifestFile[] {
+  const prefix = path ? `${path}/` : "";
+  // Like `kubectl apply -R`, skip directory symlinks, because following them would duplicate objects.
+  const isLinked = ({ linkedAt = "" }: ManifestFile) => linkedAt.startsWith(prefix) && linkedAt !== "";
+  try {
+    const isSelected = compileGlobs("spec.render", include, recurse === false ? [...exclude, "/*/"] : exclude);
+    return files.listFiles(path).filter((f) => !isLinked(f) && isSelected(toRelative(f, path)));
+  } catch (error) {
+    throw error instanceof GlobError ? createFileError(path || ".", error.message) : error;
+  }
+}
+
+/** Returns a warning for each pattern that matches none of the relative paths. */
+function findUnmatchedPatterns(settings: Settings, paths: readonly string[]): RenderProblem[] {
+  return (["include", "exclude"] as const).flatMap((field) =>
+    (settings[field] ?? []).flatMap((pattern, i) => {
+      if (paths.some(compileGlobs("spec.render", [pattern]))) return [];
+      const cause = `no file matches "${pattern.slice(0, 100)}"`;
+      return createProblem("", 0, `spec.render.${field}[${i}] has no effect, because ${cause}: correct or remove it`);
+    })
+  );
+}
+
+/** Returns the path that the patterns are matched against. If the source path is the file itself, that is its name. */
+function toRelative({ path }: ManifestFile, root: string): string {
+  return path === root ? posix.basename(path) : path.slice(root ? root.length + 1 : 0);
+}
+
+/** Returns the outermost subdirectories that contain a kustomization. */
+async function findKustomizations(files: readonly ManifestFile[], root: string): Promise<Set<string>> {
+  const isCandidate = ({ path }: ManifestFile) =>
+    KUSTOMIZATION_NAMES.some((name) => path.endsWith(`/${name}`)) && path !== root && posix.dirname(path) !== root;
+  const budget = new ParseBudget();
+  const found = (await readFiles(files.filter(isCandidate)))
+    .map(({ path, data }) => ({ path, content: parseText(path, decodeFile(path, data), budget).find(isObject) }))
+    // A kustomization.yaml can also hold a Kubernetes object, such as a Flux Kustomization.
+    .filter(({ content }) => String(content?.apiVersion ?? KUSTOMIZE_GROUP).startsWith(KUSTOMIZE_GROUP));
+  // Version 0.1.0 deployed the manifests next to an empty file or one named Kustomization, and failed on all others.
+  if (!found.some(({ path, content }) => content && isManifest(path))) return new Set();
+  const folders = new Set(found.map(({ path }) => posix.dirname(path)));
+  return new Set([...folders].filter((folder) => !isInside(folder, folders)));
+}
+
+function isInside(path: string, folders: ReadonlySet<string>): boolean {
+  for (let at = path.lastIndexOf("/"); at > 0; at = path.lastIndexOf("/", at - 1)) {
+    if (folders.has(path.slice(0, at))) return true;
+  }
+  return false;
 }

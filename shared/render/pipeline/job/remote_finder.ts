@@ -1,11 +1,10 @@
 /** Finds the remotes that the kustomizations of a Release reference. @module */
 import { resolvePath } from "../../artifact/mod.ts";
-import { resolveRenderType } from "./collect_files.ts";
+import { listKustomizations, resolveRenderType } from "./collect_files.ts";
 import { RenderError } from "../common/error.ts";
 import type { RenderSettings } from "./job.ts";
 import { Localizer } from "../kustomize/localizer.ts";
 import type { MissingDependency } from "../helm/missing_dependencies.ts";
-import { listKustomizations } from "./plain_folder.ts";
 import { cleanPath, type SourceFiles } from "../files/source_files.ts";
 
 /** The settings that determine which kustomizations are built. */

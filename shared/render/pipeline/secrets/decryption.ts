@@ -21,8 +21,6 @@ function isDecryptionDisabled(document: readonly LocatedScalar[]): boolean {
 
 const ANNOTATIONS_PATH = "metadata\0annotations\0";
 
-export type { DecryptionKeys };
-
 export class Decryptor {
   /** The files and values as they were before their decryption, except the values from Secrets. */
   readonly plainInputs: (EngineFile | string)[] = [];

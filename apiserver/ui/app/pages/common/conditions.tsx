@@ -1,11 +1,12 @@
-/** Shows an object's conditions with their causes. @module */
+/** Shows an object's conditions with their causes, and the overall state that follows from them. @module */
 import type { JSX } from "preact";
-import type { ReleaseStatus } from "../../../../../shared/api/mod.ts";
-import { isCurrent } from "../../../../../shared/api/state/mod.ts";
+import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
+import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/badge.tsx";
 import { formatRevision } from "./format.ts";
 import { Time } from "./time.tsx";
+import { TONES } from "../../fleet/model.ts";
 
 export type Condition = NonNullable<ReleaseStatus["conditions"]>[number];
 
@@ -89,5 +90,13 @@ export function Conditions(
         );
       })}
     </div>
+  );
+}
+
+/** Shows the overall state and the flags of a Release. */
+export function StateBadge({ release, stale }: { release: Release; stale: StaleCauses }): JSX.Element {
+  const overview = summarizeRelease(readReleaseState(release, stale));
+  return (
+    <Badge tone={TONES[overview.overall]} title={overview.cause?.message}>{listStateWords(overview).join(", ")}</Badge>
   );
 }

@@ -7,10 +7,9 @@ import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts
 import { RELEASES } from "../../api/resources.ts";
 import { SignalBadge, SIGNALS } from "../../components/badge.tsx";
 import type { Column } from "../../components/table.tsx";
-import { findCondition, SIGNAL_TITLES } from "./conditions.tsx";
+import { findCondition, SIGNAL_TITLES, StateBadge } from "./conditions.tsx";
 import { formatRevision } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
-import { StateBadge } from "./state_badge.tsx";
 import { VersionText } from "./version_text.tsx";
 
 export interface ReleaseListProps extends Pick<ListOptions<Release>, "labelSelector" | "fieldSelector"> {

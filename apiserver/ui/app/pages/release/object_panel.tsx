@@ -1,6 +1,6 @@
 /** Shows the selected object: its logs, difference, events and manifests. @module */
 import type { ComponentChildren, JSX } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { LiveObject } from "../../../../../shared/api/live/mod.ts";
 import { Icon } from "../../components/icon.tsx";
 import { Empty, Loading } from "../../components/states.tsx";
@@ -10,13 +10,14 @@ import { EntryBadges } from "./entry_state.tsx";
 import { useLive } from "./live_api.ts";
 import { FieldChanges, ObjectDifference, recordedDifference } from "./live_difference.tsx";
 import { LiveNotices } from "./live_notices.tsx";
-import { Manifest } from "./manifest.tsx";
 import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { ObjectEvents } from "./object_events.tsx";
 import { ObjectSummary } from "./object_summary.tsx";
 import { PodLogs } from "./pod_logs.tsx";
 import { canOwnPods, listPods, parseId, selectionHref, type TreeNode } from "./tree_model.ts";
 import { hasDrifted, isHookFailing, rankProblem } from "../../../../../shared/api/state/mod.ts";
+import type { JsonObject } from "../../../../../shared/base/json/mod.ts";
+import { toYaml } from "../../../../../shared/base/yaml/mod.ts";
 
 interface PanelProps {
   id: string;
@@ -30,6 +31,9 @@ type View = typeof VIEWS[number];
 
 const isFailing = ({ entry, hook, live }: TreeNode): boolean =>
   entry ? rankProblem(entry) > 2 : hook ? isHookFailing(hook) : live?.cause !== undefined;
+
+const LINES_PER_PAGE = 2_000;
+const KEY = /^([ -]*)([\w./-]+:)( .*|)$/s;
 
 /** Selects the view that explains the object's problem. */
 function selectDefaultView(node: TreeNode | undefined, hasLogs: boolean): View {
@@ -141,5 +145,24 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
         )}
       </div>
     </section>
+  );
+}
+
+/** Shows an object as YAML. */
+function Manifest({ label, manifest }: { label: string; manifest: JsonObject }): JSX.Element {
+  const [limit, setLimit] = useState(LINES_PER_PAGE);
+  const lines = useMemo(() => toYaml(manifest).split("\n").slice(0, -1), [manifest]);
+  return (
+    <>
+      <pre class="manifest" role="group" aria-label={label}>
+        {lines.slice(0, limit).map((line, index) => {
+          const [, indent, key, rest = line] = KEY.exec(line) ?? [];
+          return <span key={index}>{indent}{key && <span class="key">{key}</span>}{`${rest}\n`}</span>;
+        })}
+      </pre>
+      {limit < lines.length && (
+        <button type="button" onClick={() => setLimit(limit * 4)}>Show more lines ({lines.length - limit} left)</button>
+      )}
+    </>
   );
 }

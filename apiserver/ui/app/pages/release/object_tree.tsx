@@ -3,13 +3,13 @@ import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { useViewport, visibleRange } from "../../components/virtual_list.tsx";
 import { navigate } from "../../router.ts";
-import { StateBadge } from "../common/state_badge.tsx";
+import { StateBadge } from "../common/conditions.tsx";
 import { Time } from "../common/time.tsx";
-import { KindIcon } from "./kind_icon.tsx";
 import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { selectionHref, type TreeRow } from "./tree_model.ts";
 import { ResultBadge } from "./entry_state.tsx";
 import { readObjectDrift } from "../../../../../shared/api/state/mod.ts";
+import { Icon, type IconName } from "../../components/icon.tsx";
 
 interface TreeProps {
   rows: TreeRow[];
@@ -23,6 +23,19 @@ const ROW_HEIGHT = 34;
 const LEADING_ROWS = 2;
 const COLUMNS = ["Object", "Health", "Drift", "Restarts", "Images", "Details"];
 const ACTIVE_ROW_ID = "active-object";
+
+const FAMILIES: [RegExp, IconName][] = [
+  [/^Pod$/, "pod"],
+  [/^(Deployment|StatefulSet|DaemonSet)$/, "ReleaseSets"],
+  [/^ReplicaSet$/, "replicas"],
+  [/^(Cron)?Job$/, "job"],
+  [/^(Service|Ingress|Gateway|NetworkPolicy|\w*Route)$/, "network"],
+  [/^ConfigMap$/, "file"],
+  [/Secret$/, "lock"],
+  [/^Namespace$/, "folder"],
+  [/^(PersistentVolume|StorageClass)/, "volume"],
+  [/^(ServiceAccount|(Cluster)?Role(Binding)?)$/, "user"],
+];
 
 export function ObjectTree({ rows, selected, context, onExpand }: TreeProps): JSX.Element {
   const [ref, { top, height }] = useViewport();
@@ -182,4 +195,9 @@ function RowContent(
       </Cells>
     </div>
   );
+}
+
+/** Shows the family of a kind as an icon, so that a tree can be scanned without reading it. */
+function KindIcon({ kind }: { kind: string }): JSX.Element {
+  return <Icon name={FAMILIES.find(([pattern]) => pattern.test(kind))?.[1] ?? "object"} />;
 }

@@ -1,7 +1,7 @@
 /** Lets the user choose among the Pods and containers below an object, and shows the log. @module */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import type { LiveNode, LiveObject } from "../../../../../shared/api/live/mod.ts";
+import type { LiveContainer, LiveNode, LiveObject } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { Empty, Failure, Loading } from "../../components/states.tsx";
 import { navigate, useQuery, withQuery } from "../../router.ts";
@@ -12,7 +12,6 @@ import { LogViewer } from "./log_viewer.tsx";
 import type { TreeContext } from "./node_state.tsx";
 import { ObjectEvents } from "./object_events.tsx";
 import { describeContainer } from "./object_summary.tsx";
-import { isPreviousRelevant, selectContainer } from "./select_log.ts";
 import { listPods, type TreeNode } from "./tree_model.ts";
 import { selectRelevantPods } from "../../../../../shared/api/state/mod.ts";
 
@@ -141,4 +140,19 @@ function NotStarted({ release, pod, container }: { release: Release; pod: LiveNo
       {object.data && <ObjectEvents object={object.data} />}
     </>
   );
+}
+
+/** Selects the container and the run whose log is most likely to explain a failure. */
+function selectContainer(
+  { containers = [], defaultContainer }: LiveNode,
+  isFailing: boolean,
+): LiveContainer | undefined {
+  const usual = containers.find(({ name }) => name === defaultContainer) ?? containers.at(-1);
+  if (!isFailing || !usual?.ready) return usual;
+  return containers.reduce((worst, next) => next.restarts > worst.restarts ? next : worst, usual);
+}
+
+/** Whether the crash is in the previous run. For a terminated container, it is in the current one. */
+function isPreviousRelevant({ hasPrevious, state, ready }: LiveContainer, isFailing: boolean): boolean {
+  return hasPrevious === true && state !== "Terminated" && (!ready || isFailing);
 }

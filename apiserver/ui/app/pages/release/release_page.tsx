@@ -1,6 +1,6 @@
 /** The page of one Release. @module */
 import type { JSX } from "preact";
-import { useMemo } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { isHubOnly, monitoredEntries } from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
 import {
@@ -10,26 +10,32 @@ import {
   readInventoryStaleness,
   readReleaseState,
 } from "../../../../../shared/api/state/mod.ts";
-import { type Loaded, useObject, useStale } from "../../api/hooks.ts";
+import { type Loaded, type StaleCauses, useObject, useStale } from "../../api/hooks.ts";
 import { CLUSTERS, GROUP, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { SignalBadge, SIGNALS } from "../../components/badge.tsx";
 import { PageHeader } from "../../components/page_header.tsx";
-import { Await } from "../../components/states.tsx";
+import { Await, Empty } from "../../components/states.tsx";
 import { ActionBar } from "../actions/action_bar.tsx";
 import { releaseActions } from "../actions/release_actions.tsx";
-import { findCondition, SIGNAL_TITLES } from "../common/conditions.tsx";
+import { findCondition, SIGNAL_TITLES, StateBadge } from "../common/conditions.tsx";
 import { Events } from "../common/events.tsx";
-import { formatRevision } from "../common/format.ts";
-import { Banner, type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
+import { formatCount, formatRevision } from "../common/format.ts";
+import { Banner, type ObjectKey, ObjectPage, SearchBox, Tabs } from "../common/layout.tsx";
 import { getSourceRef, ObjectLink } from "../common/links.tsx";
-import { StateBadge } from "../common/state_badge.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
 import { FieldOwners } from "./field_owners.tsx";
 import { History } from "./history.tsx";
 import { Hooks } from "./hooks.tsx";
-import { Objects } from "./objects.tsx";
 import { Overview } from "./overview.tsx";
-import type { Inventory } from "./tree_model.ts";
+import { buildTree, findWorstProblem, type Inventory, listRows, selectionHref } from "./tree_model.ts";
+import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
+import { navigate, useQuery, withQuery } from "../../router.ts";
+import { WORST_PROBLEM } from "./cause_link.ts";
+import { Waves } from "./entry_state.tsx";
+import { useLive } from "./live_api.ts";
+import { LiveNotices } from "./live_notices.tsx";
+import { ObjectPanel } from "./object_panel.tsx";
+import { ObjectTree } from "./object_tree.tsx";
 
 /** Watches the inventory, without the entries that the Release no longer manages. It is empty before the first apply. */
 function useInventory({ namespace, name }: ObjectKey): Loaded<Inventory> {
@@ -157,6 +163,76 @@ function Holds({ release }: { release: Release }): JSX.Element {
       {warnings.length > 0 && (
         <Banner tone="warn">{warnings.map((warning) => <span key={warning} class="line">{warning}</span>)}</Banner>
       )}
+    </>
+  );
+}
+
+/** The Objects tab: the tree with its filters, next to the details of the selected object. */
+function Objects(
+  { release, inventory, stale }: { release: Release; inventory: Inventory; stale: StaleCauses },
+): JSX.Element {
+  const [search] = useQuery("q");
+  const [wave] = useQuery("wave");
+  const [problems, setProblems] = useQuery("problems");
+  const [selected] = useQuery("object");
+  const [expanded, setExpanded] = useState<ReadonlyMap<string, boolean>>(new Map());
+  const live = useLive<LiveTree>(isHubOnly(release) ? undefined : { release, subresource: "objects" });
+  const tree = useMemo(() => buildTree(inventory, live.data?.objects), [inventory, live.data]);
+  const { rows, matches } = useMemo(
+    () => listRows(tree, { search, wave, problemsOnly: problems !== "", expanded }),
+    [tree, search, wave, problems, expanded],
+  );
+  useLayoutEffect(() => {
+    if (selected !== WORST_PROBLEM) return;
+    const worst = findWorstProblem(tree);
+    // If no object has a problem, the conditions on the overview have the cause.
+    navigate(worst ? selectionHref(worst.key) : withQuery({ tab: "", object: "" }), { replace: true });
+  }, [selected]);
+  if (tree.nodes.size === 0) {
+    return <Empty title="No objects">The Release does not manage any objects at the moment.</Empty>;
+  }
+  const context = {
+    release,
+    stale: readInventoryStaleness(readReleaseState(release, stale)),
+    releaseStale: stale,
+    live,
+  };
+  const isOpen = selected !== "" && selected !== WORST_PROBLEM;
+  const isLoading = !isHubOnly(release) && !live.data && !live.error;
+  return (
+    <>
+      <div class={isOpen ? "toolbar tree-filters open" : "toolbar tree-filters"}>
+        <SearchBox label="Search objects" />
+        <label class="check">
+          <input type="checkbox" checked={!!problems} onChange={() => setProblems(problems ? "" : "true")} />
+          Problems only
+        </label>
+        <span class="muted" role="status">
+          {matches.toLocaleString("en")} of {formatCount(tree.nodes.size, "object")}
+          {isLoading && ", loading Pods…"}
+        </span>
+        {(wave || (release.status?.waves?.length ?? 0) > 1) && (
+          <Waves release={release} isStale={stale.Healthy !== undefined} selected={wave} />
+        )}
+      </div>
+      <LiveNotices live={live} subject="Pods and other live objects" unreadable={live.data?.unreadable} />
+      <div class={isOpen ? "explorer open" : "explorer"}>
+        {rows.length === 0
+          ? (
+            <Empty icon="search" title="No objects match">
+              <a href={withQuery({ q: "", wave: "", problems: "" })}>Clear the filters</a>
+            </Empty>
+          )
+          : (
+            <ObjectTree
+              rows={rows}
+              selected={selected}
+              context={context}
+              onExpand={(id, isExpanded) => setExpanded(new Map(expanded).set(id, isExpanded))}
+            />
+          )}
+        {isOpen && <ObjectPanel key={selected} id={selected} node={tree.nodes.get(selected)} context={context} />}
+      </div>
     </>
   );
 }

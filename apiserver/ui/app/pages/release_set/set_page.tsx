@@ -1,6 +1,6 @@
 /** The page of a ReleaseSet. @module */
 import type { JSX } from "preact";
-import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
+import type { ReleaseSet, SetHistoryEntry } from "../../../../../shared/api/mod.ts";
 import { useObject } from "../../api/hooks.ts";
 import { GROUP, RELEASE_SETS } from "../../api/resources.ts";
 import { PageHeader } from "../../components/page_header.tsx";
@@ -8,12 +8,27 @@ import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { Events } from "../common/events.tsx";
 import { type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
 import { ReleaseList } from "../common/release_list.tsx";
-import { History } from "./history.tsx";
 import { Overview } from "./overview.tsx";
 import { CurrentSet } from "./review.tsx";
-import { selectActions } from "./set_action.ts";
+import { selectActions, type SetAction } from "./set_action.ts";
 import { listSetActions } from "./set_actions.ts";
 import { StaleBanner } from "./stale_banner.tsx";
+import { Badge, type Tone } from "../../components/badge.tsx";
+import { Empty } from "../../components/states.tsx";
+import { type Column, Table } from "../../components/table.tsx";
+import { HistoryGap } from "../common/history_gap.tsx";
+import { Time } from "../common/time.tsx";
+import { Revision } from "./revision.tsx";
+import { formatStepName } from "./steps.ts";
+
+const TONES: Record<SetHistoryEntry["result"], Tone> = {
+  Progressing: "progress",
+  Passed: "ok",
+  Deployed: "ok",
+  Skipped: "warn",
+  Failed: "bad",
+  Superseded: "paused",
+};
 
 export function ReleaseSetPage({ namespace, name }: ObjectKey): JSX.Element {
   return (
@@ -41,4 +56,46 @@ export function ReleaseSetPage({ namespace, name }: ObjectKey): JSX.Element {
       }}
     </ObjectPage>
   );
+}
+
+/** Lists what each step of a ReleaseSet has deployed, newest first. */
+function History({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): JSX.Element {
+  const rows = set.status?.history?.toReversed() ?? [];
+  if (rows.length === 0) return <Empty title="No history">An entry appears when a step starts a revision.</Empty>;
+  const columns: Column<SetHistoryEntry>[] = [
+    { title: "Step", cell: (entry) => <bdi>{formatStepName(set, entry)}</bdi> },
+    { title: "Revision", width: "30%", cell: (entry) => <DeployedRevision set={set} entry={entry} /> },
+    { title: "Result", cell: ({ result }) => <Badge tone={TONES[result]}>{result}</Badge> },
+    { title: "Started", cell: ({ startedAt }) => <Time at={startedAt} /> },
+    { title: "Trigger", cell: ({ trigger }) => trigger },
+    { title: "By", width: "9rem", cell: ({ by }) => <bdi>{by}</bdi> },
+    {
+      title: "Message",
+      width: "18%",
+      cell: ({ reason, message }) => <div class="message">{[reason, message].filter(Boolean).join("\n")}</div>,
+    },
+    {
+      title: "Actions",
+      cell: ({ step, revision }) => <ActionButtons actions={selectActions(actions, `history/${step}/${revision}`)} />,
+    },
+  ];
+  return (
+    <div class="set-history">
+      <HistoryGap object={set} />
+      <Table
+        stacked
+        label="History"
+        columns={columns}
+        rows={rows}
+        rowKey={({ step, revision, trigger, startedAt }) => `${step} ${revision} ${trigger} ${startedAt}`}
+      />
+    </div>
+  );
+}
+
+/** An entry has its own sources if a revert has since given the revision another commit. */
+function DeployedRevision({ set, entry }: { set: ReleaseSet; entry: SetHistoryEntry }): JSX.Element {
+  const { revision, sources, startedAt } = entry;
+  const status = sources && { revisions: [{ revision, sources, createdAt: startedAt, passedSteps: 0 }] };
+  return <Revision set={status ? { status } : set} id={revision} />;
 }
