@@ -1,6 +1,6 @@
 /** Helpers to read and default JSON fields, and to build field errors worded as in kube-apiserver. @module */
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
-import { getString } from "../../shared/base/json_fields/mod.ts";
+import { asArray, getField, getString } from "../../shared/base/json_fields/mod.ts";
 import type { FieldError } from "../generic/mod.ts";
 
 export { forbiddenField as forbidden } from "../generic/mod.ts";
@@ -10,14 +10,11 @@ export function asObject(value: JsonValue | undefined): JsonObject | undefined {
 }
 
 export function objectAt(object: JsonObject | undefined, ...path: string[]): JsonObject | undefined {
-  let current: JsonObject | undefined = object;
-  for (const name of path) current = current && asObject(current[name]);
-  return current;
+  return asObject(getField(object, ...path));
 }
 
 export function listIn(object: JsonObject | undefined, field: string): JsonValue[] {
-  const value = object?.[field];
-  return Array.isArray(value) ? value : [];
+  return asArray(object?.[field]);
 }
 
 export function numberIn(object: JsonObject | undefined, field: string, fallback = 0): number {

@@ -83,16 +83,12 @@ function normalize(text: string): string {
 type LocatedMarker = Marker & { scalar: LocatedScalar | undefined };
 
 function tryLocateMarkers(text: string): LocatedMarker[] {
-  return unlessInvalid(() => locateMarkers(text));
-}
-
-function unlessInvalid<T>(list: () => T[]): T[] {
-  return unlessThrown(YamlError, list) ?? [];
+  return unlessThrown(YamlError, () => locateMarkers(text)) ?? [];
 }
 
 function locateMarkers(text: string): LocatedMarker[] {
   // Only parseDocuments accepts the nonstandard syntax that kubectl does. The markers of such a file have no field.
-  const scalars = unlessInvalid(() => [...locateScalars(text)]).filter(({ end }) => end > 0);
+  const scalars = unlessThrown(YamlError, () => [...locateScalars(text)])?.filter(({ end }) => end > 0) ?? [];
   const comments = [...text.matchAll(COMMENT)].flatMap(({ 1: rest, index }) => {
     const around = scalars.find(({ start, end }) => start <= index && index < end);
     const line = text.slice(0, index).split("\n").length;

@@ -1,6 +1,7 @@
 /** Warns about the nulls that kubectl's client-side apply removes from free-form fields, where they have a meaning. @module */
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { OpenApiSchema } from "../../../shared/kube/ssa/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 export const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 const MAX_WARNINGS = 5;
@@ -22,9 +23,8 @@ export function isNewlyApplied(object: JsonObject, old: JsonObject): boolean {
   return getAnnotation(object) !== getAnnotation(old);
 }
 
-function getAnnotation({ metadata }: JsonObject): JsonValue | undefined {
-  const annotations = isObject(metadata) ? metadata["annotations"] : undefined;
-  return isObject(annotations) ? annotations[LAST_APPLIED] : undefined;
+function getAnnotation(object: JsonObject): JsonValue | undefined {
+  return getField(object, "metadata", "annotations", LAST_APPLIED);
 }
 
 function readLastApplied(object: JsonObject): JsonObject | undefined {

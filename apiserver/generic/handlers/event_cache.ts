@@ -21,7 +21,7 @@ export class SharedEvent {
 
   /** Returns the text cached under `key`, calling `serialize` on first use. */
   text(key: string, serialize: () => string): string {
-    return this.#texts.getOrInsertComputed(key, serialize);
+    return this.#texts.getOrInsertComputed(key, () => serialize());
   }
 
   /** Returns the object's JSON in an API version, with the event's revision as its resourceVersion. */

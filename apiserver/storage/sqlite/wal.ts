@@ -11,6 +11,7 @@
  */
 import type { DatabaseSync } from "node:sqlite";
 import { dirname } from "node:path";
+import { existsSync } from "node:fs";
 
 /**
  * The `meta` row of stores that leave WAL mode when closed. Older stores lack it and are not checked for a missing WAL.
@@ -19,7 +20,7 @@ export const CLEAN_CLOSE_META_KEY = "closes";
 
 /** Reports whether the store was not closed cleanly and its WAL is missing. It does not modify any file. */
 export function isWalMissing(file: string): boolean {
-  return isInWalMode(file) && !exists(`${file}-wal`) && !exists(`${file}-whole`);
+  return isInWalMode(file) && !existsSync(`${file}-wal`) && !existsSync(`${file}-whole`);
 }
 
 /** The latest acknowledged revision and the lower revision that is actually readable. */
@@ -81,11 +82,11 @@ export function enterWalMode(file: string, db: DatabaseSync): void {
   // Remove a marker left by an earlier file of the same name. The mode is queried through SQLite, because opening and
   // closing the file directly would release this process's lock.
   if (readPragma(db, "journal_mode") !== "wal") tryRemove(`${file}-using`);
-  const fresh = !exists(`${file}-wal`);
+  const fresh = !existsSync(`${file}-wal`);
   if (fresh) touch(`${file}-whole`);
   db.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; BEGIN IMMEDIATE; COMMIT;");
   // Rename the marker instead of deleting it, because renaming it back works even on a full disk.
-  if (exists(`${file}-whole`)) Deno.renameSync(`${file}-whole`, `${file}-using`);
+  if (existsSync(`${file}-whole`)) Deno.renameSync(`${file}-whole`, `${file}-using`);
   else touch(`${file}-using`);
 }
 
@@ -104,7 +105,7 @@ export function closeDatabase(file: string, db: DatabaseSync): void {
  * Closes a database that failed validation. If SQLite checkpoints and deletes the WAL, the file is marked as complete.
  */
 export function closeRejectedDatabase(file: string, db: DatabaseSync): void {
-  const hadWal = exists(`${file}-wal`);
+  const hadWal = existsSync(`${file}-wal`);
   db.close();
   if (hadWal && isWalMissing(file)) touch(`${file}-whole`);
 }
@@ -142,15 +143,6 @@ function isInWalMode(file: string): boolean {
   try {
     using handle = Deno.openSync(file);
     return handle.readSync(header) === 20 && header[18] === 2;
-  } catch {
-    return false;
-  }
-}
-
-function exists(file: string): boolean {
-  try {
-    Deno.statSync(file);
-    return true;
   } catch {
     return false;
   }

@@ -2,11 +2,11 @@
 import { createHash } from "node:crypto";
 import type { Release } from "../../../shared/api/mod.ts";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { field } from "../../../shared/cluster/deletion/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { UsageError } from "../../common/output.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
 
@@ -74,7 +74,7 @@ export function createImageMutations(
 
 function listContainers(object: Unstructured): Container[] {
   return POD_PATHS.flatMap((pod) => [[...pod, "initContainers"], [...pod, "containers"]]).flatMap((path) => {
-    const list = field(object, ...path);
+    const list = getField(object, ...path);
     return (Array.isArray(list) ? list : []).filter(isObject).flatMap(({ name, image }) =>
       typeof name === "string" && typeof image === "string" ? { object, path, name, image } : []
     );

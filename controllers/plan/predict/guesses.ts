@@ -5,10 +5,10 @@
  */
 import type { Release } from "../../../shared/api/mod.ts";
 import { equalJson, isObject } from "../../../shared/base/json/mod.ts";
-import { field } from "../../../shared/cluster/deletion/mod.ts";
 import { sameQuantity } from "../../../shared/cluster/drift/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { createCounterpartFinder } from "../../../shared/render/pipeline/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 type Objects = readonly Unstructured[];
 type Replace = (value: unknown, path: string) => unknown;
@@ -40,7 +40,7 @@ function mapGuesses(merged: unknown, shown: unknown, real: unknown, path: string
     return Object.fromEntries(
       Object.entries(merged).map((
         [key, value],
-      ) => [key, mapGuesses(value, field(shown, key), field(real, key), `${path}/${key}`, replace)]),
+      ) => [key, mapGuesses(value, getField(shown, key), getField(real, key), `${path}/${key}`, replace)]),
     );
   }
   if (Array.isArray(merged) && Array.isArray(real)) {
@@ -51,7 +51,7 @@ function mapGuesses(merged: unknown, shown: unknown, real: unknown, path: string
 
 /** A new item may be a guess of any hidden item, because a server can ignore the order or reject a duplicate. */
 function mapItems(merged: unknown[], shown: unknown[], real: unknown[], path: string, replace: Replace): unknown[] {
-  const getName = (item: unknown) => field(item, "name");
+  const getName = (item: unknown) => getField(item, "name");
   const shownByName = Map.groupBy(shown, getName);
   const pairs = real.map((item, i) => {
     const name = getName(item);

@@ -1,9 +1,9 @@
 /** Reads the admission policies and bindings of a cluster that have parameters, once per plan. @module */
-import { field } from "../../../shared/cluster/deletion/mod.ts";
 import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
 import { isTransient } from "../../../shared/release/changes/live.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 type LivePolicies = readonly Unstructured[] | "Denied" | "Unavailable";
 
@@ -20,7 +20,7 @@ async function listPolicies(target: Target, signal: AbortSignal): Promise<LivePo
   const list = async (kind: string): Promise<Unstructured[]> => {
     const resource = await target.resourceFor({ group: "admissionregistration.k8s.io", kind });
     const items = resource ? (await target.client.list<Unstructured>(resource, { signal })).items : [];
-    return items.filter((item) => field(item, "spec", "paramKind") ?? field(item, "spec", "paramRef"))
+    return items.filter((item) => getField(item, "spec", "paramKind") ?? getField(item, "spec", "paramRef"))
       .map((item) => ({ ...item, kind }));
   };
   try {

@@ -1,7 +1,6 @@
 /** Finds the edits after which the cluster may reject a request that it accepts today. @module */
 import { goesToHub, GROUP, matchesLabels } from "../../../shared/api/mod.ts";
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { field, listField } from "../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../shared/cluster/drift/mod.ts";
 import { isKubeMessage, parseApiVersion, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
@@ -11,6 +10,7 @@ import type { Edit } from "./diff.ts";
 import { readLivePolicies } from "./live_policies.ts";
 import { includesName, mayRevoke, type Request } from "./permissions.ts";
 import type { ClusterContext } from "./cluster_context.ts";
+import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
 
 interface ParamRef {
   name?: string;
@@ -98,11 +98,11 @@ export function mayRestrict({ from, to }: Edit, request: Request, policies: read
   const { kind, metadata: { name, namespace = request.namespace } } = to;
   if (kind === "Namespace") return name === request.namespace && hasNewLabel(from, to, request);
   if (kind.endsWith("WebhookConfiguration")) {
-    const list = (object: unknown) => listField(object, "webhooks").map(({ clientConfig: _, ...webhook }) => webhook);
+    const list = (object: unknown) => getItems(object, "webhooks").map(({ clientConfig: _, ...webhook }) => webhook);
     return list(to).some((hook) => !list(from).some((old) => equalJson(old, hook)) && matches(hook, request));
   }
   if (from && equalJson(from.spec, to.spec) && equalJson(from.data, to.data)) return false;
-  if (kind.endsWith("AdmissionPolicy")) return matches(field(to, "spec", "matchConstraints"), request);
+  if (kind.endsWith("AdmissionPolicy")) return matches(getField(to, "spec", "matchConstraints"), request);
   if (kind.endsWith("AdmissionPolicyBinding")) {
     const bound = findPolicies(to, policies);
     return (bound.length > 0 ? bound : [undefined]).some((policy) => isEnforced(to, policy, request));
@@ -118,25 +118,25 @@ export function mayRestrict({ from, to }: Edit, request: Request, policies: read
 /** A policy that the change edits is listed in both versions. */
 function findPolicies(binding: Unstructured, policies: readonly Unstructured[]): Unstructured[] {
   return policies.filter(({ kind, metadata }) =>
-    `${kind}Binding` === binding.kind && metadata.name === field(binding, "spec", "policyName")
+    `${kind}Binding` === binding.kind && metadata.name === getField(binding, "spec", "policyName")
   );
 }
 
 function isEnforced(binding: Unstructured, policy: Unstructured | undefined, request: Request): boolean {
-  return includesName(field(binding, "spec", "validationActions") ?? ["Deny"], "Deny") &&
-    matches(field(binding, "spec", "matchResources"), request) &&
-    matches(field(policy, "spec", "matchConstraints"), request);
+  return includesName(getField(binding, "spec", "validationActions") ?? ["Deny"], "Deny") &&
+    matches(getField(binding, "spec", "matchResources"), request) &&
+    matches(getField(policy, "spec", "matchConstraints"), request);
 }
 
 /** Whether a policy that covers the request reads the object through a `paramRef`. */
 function isParameter(object: Unstructured, request: Request, policies: readonly Unstructured[]): boolean {
   const { name, namespace, labels } = object.metadata;
   const hasKind = (policy: Unstructured): boolean =>
-    field(policy, "spec", "paramKind", "kind") === object.kind &&
-    parseApiVersion(`${field(policy, "spec", "paramKind", "apiVersion")}`).group ===
+    getField(policy, "spec", "paramKind", "kind") === object.kind &&
+    parseApiVersion(`${getField(policy, "spec", "paramKind", "apiVersion")}`).group ===
       parseApiVersion(object.apiVersion).group;
   return policies.some((binding) => {
-    const ref = field(binding, "spec", "paramRef") as ParamRef | undefined;
+    const ref = getField(binding, "spec", "paramRef") as ParamRef | undefined;
     if (!ref || (ref.name ? ref.name !== name : !matchesLabels(ref.selector ?? {}, labels ?? {}))) return false;
     if (namespace && namespace !== (ref.namespace || request.namespace || namespace)) return false;
     return findPolicies(binding, policies).some((policy) => hasKind(policy) && isEnforced(binding, policy, request));
@@ -145,9 +145,9 @@ function isParameter(object: Unstructured, request: Request, policies: readonly 
 
 /** Evaluates a webhook or the match of a policy. A selector counts as matching unless it names another namespace. */
 function matches(match: unknown, { group, plural, operation, namespace }: Request): boolean {
-  const selected = field(match, "namespaceSelector", "matchLabels", "kubernetes.io/metadata.name");
+  const selected = getField(match, "namespaceSelector", "matchLabels", "kubernetes.io/metadata.name");
   if (group === "admissionregistration.k8s.io" || (selected && namespace && selected !== namespace)) return false;
-  const rules = [...listField(match, "rules"), ...listField(match, "resourceRules")];
+  const rules = [...getItems(match, "rules"), ...getItems(match, "resourceRules")];
   return rules.length === 0 ||
     rules.some(({ apiGroups, resources, operations }) =>
       includesName(apiGroups, group) && includesName(operations, operation) &&
@@ -170,7 +170,7 @@ function listLowered(from: Unstructured | undefined, to: Unstructured): string[]
   const { hard: old, ...oldScopes } = (from?.spec ?? {}) as JsonObject;
   return Object.keys(hard ?? {}).filter((resource) =>
     !equalJson(scopes, oldScopes) ||
-    (parseQuantity(field(hard, resource)) ?? 0) < (parseQuantity(field(old, resource)) ?? Infinity)
+    (parseQuantity(getField(hard, resource)) ?? 0) < (parseQuantity(getField(old, resource)) ?? Infinity)
   );
 }
 

@@ -1,11 +1,11 @@
 /** Determines whether an edit of RBAC may take a permission from a Release's ServiceAccount. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { field, listField } from "../../../shared/cluster/deletion/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
 import type { Edit } from "./diff.ts";
+import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
 
 export interface Request extends EntryKey {
   plural: string;
@@ -34,13 +34,13 @@ export async function mayRevoke(ctx: Context, { from, to }: Edit, request: Reque
   const isNarrower = !equalJson(from.aggregationRule, to?.aggregationRule) ||
     // Writing a role or a binding requires every permission that it grants.
     (request.group === RBAC &&
-      listField(from, "rules").some((rule) => !listField(to, "rules").some((kept) => equalJson(kept, rule)))) ||
+      getItems(from, "rules").some((rule) => !getItems(to, "rules").some((kept) => equalJson(kept, rule)))) ||
     VERBS[request.operation].some((verb) => allows(from, verb, request) && !allows(remaining, verb, request));
   return isNarrower && (aggregated.length > 0 || await mayBeBound(ctx, from, request.namespace));
 }
 
 function allows(role: Unstructured | undefined, verb: string, { group, plural, name }: Request): boolean {
-  return listField(role, "rules").some(({ verbs, apiGroups, resources, resourceNames }) =>
+  return getItems(role, "rules").some(({ verbs, apiGroups, resources, resourceNames }) =>
     includesName(verbs, verb) && includesName(apiGroups, group) && includesName(resources, plural) &&
     (!Array.isArray(resourceNames) || resourceNames.length === 0 || resourceNames.includes(name))
   );
@@ -54,7 +54,7 @@ function bindsAccount(binding: Unstructured, { spec: { serviceAccountName, rende
     "system:serviceaccounts",
     "system:authenticated",
   ];
-  return listField(binding, "subjects").some(({ kind, name, namespace = binding.metadata.namespace ?? home }) =>
+  return getItems(binding, "subjects").some(({ kind, name, namespace = binding.metadata.namespace ?? home }) =>
     identities.includes(kind === "ServiceAccount" ? `system:serviceaccount:${namespace}:${name}` : `${name}`)
   );
 }
@@ -66,7 +66,7 @@ async function mayBeBound(
   namespace: string,
 ): Promise<boolean> {
   const isMatch = (binding: Unstructured) =>
-    field(binding, "roleRef", "kind") === role.kind && field(binding, "roleRef", "name") === role.metadata.name &&
+    getField(binding, "roleRef", "kind") === role.kind && getField(binding, "roleRef", "name") === role.metadata.name &&
     bindsAccount(binding, release);
   const search = async (kind: string, scope: { namespace?: string }) => {
     const resource = await target.resourceFor({ group: RBAC, kind });

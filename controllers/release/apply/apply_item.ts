@@ -9,13 +9,14 @@ import {
   impersonation,
   isSuspendable,
 } from "../../../shared/cluster/apply/mod.ts";
-import { isContainerKind, listField } from "../../../shared/cluster/deletion/mod.ts";
+import { isContainerKind } from "../../../shared/cluster/deletion/mod.ts";
 import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
 import type { ApplyItem } from "../../../shared/release/desired/items.ts";
 import type { AcceptedOutcome } from "./apply_events.ts";
+import { getItems } from "../../../shared/base/json_fields/mod.ts";
 
 export interface ApplyContext {
   target: Target;
@@ -179,7 +180,7 @@ async function isEstablished(
   if (established === undefined) {
     const resource = await target.resourceFor({ group: "apiextensions.k8s.io", kind: "CustomResourceDefinition" });
     const crd = resource && await getLive(target, resource, { name }, signal);
-    established = listField(crd, "status", "conditions").some((c) => c.type === "Established" && c.status === "True");
+    established = getItems(crd, "status", "conditions").some((c) => c.type === "Established" && c.status === "True");
     cache.set(name, established);
     if (established) target.invalidateDiscovery();
   }

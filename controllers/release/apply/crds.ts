@@ -1,6 +1,5 @@
 /** Installs the objects in a chart's `crds/`, before its hooks and its other objects. @module */
 import { applyObject, findSkip, impersonation, objectKey } from "../../../shared/cluster/apply/mod.ts";
-import { listField } from "../../../shared/cluster/deletion/mod.ts";
 import { hasReason, type Resource, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   definedKind,
@@ -13,6 +12,7 @@ import { formatList } from "../../../shared/base/format/mod.ts";
 import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { contains, FIELD_MANAGER, planInstall } from "../../../shared/release/changes/crds.ts";
+import { getItems } from "../../../shared/base/json_fields/mod.ts";
 const FAST_POLL_MS = 250;
 const SLOW_POLL_MS = 5_000;
 
@@ -93,7 +93,7 @@ async function isServed({ target }: CrdContext, live: Unstructured): Promise<boo
 }
 
 function findNameConflict({ status }: Unstructured): string | undefined {
-  const conditions = listField(status, "conditions");
+  const conditions = getItems(status, "conditions");
   const rejected = conditions.find(({ type, status }) => type === "NamesAccepted" && status === "False");
   return rejected && `its names conflict with another CustomResourceDefinition: ${rejected.message}`;
 }

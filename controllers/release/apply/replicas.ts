@@ -17,7 +17,7 @@ import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { toObjectKey } from "../../../shared/release/common/object_key.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/items.ts";
-import { field } from "../../../shared/cluster/deletion/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 export type ReplicasContext = Uses<"release" | "target" | "signal" | "rendered" | "applyCache">;
 
@@ -109,7 +109,7 @@ async function patchObject({ target, release, signal }: ReplicasContext, item: A
 }
 
 export function getReplicas(object: Unstructured | undefined): number | undefined {
-  const replicas = field(object, "spec", "replicas");
+  const replicas = getField(object, "spec", "replicas");
   return typeof replicas === "number" ? replicas : undefined;
 }
 

@@ -1,7 +1,7 @@
 /** Deletes or orphans the objects of finished hooks. @module */
 import type { HookRecord } from "../../../shared/api/mod.ts";
 import { APPLY_MANAGER, impersonation } from "../../../shared/cluster/apply/mod.ts";
-import { type Denial, field, findKeepMarker } from "../../../shared/cluster/deletion/mod.ts";
+import { type Denial, findKeepMarker } from "../../../shared/cluster/deletion/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   getGroupVersionKind,
@@ -16,6 +16,7 @@ import { type HookContext, type HookDeps, hookStates, isDeleteHook, refreshRecor
 import { deleteLive, isInInventory, orphanLive } from "./live.ts";
 import { findLive, isOwned, isTransient, type LiveObject } from "../../../shared/release/changes/live.ts";
 import { finishTime, type HookStatus } from "./state.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 type Cleanup = (found: LiveObject) => Promise<Denial | void>;
 
@@ -50,7 +51,7 @@ function selectCleanup(ctx: HookContext, { hook, state, failure }: HookStatus): 
   if (deleteAfter.includes(failure ? "Failed" : "Succeeded")) {
     return (found) => deleteLive(ctx, found, { manifest: object, requested: true });
   }
-  const ttlSecondsAfterFinished = runsToCompletion && field(object.spec, "ttlSecondsAfterFinished");
+  const ttlSecondsAfterFinished = runsToCompletion && getField(object.spec, "ttlSecondsAfterFinished");
   if (typeof ttlSecondsAfterFinished !== "number") return undefined;
   return async ({ resource, key, live }) => {
     const body = { metadata: { uid: live.metadata.uid ?? null }, spec: { ttlSecondsAfterFinished } };

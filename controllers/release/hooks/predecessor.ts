@@ -10,7 +10,7 @@ import {
   impersonation,
   resolveObjectNamespace,
 } from "../../../shared/cluster/apply/mod.ts";
-import { dataLossWarning, field, listField } from "../../../shared/cluster/deletion/mod.ts";
+import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
 import { hasReason, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
@@ -30,6 +30,7 @@ import type { RenderHook } from "../../../shared/release/diff/mod.ts";
 import { finishTime } from "./state.ts";
 import { unconfined } from "../../../shared/cluster/target/mod.ts";
 import type { Uses } from "../context.ts";
+import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
 
 /**
  * Deletes the existing object if the hook has to replace it. Returns undefined once the hook can be applied.
@@ -159,7 +160,7 @@ async function listPods(
 ): Promise<Unstructured[]> {
   const resource = await target.resourceFor({ group: "", kind: "Pod" });
   if (!resource) return [];
-  const selector = field(spec, "selector", "matchLabels");
+  const selector = getField(spec, "selector", "matchLabels");
   const labelSelector = Object.entries(isObject(selector) ? selector : {}).map(([k, v]) => `${k}=${v}`).join(",");
   try {
     const { items } = await unconfined(target).client.list<Unstructured>(resource, {
@@ -175,6 +176,6 @@ async function listPods(
 }
 
 function isPodRunning({ status }: Unstructured): boolean {
-  const containers = [...listField(status, "initContainerStatuses"), ...listField(status, "containerStatuses")];
-  return containers.some((container) => isObject(field(container, "state", "running")));
+  const containers = [...getItems(status, "initContainerStatuses"), ...getItems(status, "containerStatuses")];
+  return containers.some((container) => isObject(getField(container, "state", "running")));
 }

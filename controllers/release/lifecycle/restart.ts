@@ -6,7 +6,6 @@
  */
 import { isObject } from "../../../shared/base/json/mod.ts";
 import { getLive, impersonation, LIFECYCLE_MANAGER } from "../../../shared/cluster/apply/mod.ts";
-import { field } from "../../../shared/cluster/deletion/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
 import type { Redact } from "../../../shared/masking/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -19,6 +18,7 @@ import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/items.ts";
 import type { ActionProgress } from "./progress.ts";
 import { isRestartable } from "../../../shared/release/common/queries.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 const RESTART_ANNOTATION = "convoy.kumodo.io/restart";
 
@@ -81,7 +81,7 @@ async function restartWorkload(
   const live = item.resource && await getLive(target, item.resource, key, signal);
   if (!live) return { skipReason: "not found on the cluster" };
   const text = formatObjectRef(item);
-  if (field(live.spec, "template", "metadata", "annotations", RESTART_ANNOTATION) !== requestId) {
+  if (getField(live.spec, "template", "metadata", "annotations", RESTART_ANNOTATION) !== requestId) {
     const skipReason = findSkipReason(live, rendered.mask);
     if (skipReason) return { skipReason };
     try {

@@ -173,7 +173,7 @@ export class PlanFetcher {
 
   #once<T>(key: unknown[], run: () => Promise<T>): Promise<T> {
     const id = sha256(canonicalJson(key.map((part) => part ?? null)));
-    return this.#results.getOrInsertComputed(id, run) as Promise<T>;
+    return this.#results.getOrInsertComputed(id, () => run()) as Promise<T>;
   }
 }
 

@@ -3,10 +3,11 @@ import { API_SERVICES } from "../../api/mod.ts";
 import { apiVersionOf, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner } from "../target/mod.ts";
 import { allowsDataLoss, findKeepMarker } from "./markers.ts";
-import { field, formatObject, getGroupKind, holdsData, isStorage, listField } from "./objects.ts";
+import { formatObject, getGroupKind, holdsData, isStorage } from "./objects.ts";
 import { type ClusterReader, unlessForbidden } from "./reader.ts";
 import { checkStorage } from "./storage.ts";
 import type { DeletionScope, Denial, RetainedObject } from "./types.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
 
 const CONCURRENT_LISTS = 4;
 
@@ -74,7 +75,7 @@ export async function checkCrd(
 ): Promise<Denial | undefined> {
   const retained = checkRetained(
     scope,
-    (key) => key.group === field(crd, "spec", "group") && key.kind === field(crd, "spec", "names", "kind"),
+    (key) => key.group === getField(crd, "spec", "group") && key.kind === getField(crd, "spec", "names", "kind"),
   );
   if (retained) return retained;
   const objects = await listCustomResources(crd, reader);
@@ -91,15 +92,15 @@ export async function listCustomResources(
   { spec }: Unstructured,
   reader: ClusterReader,
 ): Promise<Unstructured[] | undefined> {
-  const served = listField(spec, "versions").filter((version) => version.served);
+  const served = getItems(spec, "versions").filter((version) => version.served);
   // The storage version needs no conversion webhook, which may have been deleted already.
   const version = served.find(({ storage }) => storage) ?? served[0];
   return version && await reader.list({
-    group: String(field(spec, "group")),
+    group: String(getField(spec, "group")),
     version: String(version.name),
-    plural: String(field(spec, "names", "plural")),
-    kind: String(field(spec, "names", "kind")),
-    namespaced: field(spec, "scope") === "Namespaced",
+    plural: String(getField(spec, "names", "plural")),
+    kind: String(getField(spec, "names", "kind")),
+    namespaced: getField(spec, "scope") === "Namespaced",
   });
 }
 
@@ -127,7 +128,7 @@ function checkRetained(scope: DeletionScope, contains: (key: RetainedObject["key
 async function checkApiServices(reader: ClusterReader): Promise<Denial | undefined> {
   const unavailable = (await unlessForbidden(reader.list(API_SERVICES)))?.find((service) =>
     !isMetrics(service.metadata.name) &&
-    listField(service, "status", "conditions").some(({ type, status }) => type === "Available" && status !== "True")
+    getItems(service, "status", "conditions").some(({ type, status }) => type === "Available" && status !== "True")
   );
   return unavailable &&
     { kind: "hold", reason: `its contents cannot be checked while ${formatObject(unavailable)} is unavailable` };

@@ -1,26 +1,17 @@
 /** Prevents deletions that would destroy data or break running workloads. @module */
 import { getClusterRef, getSourceRef, goesToHub, GROUP, type Release } from "../../api/mod.ts";
 import { keyOf, parseApiVersion, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
-import { getOwner } from "../target/mod.ts";
-import { confirmUnserved } from "../target/mod.ts";
+import { confirmUnserved, getOwner } from "../target/mod.ts";
 import { checkCrd, checkNamespace } from "./contents.ts";
 import { findDependents } from "./dependents.ts";
 import type { DeleteOptions, DeleteResult, DeletionCause, DeletionScope, Denial } from "./types.ts";
 import { allowsDataLoss, deleteDataHint, findKeepMarker } from "./markers.ts";
-import {
-  CRD,
-  field,
-  formatObject,
-  getGroupKind,
-  isContainerKind,
-  isStorage,
-  NAMESPACE,
-  STATEFUL_SET,
-} from "./objects.ts";
+import { CRD, formatObject, getGroupKind, isContainerKind, isStorage, NAMESPACE, STATEFUL_SET } from "./objects.ts";
 import { checkPodUse } from "./pods.ts";
 import { ClusterReader, CRDS, isForbidden } from "./reader.ts";
 import { canAdoptPods, deletesItsClaims, detachClaims } from "./stateful_set.ts";
 import { checkStorage } from "./storage.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 
 /** Field manager of the patches that prepare a deletion. */
 const FIELD_MANAGER = "convoy-deletion";
@@ -69,7 +60,8 @@ export class DeletionGuard {
         propagationPolicy: decision.kind === "orphan" ? "Orphan" : options.foreground ? "Foreground" : "Background",
       });
       // Some kinds return the object even when it is deleted, so only a Status is conclusive.
-      const isDeleted = field(response, "status") === "Success" && uid && field(response, "details", "uid") === uid;
+      const isDeleted = getField(response, "status") === "Success" && uid &&
+        getField(response, "details", "uid") === uid;
       return { kind: isDeleted ? "deleted" : "terminating" };
     } catch (error) {
       if (!(error instanceof StatusError) || error.code !== 404) throw error;

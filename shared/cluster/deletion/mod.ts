@@ -6,7 +6,8 @@
  */
 export { DeletionGuard } from "./guard.ts";
 export { findKeepMarker, PRUNE_ANNOTATION } from "./markers.ts";
-export { dataLossWarning, field, isContainerKind, isStorage, listField } from "./objects.ts";
+export { dataLossWarning, isContainerKind, isStorage } from "./objects.ts";
 export { isActivePod, isReadyPod, replacesPods } from "./pods.ts";
 export { CLAIMS, ClusterReader, PODS, unlessForbidden } from "./reader.ts";
 export type { DeleteOptions, DeletionCause, DeletionScope, Denial, RetainedObject } from "./types.ts";
+export { getField as field, getItems as listField } from "../../base/json_fields/mod.ts";

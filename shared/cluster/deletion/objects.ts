@@ -1,6 +1,6 @@
 /** Classifies objects by what their deletion destroys. @module */
-import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
 import { keyOf, type KubeObject, parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 
 type Typed = Pick<KubeObject, "apiVersion" | "kind">;
 
@@ -43,9 +43,9 @@ export function isStorage(object: KubeObject): boolean {
 export function holdsData(object: Unstructured): boolean {
   if (!isStorage(object)) return false;
   if (getGroupKind(object) === CLAIM) {
-    return Boolean(field(object, "spec", "volumeName")) || field(object, "status", "phase") === "Bound";
+    return Boolean(getField(object, "spec", "volumeName")) || getField(object, "status", "phase") === "Bound";
   }
-  return getGroupKind(object) !== VOLUME || field(object, "spec", "persistentVolumeReclaimPolicy") !== "Retain";
+  return getGroupKind(object) !== VOLUME || getField(object, "spec", "persistentVolumeReclaimPolicy") !== "Retain";
 }
 
 /** Describes what deleting the object destroys. Include it in every message that suggests the deletion. */
@@ -62,14 +62,4 @@ export function dataLossWarning(object: Typed): string | undefined {
 export function formatObject(object: KubeObject): string {
   const group = isCustomKind(object) ? `.${parseApiVersion(object.apiVersion).group}` : "";
   return `${object.kind}${group} ${keyOf(object)}`;
-}
-
-export function field(value: unknown, ...path: string[]): JsonValue | undefined {
-  return path.reduce((parent, key) => isObject(parent) ? parent[key] : undefined, value as JsonValue | undefined);
-}
-
-/** Reads a nested list of objects. A missing list is empty. */
-export function listField(value: unknown, ...path: string[]): JsonObject[] {
-  const list = field(value, ...path);
-  return Array.isArray(list) ? list.filter(isObject) : [];
 }

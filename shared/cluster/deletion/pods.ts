@@ -1,9 +1,10 @@
 /** Protects the objects that running pods use. @module */
 import { isObject } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { CLAIM, field, formatObject, getGroupKind, listField } from "./objects.ts";
+import { CLAIM, formatObject, getGroupKind } from "./objects.ts";
 import { type ClusterReader, PODS, unlessForbidden } from "./reader.ts";
 import type { DeletionScope, Denial } from "./types.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
 
 const REFERENCED_KINDS: ReadonlySet<string> = new Set(["/ConfigMap", "/Secret", "/ServiceAccount", CLAIM]);
 
@@ -12,38 +13,38 @@ const MAX_AWAITED_GRACE_SECONDS = 60;
 
 /** Whether the pod is running or may still start. A terminating pod counts for as long as it is ready. */
 export function isActivePod(pod: Unstructured): boolean {
-  if (["Succeeded", "Failed"].includes(String(field(pod, "status", "phase")))) return false;
+  if (["Succeeded", "Failed"].includes(String(getField(pod, "status", "phase")))) return false;
   return !pod.metadata.deletionTimestamp || isReadyPod(pod);
 }
 
 export function isReadyPod(pod: Unstructured): boolean {
-  return listField(pod, "status", "conditions").some(({ type, status }) => type === "Ready" && status === "True");
+  return getItems(pod, "status", "conditions").some(({ type, status }) => type === "Ready" && status === "True");
 }
 
 /** Returns the objects in its namespace that a pod references, each as `Kind/name`. */
 export function podReferences({ spec }: Unstructured): Set<string> {
   const references = new Set<string>();
   const add = (kind: string, name: unknown) => typeof name === "string" && references.add(`${kind}/${name}`);
-  add("ServiceAccount", field(spec, "serviceAccountName"));
-  for (const { name } of listField(spec, "imagePullSecrets")) add("Secret", name);
-  for (const volume of listField(spec, "volumes")) {
-    add("PersistentVolumeClaim", field(volume, "persistentVolumeClaim", "claimName"));
-    for (const source of [volume, ...listField(volume, "projected", "sources")]) {
-      add("ConfigMap", field(source, "configMap", "name"));
-      add("Secret", field(source, "secret", "name"));
+  add("ServiceAccount", getField(spec, "serviceAccountName"));
+  for (const { name } of getItems(spec, "imagePullSecrets")) add("Secret", name);
+  for (const volume of getItems(spec, "volumes")) {
+    add("PersistentVolumeClaim", getField(volume, "persistentVolumeClaim", "claimName"));
+    for (const source of [volume, ...getItems(volume, "projected", "sources")]) {
+      add("ConfigMap", getField(source, "configMap", "name"));
+      add("Secret", getField(source, "secret", "name"));
     }
     for (const { secretName, secretRef, nodePublishSecretRef } of Object.values(volume).filter(isObject)) {
-      add("Secret", secretName ?? field(secretRef ?? nodePublishSecretRef, "name"));
+      add("Secret", secretName ?? getField(secretRef ?? nodePublishSecretRef, "name"));
     }
   }
-  for (const container of ["containers", "initContainers", "ephemeralContainers"].flatMap((k) => listField(spec, k))) {
-    for (const source of listField(container, "envFrom")) {
-      add("ConfigMap", field(source, "configMapRef", "name"));
-      add("Secret", field(source, "secretRef", "name"));
+  for (const container of ["containers", "initContainers", "ephemeralContainers"].flatMap((k) => getItems(spec, k))) {
+    for (const source of getItems(container, "envFrom")) {
+      add("ConfigMap", getField(source, "configMapRef", "name"));
+      add("Secret", getField(source, "secretRef", "name"));
     }
-    for (const { valueFrom } of listField(container, "env")) {
-      add("ConfigMap", field(valueFrom, "configMapKeyRef", "name"));
-      add("Secret", field(valueFrom, "secretKeyRef", "name"));
+    for (const { valueFrom } of getItems(container, "env")) {
+      add("ConfigMap", getField(valueFrom, "configMapKeyRef", "name"));
+      add("Secret", getField(valueFrom, "secretKeyRef", "name"));
     }
   }
   return references;
@@ -53,15 +54,15 @@ export function podReferences({ spec }: Unstructured): Set<string> {
 export function replacesPods(workload: Unstructured): boolean {
   if (!["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet"].includes(getGroupKind(workload))) return false;
   const { spec } = workload;
-  const partition = Number(field(spec, "updateStrategy", "rollingUpdate", "partition") ?? 0);
-  return field(spec, "paused") !== true && field(spec, "updateStrategy", "type") !== "OnDelete" &&
-    (partition === 0 || partition < Number(field(spec, "replicas") ?? 1));
+  const partition = Number(getField(spec, "updateStrategy", "rollingUpdate", "partition") ?? 0);
+  return getField(spec, "paused") !== true && getField(spec, "updateStrategy", "type") !== "OnDelete" &&
+    (partition === 0 || partition < Number(getField(spec, "replicas") ?? 1));
 }
 
 /** Whether applying the manifest replaces the workload's pods with ones that lack the reference. */
 function dropsReference(live: Unstructured, manifest: Unstructured | undefined, reference: string): boolean {
   const hasReference = (workload: Unstructured): boolean =>
-    podReferences({ ...workload, spec: field(workload, "spec", "template", "spec") }).has(reference);
+    podReferences({ ...workload, spec: getField(workload, "spec", "template", "spec") }).has(reference);
   return manifest !== undefined && replacesPods(manifest) && hasReference(live) && !hasReference(manifest);
 }
 

@@ -150,6 +150,6 @@ export class ClusterReader {
   }
 
   #once<T>(key: string, read: () => Promise<T>): Promise<T> {
-    return this.#responses.getOrInsertComputed(key, read) as Promise<T>;
+    return this.#responses.getOrInsertComputed(key, () => read()) as Promise<T>;
   }
 }

@@ -1,21 +1,22 @@
 /** Deletes a StatefulSet without losing its claims. @module */
 import { equalJson } from "../../base/json/mod.ts";
 import type { KubeClient, Resource, Unstructured, WriteOptions } from "../../kube/client/mod.ts";
-import { field, getGroupKind, listField, STATEFUL_SET } from "./objects.ts";
+import { getGroupKind, STATEFUL_SET } from "./objects.ts";
 import { CLAIMS } from "./reader.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
 
 /** Whether the object is a StatefulSet whose controller makes it the owner of its claims. */
 export function deletesItsClaims(object: Unstructured): boolean {
   return getGroupKind(object) === STATEFUL_SET &&
-    field(object, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") === "Delete";
+    getField(object, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") === "Delete";
 }
 
 /** Whether a new StatefulSet can adopt the pods of the live one. Pods that it cannot adopt would block their names. */
 export function canAdoptPods(live: Unstructured, successor: Unstructured): boolean {
   const podIdentity = ({ spec }: Unstructured) => [
-    field(spec, "selector") ?? null,
-    field(spec, "serviceName") ?? "",
-    listField(spec, "volumeClaimTemplates").map((template) => String(field(template, "metadata", "name"))).sort(),
+    getField(spec, "selector") ?? null,
+    getField(spec, "serviceName") ?? "",
+    getItems(spec, "volumeClaimTemplates").map((template) => String(getField(template, "metadata", "name"))).sort(),
   ];
   return getGroupKind(live) === STATEFUL_SET && equalJson(podIdentity(live), podIdentity(successor));
 }
@@ -44,7 +45,7 @@ export async function detachClaims(
     );
     return;
   }
-  if (Number(field(set, "status", "observedGeneration") ?? generation) < generation) return;
+  if (Number(getField(set, "status", "observedGeneration") ?? generation) < generation) return;
   for (const { metadata } of claims) {
     const body = { metadata: { ownerReferences: [{ $patch: "delete", uid }] } };
     await client.patch(CLAIMS, metadata, { type: "strategic", body }, options);

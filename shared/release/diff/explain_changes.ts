@@ -12,12 +12,13 @@ import {
   resolveIgnoreRules,
   resolveObjectNamespace,
 } from "../../cluster/apply/mod.ts";
-import { field, findKeepMarker, isContainerKind, isStorage } from "../../cluster/deletion/mod.ts";
+import { findKeepMarker, isContainerKind, isStorage } from "../../cluster/deletion/mod.ts";
 import { changedFields, type ObjectNote } from "../../cluster/diff/mod.ts";
 import { diffPaths, type IgnoreRules } from "../../cluster/drift/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isHook, isPrerequisite } from "../../render/pipeline/mod.ts";
 import { entryId } from "../../status/inventory/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 
 interface ChangeContext {
   release: Release;
@@ -99,7 +100,7 @@ function* explainChange(
   if (!equalJson(diffPaths(before, after), diffPaths(before, after, { ignore }))) {
     yield "changes to fields in spec.drift.ignore will not be applied";
   }
-  const isRescaled = field(before, "spec", "replicas") !== field(after, "spec", "replicas");
+  const isRescaled = getField(before, "spec", "replicas") !== getField(after, "spec", "replicas");
   if (isRescaled && autoscalers.some((autoscaler) => isScaleTarget(autoscaler, object))) {
     yield "the replica count will not be applied once its autoscaler has scaled it";
   }

@@ -11,7 +11,7 @@ import { createManifestFinder, loadLastManifests } from "../../hub/mod.ts";
 import { getGroupVersionKind } from "../../render/pipeline/mod.ts";
 import type { RenderHook } from "../diff/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { type Denial, field } from "../../cluster/deletion/mod.ts";
+import type { Denial } from "../../cluster/deletion/mod.ts";
 import type { Uses } from "../context.ts";
 import { findClaims } from "../changes/handover.ts";
 import { keyOf } from "../../kube/client/mod.ts";
@@ -21,6 +21,7 @@ import { mapLimit } from "../../base/runtime/mod.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { goesToHub } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 
 export interface PrunePreview {
   changes: ChangeSet;
@@ -67,7 +68,7 @@ export async function previewPrune(
 function describeEditedSets({ release, deployed }: ObjectsInput, items: readonly ApplyItem[]): string[] {
   const findDeployed = createManifestFinder(deployed, release);
   return items.filter((item) => item.kind === "ReleaseSet" && goesToHub(release, item.group))
-    .filter((item) => field(item.object, "spec", "strategy") && !equalJson(findDeployed(item), item.object))
+    .filter((item) => getField(item.object, "spec", "strategy") && !equalJson(findDeployed(item), item.object))
     .map(({ name }) => `Removed objects that ReleaseSet ${name} may still need are deleted once it has finished`);
 }
 

@@ -1,5 +1,4 @@
 /** Turns the credentials in a decryption Secret, in Flux's format, into variables for the sops program. @module */
-import type { JsonObject } from "../../base/json/mod.ts";
 import { parseYaml, YamlError } from "../../base/yaml/mod.ts";
 import { SopsError } from "./error.ts";
 import type { Provider } from "./service_keys.ts";
@@ -81,15 +80,11 @@ function readFields(
   text: string,
   fields: Record<string, [field: string, pattern: RegExp]>,
 ): Record<string, string> | undefined {
-  const document = parseMap(text);
+  const document = asRecord(unlessThrown(YamlError, () => parseYaml(text).value));
   const found: Record<string, string> = {};
   for (const [name, [field, pattern]] of Object.entries(fields)) {
     found[name] = String(document[field] ?? "");
     if (!pattern.test(found[name])) return undefined;
   }
   return found;
-}
-
-function parseMap(text: string): JsonObject {
-  return asRecord(unlessThrown(YamlError, () => parseYaml(text).value));
 }

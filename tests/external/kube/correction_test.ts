@@ -1,7 +1,6 @@
 /** Drift correction with Kubernetes' own controllers: deletions, autoscalers and CA injection. */
 import assert from "node:assert/strict";
 import { NAMESPACES } from "../../../shared/api/mod.ts";
-import { field } from "../../../shared/cluster/deletion/mod.ts";
 import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
@@ -15,6 +14,7 @@ import {
   targetResource,
 } from "../../harness/system.ts";
 import { realCluster } from "./suite.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 const CRDS = targetResource(
   "apiextensions.k8s.io",
@@ -97,7 +97,7 @@ Deno.test("drift correction on a real cluster", async (t) => {
     eventually(check, { on: String(check), timeout: TIMEOUT_MS, every: 200 });
   const key = (resource: Resource, id: string) => ({ name: "web", ...(resource.namespaced ? { namespace: id } : {}) });
   const read = async (resource: Resource, id: string, ...path: string[]) =>
-    field(await client.get(resource, key(resource, id)), ...path);
+    getField(await client.get(resource, key(resource, id)), ...path);
   const scale = (resource: Resource, id: string, replicas: number, fieldManager: string) =>
     client.patch(resource, key(resource, id), { type: "merge", body: { spec: { replicas } } }, {
       fieldManager,
@@ -262,7 +262,7 @@ Deno.test("drift correction on a real cluster", async (t) => {
       namespace: id,
       fieldSelector: "involvedObject.kind=Job",
     });
-    assert.equal(new Set(items.map((event) => field(event, "involvedObject", "uid"))).size, 1);
+    assert.equal(new Set(items.map((event) => getField(event, "involvedObject", "uid"))).size, 1);
   });
 
   await Promise.all(steps);

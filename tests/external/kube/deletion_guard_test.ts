@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import { RELEASES } from "../../../shared/api/mod.ts";
-import { field } from "../../../shared/cluster/deletion/mod.ts";
 import { hasReason, parseApiVersion, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { condition, NS, startSystem, type System } from "../../harness/system.ts";
 import { type RealCluster, realCluster } from "./suite.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 const TIMEOUT = 180_000;
 const RUN = Date.now().toString(36);
@@ -133,7 +133,7 @@ class App {
 
   async limit(hard: object): Promise<void> {
     const quota = await this.create(core("ResourceQuota", "limit", { spec: { hard } }));
-    await this.until("the quota to be active", async () => field(await this.get(quota), "status", "used"));
+    await this.until("the quota to be active", async () => getField(await this.get(quota), "status", "used"));
   }
 
   /** Checks that `next` replaces `old`, without reporting a failure in between. */
@@ -273,7 +273,7 @@ const SCENARIOS: Record<string, (app: App) => Promise<void>> = {
 
   async "a renamed Service takes over the cluster IP"(app) {
     await app.install(service("old"));
-    const clusterIP = field(await app.get(service("old")), "spec", "clusterIP");
+    const clusterIP = getField(await app.get(service("old")), "spec", "clusterIP");
     await app.replaces(service("old"), service("new", { clusterIP }));
   },
 
@@ -385,7 +385,7 @@ const SCENARIOS: Record<string, (app: App) => Promise<void>> = {
       subjects: [{ kind: "ServiceAccount", name: "limited", namespace: name }],
     }));
     const path = `/api/v1/namespaces/${name}/serviceaccounts/limited/token`;
-    const token = field(await app.real.client.raw({ method: "POST", path, body: { spec: {} } }), "status", "token");
+    const token = getField(await app.real.client.raw({ method: "POST", path, body: { spec: {} } }), "status", "token");
     const kubeconfig = parseYaml(app.real.kubeconfigText).value as { users: { user: unknown }[] };
     for (const entry of kubeconfig.users) entry.user = { token };
     await app.system.addCluster(name, JSON.stringify(kubeconfig));

@@ -8,7 +8,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
-import { field, listField } from "../../../shared/cluster/deletion/mod.ts";
 import { parseApiVersion, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";
 import type { StorageEvent } from "../../../apiserver/storage/mod.ts";
@@ -16,6 +15,7 @@ import { Simulation } from "../../harness/simulation.ts";
 import { LONG } from "../../support/base/long.ts";
 import { SEED } from "../../support/base/seed.ts";
 import { condition } from "../../harness/system.ts";
+import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
 
 const SPEC = {
   cluster: { name: "c1" },
@@ -148,8 +148,8 @@ class Invariants {
     }
     this.live.set(id, current);
     if (id !== "Secret/password") return;
-    const password = field(current, "data", "value");
-    if (previous && password !== field(previous, "data", "value") && !this.requestedPasswords.has(password)) {
+    const password = getField(current, "data", "value");
+    if (previous && password !== getField(previous, "data", "value") && !this.requestedPasswords.has(password)) {
       this.violations.push("the password changed");
     }
     this.pastPasswords.add(password);
@@ -157,9 +157,9 @@ class Invariants {
 
   #isMounted(configMap: string): boolean {
     return this.live.values().some((pod) =>
-      pod.kind === "Pod" && field(pod, "status", "phase") === "Running" &&
+      pod.kind === "Pod" && getField(pod, "status", "phase") === "Running" &&
       (!this.isUninstalling || pod.metadata.name === "foreign") &&
-      listField(pod, "spec", "volumes").some((volume) => field(volume, "configMap", "name") === configMap)
+      getItems(pod, "spec", "volumes").some((volume) => getField(volume, "configMap", "name") === configMap)
     );
   }
 }

@@ -1,8 +1,9 @@
 /** Finds the stale objects whose deletion makes room in a ResourceQuota. @module */
-import { type ClusterReader, field, listField, unlessForbidden } from "../../../../shared/cluster/deletion/mod.ts";
+import { type ClusterReader, unlessForbidden } from "../../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../../shared/cluster/drift/mod.ts";
 import { parseKubeMessage, type Resource, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { builtinResource } from "../../../../shared/api/mod.ts";
+import { getField, getItems } from "../../../../shared/base/json_fields/mod.ts";
 
 const QUOTAS: Resource = builtinResource("", "resourcequotas", "ResourceQuota");
 
@@ -34,8 +35,9 @@ export async function findQuotaBlockers(
   const blockers: Unstructured[] = [];
   const exceeded = () =>
     Object.keys(requested).filter((resource) => {
-      const limit = parseQuantity(field(status, "hard", resource));
-      const needed = parseAmount(requested[resource]) * BigInt(copies) + parseAmount(field(status, "used", resource));
+      const limit = parseQuantity(getField(status, "hard", resource));
+      const needed = parseAmount(requested[resource]) * BigInt(copies) +
+        parseAmount(getField(status, "used", resource));
       return limit !== undefined && needed - totalUsage(freed, resource) > limit;
     });
   for (const [object, counted] of consumers) {
@@ -55,16 +57,16 @@ function totalUsage(objects: readonly Unstructured[], resource: string): bigint 
 /** Returns how much of a quota resource an object of the rejected kind uses. */
 function getUsage({ kind, spec }: Unstructured, resource: string): bigint {
   if (resource === "services.nodeports") {
-    return parseAmount(listField(spec, "ports").filter((port) => port.nodePort).length);
+    return parseAmount(getItems(spec, "ports").filter((port) => port.nodePort).length);
   }
-  if (resource === "services.loadbalancers") return parseAmount(Number(field(spec, "type") === "LoadBalancer"));
-  if (resource.endsWith("requests.storage")) return parseAmount(field(spec, "resources", "requests", "storage"));
+  if (resource === "services.loadbalancers") return parseAmount(Number(getField(spec, "type") === "LoadBalancer"));
+  if (resource.endsWith("requests.storage")) return parseAmount(getField(spec, "resources", "requests", "storage"));
   if (kind !== "Pod" || resource.endsWith("pods")) return parseAmount(1);
   const [, section = "requests", name = ""] = /^(?:(requests|limits)\.)?(.*)$/.exec(resource)!;
-  const getContainerUsage = (container: unknown) => parseAmount(field(container, "resources", section, name));
-  const init = listField(spec, "initContainers");
+  const getContainerUsage = (container: unknown) => parseAmount(getField(container, "resources", section, name));
+  const init = getItems(spec, "initContainers");
   const sidecars = init.filter((c) => c.restartPolicy === "Always");
-  const running = sum([...listField(spec, "containers"), ...sidecars].map(getContainerUsage));
+  const running = sum([...getItems(spec, "containers"), ...sidecars].map(getContainerUsage));
   return init.map(getContainerUsage).reduce((a, b) => a > b ? a : b, running);
 }
 

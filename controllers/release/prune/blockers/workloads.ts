@@ -1,17 +1,10 @@
 /** Finds the stale workloads whose pods keep the pods of an applied successor from starting. @module */
-import {
-  CLAIMS,
-  type ClusterReader,
-  field,
-  isActivePod,
-  isReadyPod,
-  listField,
-  PODS,
-} from "../../../../shared/cluster/deletion/mod.ts";
+import { CLAIMS, type ClusterReader, isActivePod, isReadyPod, PODS } from "../../../../shared/cluster/deletion/mod.ts";
 import { isKubeMessage, type KubeMessage, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../context.ts";
 import { findQuotaBlockers } from "./quota.ts";
 import { EVENTS } from "../../../../shared/api/mod.ts";
+import { getField, getItems } from "../../../../shared/base/json_fields/mod.ts";
 
 const WORKLOAD_KINDS = /^(Deployment|StatefulSet|DaemonSet|ReplicaSet|ReplicationController|Rollout|Job|Pod)$/;
 
@@ -44,7 +37,7 @@ export async function findWorkloadBlockers(
     }
     // This Pod is scheduled and no stale Pod blocks it, yet it is not ready. The successor may be broken, so the old
     // workloads must keep running.
-    if (!isBlocked && field(pod, "spec", "nodeName")) return [];
+    if (!isBlocked && getField(pod, "spec", "nodeName")) return [];
   }
   return [...blockers];
 }
@@ -62,16 +55,16 @@ async function listActivePods(
 }
 
 async function blocksPod(old: Unstructured, pod: Unstructured, reader: ClusterReader): Promise<boolean> {
-  const node = field(pod, "spec", "nodeName");
-  const oldNode = field(old, "spec", "nodeName");
-  if (!oldNode || field(pod, "status", "phase") !== "Pending") return false;
-  const scheduling = String(listField(pod, "status", "conditions").find((c) => c.reason === "Unschedulable")?.message);
+  const node = getField(pod, "spec", "nodeName");
+  const oldNode = getField(old, "spec", "nodeName");
+  if (!oldNode || getField(pod, "status", "phase") !== "Pending") return false;
+  const scheduling = String(getItems(pod, "status", "conditions").find((c) => c.reason === "Unschedulable")?.message);
   const reports = (type: KubeMessage): boolean => isKubeMessage(scheduling, type);
   if (reports("NoFreePorts") && !getHostPorts(old).isDisjointFrom(getHostPorts(pod))) return true;
   if (old.metadata.namespace !== pod.metadata.namespace) return false;
   if (reports("AntiAffinity") && (hasAntiAffinityTo(pod, old) || hasAntiAffinityTo(old, pod))) return true;
   for (const name of getClaimNames(old).intersection(getClaimNames(pod))) {
-    const modes = String(field(await reader.get(CLAIMS, name, pod.metadata.namespace), "spec", "accessModes"));
+    const modes = String(getField(await reader.get(CLAIMS, name, pod.metadata.namespace), "spec", "accessModes"));
     if (modes === "ReadWriteOncePod" && reports("ClaimInUse")) return true;
     if (modes === "ReadWriteOnce" && node && node !== oldNode && isAwaitingVolumes(pod)) return true;
   }
@@ -80,28 +73,28 @@ async function blocksPod(old: Unstructured, pod: Unstructured, reader: ClusterRe
 
 /** The kubelet mounts volumes before it creates the pod's sandbox and assigns an IP address. */
 function isAwaitingVolumes(pod: Unstructured): boolean {
-  const sandbox = listField(pod, "status", "conditions").find(({ type }) => type === "PodReadyToStartContainers");
-  return sandbox ? sandbox.status === "False" : !field(pod, "status", "podIP");
+  const sandbox = getItems(pod, "status", "conditions").find(({ type }) => type === "PodReadyToStartContainers");
+  return sandbox ? sandbox.status === "False" : !getField(pod, "status", "podIP");
 }
 
 function getHostPorts({ spec }: Unstructured): Set<string> {
-  const ports = [...listField(spec, "containers"), ...listField(spec, "initContainers")].flatMap((c) =>
-    listField(c, "ports")
+  const ports = [...getItems(spec, "containers"), ...getItems(spec, "initContainers")].flatMap((c) =>
+    getItems(c, "ports")
   );
   return new Set(ports.filter((port) => port.hostPort).map((port) => `${port.hostPort}/${port.protocol}`));
 }
 
 function getClaimNames({ spec }: Unstructured): Set<string> {
-  const names = listField(spec, "volumes").map((volume) => field(volume, "persistentVolumeClaim", "claimName"));
+  const names = getItems(spec, "volumes").map((volume) => getField(volume, "persistentVolumeClaim", "claimName"));
   return new Set(names.filter((name) => typeof name === "string"));
 }
 
 function hasAntiAffinityTo(pod: Unstructured, { metadata: { labels = {} } }: Unstructured): boolean {
-  const terms = listField(pod, "spec", "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution");
+  const terms = getItems(pod, "spec", "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution");
   return terms.some(({ labelSelector }) =>
     labelSelector &&
-    Object.entries(field(labelSelector, "matchLabels") ?? {}).every(([key, value]) => labels[key] === value) &&
-    listField(labelSelector, "matchExpressions").every(({ key, operator, values }) => {
+    Object.entries(getField(labelSelector, "matchLabels") ?? {}).every(([key, value]) => labels[key] === value) &&
+    getItems(labelSelector, "matchExpressions").every(({ key, operator, values }) => {
       const value = labels[String(key)];
       const isMatch = value !== undefined && (!Array.isArray(values) || values.includes(value));
       return isMatch === (operator === "In" || operator === "Exists");
@@ -115,9 +108,9 @@ async function findPodQuotaBlockers(
   consumers: ReadonlyMap<Unstructured, Unstructured[]>,
   reader: ClusterReader,
 ): Promise<Unstructured[]> {
-  const missing = Number(field(spec, "replicas") ?? field(status, "desiredNumberScheduled") ?? 0) -
-    Number(field(status, "replicas") ?? field(status, "currentNumberScheduled") ?? 0);
-  let message: unknown = listField(status, "conditions").find(({ type }) => type === "ReplicaFailure")?.message;
+  const missing = Number(getField(spec, "replicas") ?? getField(status, "desiredNumberScheduled") ?? 0) -
+    Number(getField(status, "replicas") ?? getField(status, "currentNumberScheduled") ?? 0);
+  let message: unknown = getItems(status, "conditions").find(({ type }) => type === "ReplicaFailure")?.message;
   if (!message && missing > 0) {
     // StatefulSets and DaemonSets report a rejected pod only in events.
     const fieldSelector = `involvedObject.uid=${uid},reason=FailedCreate`;

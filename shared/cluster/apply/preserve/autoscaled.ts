@@ -2,13 +2,14 @@
 import type { Release } from "../../../api/mod.ts";
 import { isObject } from "../../../base/json/mod.ts";
 import { parseApiVersion, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
-import { field, findKeepMarker } from "../../deletion/mod.ts";
+import { findKeepMarker } from "../../deletion/mod.ts";
 import type { Pattern } from "../../drift/mod.ts";
 import { type Target, unconfined } from "../../target/mod.ts";
 import { resolveObjectNamespace } from "../common/desired.ts";
 import { isOwnEntry, parseEntryFields, wasApplied } from "../common/manager.ts";
 import { isScaled, REPLICAS_ANNOTATION } from "../overrides/overrides.ts";
 import { checkOwnership } from "../ownership/owner.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
 
 /** The kinds that configure an autoscaler, each with the field managers that write its replica counts. */
 const AUTOSCALERS: readonly (Resource & { manager: RegExp })[] = [
@@ -89,8 +90,8 @@ function findScaledCounts(desired: Unstructured, live: Unstructured): ReplicaCou
   const wasSuspended = live.metadata.annotations?.[REPLICAS_ANNOTATION] !== undefined;
   const hasCustomPath = !isScaled({ ...parseApiVersion(live.apiVersion), kind: live.kind });
   return numberPaths(desired.spec, ["spec"]).flatMap((path) => {
-    const manifest = field(desired, ...path);
-    const current = field(live, ...path);
+    const manifest = getField(desired, ...path);
+    const current = getField(live, ...path);
     if (typeof current !== "number" || manifest === current && !wasScaled) return [];
     const owners = entries.filter((entry) => parseEntryFields(entry)?.has(path.map((name) => `f:${name}`)));
     // A CRD can put the count anywhere in the spec. Scaling to 0 records no owner, because a Scale omits that value.
@@ -132,14 +133,14 @@ async function listAutoscalers(
 }
 
 export function isScaleTarget({ spec }: Unstructured, live: Unstructured): boolean {
-  const ref = field(spec, "scaleTargetRef");
+  const ref = getField(spec, "scaleTargetRef");
   return isObject(ref) && ref.name === live.metadata.name && (ref.kind || "Deployment") === live.kind &&
     parseApiVersion(String(ref.apiVersion || "apps/v1")).group === parseApiVersion(live.apiVersion).group;
 }
 
 /** An ordinary HorizontalPodAutoscaler never scales to 0, and is inactive while its target has 0 replicas. */
 function scalesToZero(autoscaler: Unstructured): boolean {
-  return isKeda(autoscaler) || field(autoscaler.spec, "minReplicas") === 0;
+  return isKeda(autoscaler) || getField(autoscaler.spec, "minReplicas") === 0;
 }
 
 function isKeda(autoscaler: Unstructured): boolean {

@@ -106,7 +106,8 @@ class KubeconfigReader {
   }
 
   findEntry(root: JsonObject, list: string, field: string, name: string): JsonObject {
-    const value = getItems(root, list).find((item) => item.name === name)?.[field];
+    const item = getItems(root, list).find((entry) => entry.name === name);
+    const value = item?.[field];
     if (isObject(value)) return value;
     if (item !== undefined && field === "user" && (value === null || value === undefined)) return {};
     this.fail(`it has no ${field} named "${name}"`);

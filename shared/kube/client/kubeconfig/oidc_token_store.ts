@@ -56,7 +56,7 @@ export async function openTokenStore(owner: TokenOwner): Promise<TokenStore | un
 function findConfig(document: unknown, { userName, issuerUrl, clientId }: TokenOwner): JsonObject | undefined {
   const entry = getItems(document, "users").find((user) => user.name === userName);
   const config = getField(entry, "user", "auth-provider", "config");
-  const isSameClient = get(config, "idp-issuer-url") === issuerUrl && get(config, "client-id") === clientId;
+  const isSameClient = getField(config, "idp-issuer-url") === issuerUrl && getField(config, "client-id") === clientId;
   return isSameClient && isObject(config) ? config : undefined;
 }
 
