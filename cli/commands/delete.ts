@@ -1,6 +1,6 @@
 /** Implements `convoy delete`. @module */
 import type { Command } from "commander";
-import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../shared/release/common/queries.ts";
+import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../shared/release/common/mod.ts";
 import {
   GIT_REPOSITORIES,
   HELM_REGISTRIES,

@@ -42,6 +42,7 @@ import { addHubError, ClusterAccessError, isAccessError } from "../target/connec
 import { ExitCodeError, UsageError } from "../common/output.ts";
 import { completeNames, parseName } from "../common/targets.ts";
 import { addConnectOptions, type CommandIo, type Print, releasePath } from "./shared.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 
 interface DiffOptions extends ConnectOptions {
   from?: string;
@@ -141,7 +142,9 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
           `The diff is incomplete: ${result.incomplete}. To compare with the cluster, use --from live`,
         );
       }
-      if (result.unknown > 0) throw new ExitCodeError(2, new Error(`${result.unknown} objects could not be compared`));
+      if (result.unknown > 0) {
+        throw new ExitCodeError(2, new Error(`${formatCount(result.unknown, "object")} could not be compared`));
+      }
       if (result.changedObjects > 0) throw new ExitCodeError(1);
     });
 }

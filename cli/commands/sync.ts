@@ -62,7 +62,7 @@ export function addSync(program: Command, io: CommandIo): void {
       "Fetch a Release's source and apply it immediately. " +
         "A ReleaseSet fetches its sources, and without a new revision retries one that was rolled back or failed a check.",
     )
-    .option("--no-fetch", "reapply the current revision without fetching the source")
+    .option("--no-fetch", "reapply the current revision without fetching the source; a ReleaseSet retries a failed one")
     .option(
       "--revision <revision>",
       "with syncPolicy Manual or --override-freeze, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",

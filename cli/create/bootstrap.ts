@@ -20,13 +20,15 @@ const RBAC = "rbac.authorization.k8s.io";
 const MANAGE = ["get", "list", "watch", "create", "update", "patch", "delete"];
 const SOURCES = ["gitrepositories", "helmregistries", "ociregistries"];
 
-/** A subset of `admin`. It has no subresource, so a commit cannot pin, mutate, approve or set `inCluster`. */
+/** A subset of `admin`. It writes no subresource, so a commit cannot pin, mutate, approve or set `inCluster`. */
 const NAMESPACE_RULES: JsonObject[] = [
   {
     apiGroups: [GROUP],
     resources: ["releases", "releasesets", "clusters", "grants", "notifications", ...SOURCES],
     verbs: MANAGE,
   },
+  // A Notification that posts plans needs this.
+  { apiGroups: [GROUP], resources: ["releases/diff"], verbs: ["get"] },
   { apiGroups: [""], resources: ["secrets", "configmaps"], verbs: MANAGE },
 ];
 

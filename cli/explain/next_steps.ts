@@ -110,6 +110,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "RollbackFailed":
       return [step("tree", "show each object and its Pods"), step("history", "find a revision to pin")];
     case "WaitingForPromotion": {
+      if (!release.metadata.labels?.[RELEASE_SET]) return [];
       const command = `convoy status releaseset/${release.metadata.labels?.[RELEASE_SET]}${flag(namespace)}`;
       return [{ command, purpose: "show the gate that holds it" }];
     }

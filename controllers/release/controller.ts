@@ -13,7 +13,7 @@ import { MissingDependencyCache } from "../../shared/render/pipeline/mod.ts";
 import { SopsProgram } from "../../shared/render/sops/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
 import { createWriterDeps } from "../../shared/status/release/mod.ts";
-import { addIndexes } from "../../shared/release/common/indexes.ts";
+import { addIndexes, getReleaseInformers, listInformers } from "../../shared/release/common/mod.ts";
 import { observeRolloutDurations } from "./common/metrics.ts";
 import type { ReconcilerDeps } from "./context.ts";
 import { ForeignReleases } from "../../shared/release/peers/foreign_releases.ts";
@@ -25,7 +25,6 @@ import { Renderer } from "../../shared/release/render/renderer.ts";
 import { addTriggers } from "./triggers/mod.ts";
 import { exportReleaseConditions, pruneDownloads, runRoleController } from "../common/mod.ts";
 import { SetOrder } from "../../shared/releaseset/order/mod.ts";
-import { getReleaseInformers, listInformers } from "../../shared/release/common/informers.ts";
 import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
 import { SetRevisions } from "./render/set_revisions.ts";
 

@@ -4,7 +4,7 @@ import { activePin, pickRevisions, reasonHas } from "../../shared/api/state/mod.
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
-import { Blocked, catchTargetErrors } from "../../shared/release/common/blocked.ts";
+import { Blocked, catchTargetErrors } from "../../shared/release/common/mod.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
 import { handOverEarly } from "./prune/handover.ts";

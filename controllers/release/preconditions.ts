@@ -1,15 +1,15 @@
 /** Checks that a Release may be reconciled and that its Cluster can be used. @module */
 import { clusterKey, isHubOnly } from "../../shared/api/mod.ts";
-import { Blocked } from "../../shared/release/common/blocked.ts";
-import type { Uses } from "./context.ts";
-import type { SourceDeps } from "../../shared/hub/source_use/mod.ts";
 import {
+  Blocked,
   checkGrants,
   type ConnectedCluster,
   findOutage,
   getTarget,
   type TargetDeps,
-} from "../../shared/release/common/access.ts";
+} from "../../shared/release/common/mod.ts";
+import type { Uses } from "./context.ts";
+import type { SourceDeps } from "../../shared/hub/source_use/mod.ts";
 import { checkClusterPause, checkPause } from "../../shared/release/gates/pause.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** The last step of a reconcile: stores the upcoming Renders, deletes expired ones, and records them in the status. @module */
 import { equalJson } from "../../shared/base/json/mod.ts";
-import type { Blocked } from "../../shared/release/common/blocked.ts";
+import type { Blocked } from "../../shared/release/common/mod.ts";
 import type { Uses } from "./context.ts";
 import { type NextContext, reconcileNextRender } from "./next_render.ts";
 import { deleteExpiredRenders } from "./retention.ts";

@@ -21,7 +21,7 @@ import { owningSetKey, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
 import { listReferenceOwners } from "./sources/reference_store.ts";
 import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
-import { getReleaseInformers, listInformers, type ReleaseInformers } from "../../shared/release/common/informers.ts";
+import { getReleaseInformers, listInformers, type ReleaseInformers } from "../../shared/release/common/mod.ts";
 import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
 
 /** Delay that combines a burst of events, such as the initial list of Clusters, into one reconcile. */

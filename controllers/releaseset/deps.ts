@@ -7,7 +7,7 @@ import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import type { CheckRunner } from "./checks/mod.ts";
-import type { ReleaseInformers } from "../../shared/release/common/informers.ts";
+import type { ReleaseInformers } from "../../shared/release/common/mod.ts";
 import type { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
 
 export interface SetDeps extends Omit<ReleaseInformers, "inventories"> {

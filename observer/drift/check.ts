@@ -27,7 +27,7 @@ import {
   toJsonPointer,
 } from "../../shared/cluster/apply/mod.ts";
 import { diffPaths, isQuantitySchema, type Pattern, sameQuantity } from "../../shared/cluster/drift/mod.ts";
-import { isObject } from "../../shared/base/json/mod.ts";
+import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import {
   hasReason,
   type ManagedFieldsEntry,
@@ -39,6 +39,8 @@ import type { Redact } from "../../shared/masking/mod.ts";
 import { getManagedFieldsTime, type Target } from "../../shared/cluster/target/mod.ts";
 import type { CrdSchemas } from "./crd_schemas.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
+import { keepsPodsRunning } from "../../shared/api/state/mod.ts";
+import { readWantedPods } from "../live/mod.ts";
 
 const MAX_FIELDS = 50;
 const MAX_AUTHORS = 5;
@@ -121,7 +123,9 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
       return { finding: { state: "Unknown", message: `the object belongs to Release ${formatOwner(live)}` }, version };
     }
     const isExempt = input.isObserved ? findSkip(desired, live) : ignoresDrift(desired, live);
-    if (isExempt) return { finding: { state: "InSync" }, version, unlabeled };
+    const pods = keepsPodsRunning(input.resource) ? readWantedPods(live as Unstructured & JsonObject) : undefined;
+    const compared = pods && { template: pods.template };
+    if (isExempt) return { finding: { state: "InSync", ...compared }, version, unlabeled };
     const ignore = resolveIgnoreRules(input.release, desired, live, input.target).paths;
     const difference = await findDifference(live, desired, ignore, input);
     if (!difference) continue;
@@ -134,7 +138,12 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
     };
     if (difference.isEstimate) finding.estimated = true;
     if (added.length > 0) finding.added = listFields(added, input);
-    const result = { finding, version, unlabeled, scaled: dependsOnAutoscalers(desired, live) };
+    const result = {
+      finding: { ...finding, ...compared },
+      version,
+      unlabeled,
+      scaled: dependsOnAutoscalers(desired, live),
+    };
     const matches = fields.length === 0 && !input.isObserved && !live.metadata.deletionTimestamp;
     return matches ? { ...result, matchedBy: applied ? "DryRun" : "ManagedFields" } : result;
   }

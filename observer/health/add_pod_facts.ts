@@ -11,7 +11,7 @@ import type { HealthCache } from "./cache.ts";
 import type { LiveObject } from "./causes/finder.ts";
 import { findSoakEnd, getSetKey } from "./pods/soaks.ts";
 import { type PodFacts, PodTracker, type WorkloadState } from "./pods/tracker.ts";
-import { listPods, readWantedPods, type WantedPods } from "./pods/workload.ts";
+import { listPods, readWantedPods, type WantedPods } from "../live/mod.ts";
 
 interface PodContext {
   release: Release;

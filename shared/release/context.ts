@@ -10,8 +10,7 @@ import type { PeerReleases } from "./peers/peers.ts";
 import type { Rendered, Renderer } from "./render/renderer.ts";
 import type { MissingDependencyCache } from "../render/pipeline/mod.ts";
 import type { Release, ReleaseInventory, ReleaseStatus } from "../api/mod.ts";
-import type { TargetDeps } from "./common/access.ts";
-import type { ReleaseInformers } from "./common/informers.ts";
+import type { ReleaseInformers, TargetDeps } from "./common/mod.ts";
 
 export interface ReleaseDeps extends TargetDeps, ReleaseInformers {
   client: KubeClient;

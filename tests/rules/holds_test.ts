@@ -1,6 +1,15 @@
 /** For every gate and every rule for removed objects, the plan, the dry run, the status and the cluster agree. */
 import assert from "node:assert/strict";
-import { API_VERSION, CLUSTERS, CONFIG_MAPS, GRANTS, NAMESPACES, RELEASES, SECRETS } from "../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  CLUSTERS,
+  CONFIG_MAPS,
+  GRANTS,
+  NAMESPACES,
+  RELEASE_SET,
+  RELEASES,
+  SECRETS,
+} from "../../shared/api/mod.ts";
 import { ignoreNotFound, type Resource } from "../../shared/kube/client/mod.ts";
 import type { ObjectChange } from "../../shared/release/changes/change_set.ts";
 import type {
@@ -226,6 +235,12 @@ const UNINSTALLS: Record<keyof typeof RETIREMENT_GATES | keyof typeof DELETION_G
   Pause: { ...GATES.Pause[0]!, dryRun: "retire web" },
   ClusterPause: { ...GATES.ClusterPause[0]!, dryRun: "retire web" },
   Freeze: { ...GATES.Freeze[0]!, dryRun: "delete web" },
+  Successor: {
+    close: [(fleet) => fleet.applySet("app", inGit("web"), APPROVAL)],
+    open: [edit("web", { pruneHandover: "None" })],
+    hold: /ReleaseSet app is going to take over/,
+    dryRun: "delete web",
+  },
   HigherWaves: {
     close: [edit("db", { clusterWave: 1 }), ...deleteSlowly],
     open: [protect([])],
@@ -280,6 +295,12 @@ type Rule<T = ObjectChange> = T extends { reason: infer Reason } ? Reason
 /** A string names the test of a rule that no merge of a commit can reach. */
 const REMOVALS: Record<Exclude<Rule, keyof typeof UNINSTALLED>, RemovalRow[] | `${string}_test.ts`> = {
   Delete: [
+    {
+      title: "the commit also changes a paused set",
+      prepare: [...awaitUpdate(versioned("shop", "2")), cli("pause releaseset/shop")],
+      change: { ...REMOVE, "shop/shop.yaml": versioned("shop", "3") },
+      result: "Deleted",
+    },
     { title: "nothing holds it", result: "Deleted" },
     { title: "an unrelated set awaits its first approval", prepare: awaitInstall, result: "Deleted" },
     { title: "an unrelated set awaits an approval", prepare: awaitUpdate(versioned("shop", "2")), result: "Deleted" },
@@ -332,14 +353,12 @@ const REMOVALS: Record<Exclude<Rule, keyof typeof UNINSTALLED>, RemovalRow[] | `
       cause: /waits for Release default\/db/,
     },
   ],
-  MayBeClaimed: [
-    {
-      title: "another Release cannot be rendered",
-      prepare: [commit({ "db/kustomization.yaml": "resources: [missing]" })],
-      result: "Held",
-      cause: /waits for Release default\/db.*RenderFailed/,
-    },
-  ],
+  MayBeClaimed: [{
+    title: "another Release cannot be rendered",
+    prepare: [commit({ "db/kustomization.yaml": "resources: [missing]" })],
+    result: "Held",
+    cause: /waits for Release default\/db.*RenderFailed/,
+  }],
   Frozen: "gates/freeze_test.ts",
   Fallback: "gates/freeze_test.ts",
   NotReadYet: "prune/handover_test.ts",
@@ -426,4 +445,57 @@ for (const [path, version] of [["web", "1"], ["shop", "-"]] as const) {
     await fleet.expect({ web: `${version} -` }, 45);
     assert.equal(/Unpruned/.test(await fleet.output("get releases root")), path === "web");
   });
+}
+
+testFleet(
+  "an object that moves out of a waiting set holds its new Release, without a failure",
+  FILES,
+  async (fleet) => {
+    await install(fleet, [
+      commit({ "web/old.yaml": undefined }),
+      ...awaitUpdate(WITH_OLD),
+      (fleet) => fleet.approve("shop"),
+    ]);
+    await run(fleet, [edit("web", { timeout: "20s" })]);
+    const change = { ...UPDATE, "web/old.yaml": versioned("old", "2"), "shop/shop.yaml": versioned("shop", "2") };
+    const hold = /default\/old belongs to Release default\/shop-c1/;
+    assert.match(await plan(fleet, change), hold);
+    await fleet.commit(change);
+    await fleet.run(40);
+    assert.match(await fleet.output("sync web --dry-run"), hold);
+    assert.match(await fleet.output("status web"), /State: +Waiting/);
+    await fleet.approve("shop");
+    await fleet.expect({ web: "2 -", old: "2 -" });
+  },
+);
+
+for (const name of ["web", "app-c1"]) {
+  const hub = {
+    "hub/web.yaml": child(name, inGit("web")),
+    "hub/db.yaml": child("db", {}),
+    "db/gone.yaml": versioned("gone", "1"),
+  };
+  testFleet(
+    `a set takes over from the child ${name} without a failure or a new installation`,
+    { ...FILES, ...hub },
+    async (fleet) => {
+      const key = { namespace: "default", name };
+      const readUid = async () =>
+        (await fleet.platform.clusters["c1"]!.client.get(CONFIG_MAPS, { ...key, name: "web" })).metadata.uid;
+      await run(fleet, [bootstrap, edit("root", { hub: { maxDelete: 1 } })]);
+      const uid = await readUid();
+      const body = { metadata: { labels: { [RELEASE_SET]: "app" } } };
+      if (name === "app-c1") await fleet.convoy.client.patch(RELEASES, key, { type: "merge", body });
+      const set = manifest("ReleaseSet", "app", {
+        apiVersion: API_VERSION,
+        spec: { ...APPROVAL, template: { spec: inGit("web") } },
+      });
+      await fleet.commit({ ...UPDATE, "hub/web.yaml": undefined, "hub/app.yaml": set, "db/gone.yaml": undefined });
+      await fleet.expect({ web: "1 -", gone: "- -" }, 40);
+      assert.doesNotMatch(await fleet.output("approve app --wait"), /error/);
+      await fleet.expect({ web: "2 -" }, 40);
+      assert.equal(await readUid(), uid);
+      assert.match(await fleet.output("status root"), /State: +Ready\n/);
+    },
+  );
 }

@@ -1,5 +1,5 @@
 /** Previews a request that changes a Release, such as a rollback or a mutation. @module */
-import { isRestartable } from "../../../shared/release/common/queries.ts";
+import { Blocked, isRestartable } from "../../../shared/release/common/mod.ts";
 import { activeRender, PRUNE_CONFIRMED, type Release, RELEASES, type RenderRow } from "../../../shared/api/mod.ts";
 import { activePin, pickRevisions, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
@@ -19,8 +19,7 @@ import {
   readStoredSide,
   type Side,
 } from "./compare.ts";
-import { findPinnedRender } from "../../../shared/release/desired/desired_state.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { findPinnedRender } from "../../../shared/release/desired/mod.ts";
 import { unlessForbidden } from "../../../shared/cluster/deletion/mod.ts";
 import { type HoldContext, listRolloutHolds } from "../../../shared/release/preview/preview_holds.ts";
 import { readSurroundings } from "../../../shared/release/peers/stored_peers.ts";
@@ -158,9 +157,11 @@ export async function readHolds(
     inventory: () => undefined,
     signal: new AbortController().signal,
   };
-  const isInstalled = release.status?.renderRef !== undefined;
   try {
-    const holds = await list({ ...ctx, ...await readSurroundings(client, release, !isInstalled) });
+    const holds = await list({
+      ...ctx,
+      ...await readSurroundings(client, release, release.status?.next !== undefined),
+    });
     return holds.map(({ message }) => message);
   } catch (error) {
     if (!hasReason(error, "Forbidden")) throw error;

@@ -1,5 +1,5 @@
 /** Describes what deleting or retiring a Release does to its objects. @module */
-import { isOrphaned } from "../../../shared/release/common/queries.ts";
+import { Blocked, isOrphaned } from "../../../shared/release/common/mod.ts";
 import { activeRender, type Release } from "../../../shared/api/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { getDisposableNamespace, getLive } from "../../../shared/cluster/apply/mod.ts";
@@ -15,7 +15,6 @@ import { decideUninstall, explainKept, selectEntries } from "../../../shared/rel
 import { findDeleteHookRender, selectDeleteHooks } from "../../../shared/release/changes/delete_hooks.ts";
 import { readSurroundings } from "../../../shared/release/peers/stored_peers.ts";
 import { listUninstallHolds } from "../../../shared/release/preview/preview_holds.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
 
 const MAX_LISTED = 50;
 /** An unreachable cluster must not delay the plan for long. */

@@ -9,7 +9,7 @@ import { readsChangedRepository } from "./inputs.ts";
 import { getRelease, type PlanContext, type Subject } from "./types.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { toSnapshot } from "../../../shared/release/peers/stored_peers.ts";
-import { addIndexes } from "../../../shared/release/common/indexes.ts";
+import { addIndexes } from "../../../shared/release/common/mod.ts";
 
 export interface Candidate {
   subject: Subject;

@@ -3,14 +3,14 @@ import { equalJson } from "../../../shared/base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ChangedRead, ClusterEdits, PlanContext, ReleaseChange, ReleaseSide } from "./types.ts";
 import { hasPlaceholder } from "./placeholders/placeholder.ts";
-import { findCustomKinds } from "../../../shared/release/desired/items.ts";
+import { findCustomKinds } from "../../../shared/release/desired/mod.ts";
 import { type Edit, listEdits } from "./diff.ts";
 import { renderChange, type RenderedSides } from "./render_change.ts";
 import { catchFailures, findSideSource, RenderFailure, SideRenderer } from "./side_renderer.ts";
 import { activeRender, type Release } from "../../../shared/api/mod.ts";
 import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
 import type { HelmJob } from "../../../shared/render/pipeline/mod.ts";
-import { isDeletedOrRetired, isPassive } from "../../../shared/release/common/queries.ts";
+import { isDeletedOrRetired, isPassive } from "../../../shared/release/common/mod.ts";
 import { Placeholders } from "./placeholders/placeholders.ts";
 
 export const CHANGED_CAPABILITIES =

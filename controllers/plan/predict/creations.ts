@@ -11,7 +11,7 @@ import { hasReason, type Unstructured } from "../../../shared/kube/client/mod.ts
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
-import { findResource } from "../../../shared/release/desired/items.ts";
+import { findResource } from "../../../shared/release/desired/mod.ts";
 import { type ObjectPreview, orUnknown } from "../../../shared/release/preview/object_preview.ts";
 
 export async function locateManifest(

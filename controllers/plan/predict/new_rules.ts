@@ -4,7 +4,7 @@ import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { parseQuantity } from "../../../shared/cluster/drift/mod.ts";
 import { isKubeMessage, parseApiVersion, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
-import { findResource } from "../../../shared/release/desired/items.ts";
+import { findResource } from "../../../shared/release/desired/mod.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import type { Edit } from "./diff.ts";
 import { readLivePolicies } from "./live_policies.ts";

@@ -7,9 +7,8 @@ import { type EntryKey, entryKey, type ManagedEntry } from "../../../shared/stat
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import type { PlanContext, PlannedPeer } from "./types.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { isDeletedOrRetired, isOrphaned, isPassive } from "../../../shared/release/common/queries.ts";
-import { resolveItems } from "../../../shared/release/desired/items.ts";
+import { Blocked, isDeletedOrRetired, isOrphaned, isPassive } from "../../../shared/release/common/mod.ts";
+import { resolveItems } from "../../../shared/release/desired/mod.ts";
 import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { type Edit, listEdits } from "./diff.ts";
 import type { BaseRender } from "./render_change.ts";
@@ -110,10 +109,11 @@ export class PlannedPeers {
         const lastRendered = { ...this.findArtifact(release), renderRef: "" };
         return super.list(release, includeUninstalling).map((peer) => {
           const entries = planned.get(keyOf(peer.release));
-          if (!entries) return peer;
+          const isHeld = ctx.fleet?.held.has(keyOf(peer.release));
+          if (!entries) return { ...peer, isHeld };
           const status = { ...peer.release.status, next: undefined };
           const merged = { ...peer, release: { ...peer.release, status }, lastRendered };
-          if (!ctx.fleet?.held.has(keyOf(peer.release))) return { ...merged, entries: () => entries };
+          if (!isHeld) return { ...merged, entries: () => entries };
           return { ...merged, plannedEntries: entries };
         });
       }

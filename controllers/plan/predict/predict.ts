@@ -10,9 +10,8 @@ import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/clie
 import { computeRenderRef, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { PlanContext, PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
-import { isOrphaned } from "../../../shared/release/common/queries.ts";
+import { getTarget, isOrphaned } from "../../../shared/release/common/mod.ts";
 import { isTransient } from "../../../shared/release/changes/live.ts";
-import { getTarget } from "../../../shared/release/common/access.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { addImageChanges, compareSides, listChangedSettings, toDiff } from "./diff.ts";

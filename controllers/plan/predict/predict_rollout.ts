@@ -13,10 +13,8 @@ import {
 import { explainChanges, type RenderHook, selectRolloutHooks } from "../../../shared/release/diff/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
-import { applyOverrides } from "../../../shared/release/desired/desired_state.ts";
-import { settingsDigest } from "../../../shared/release/desired/plan_apply.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
+import { type ApplyItem, applyOverrides, settingsDigest } from "../../../shared/release/desired/mod.ts";
 import {
   BlockedRolloutError,
   type ObjectPreview,

@@ -1,7 +1,7 @@
 /** Predicts what deleting or retiring a Release does to its cluster. @module */
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { isHook, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 import { findDeleteHookRender } from "../../../shared/release/changes/delete_hooks.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import { locateManifest, previewCreation } from "./creations.ts";

@@ -6,7 +6,7 @@ import { createEngines, MissingDependencyCache, RenderGate } from "../../../shar
 import { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import type { ChangedRead, ClusterEdits, PlanContext, ReleaseChange, ReleaseSide, RenderedChange } from "./types.ts";
-import { addIndexes } from "../../../shared/release/common/indexes.ts";
+import { addIndexes, getReleaseInformers, listInformers } from "../../../shared/release/common/mod.ts";
 import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
 import { checkReader, explainChangedRead } from "./cluster_reads.ts";
 import { Pacer } from "./pacer.ts";
@@ -15,7 +15,6 @@ import { recordBase } from "./planned_peers.ts";
 import { predict } from "./predict.ts";
 import { renderChange } from "./render_change.ts";
 import { findSideSource, RenderFailure } from "./side_renderer.ts";
-import { getReleaseInformers, listInformers } from "../../../shared/release/common/informers.ts";
 import { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 
 /** The owner label of a dry run needs a UID, also for a Release that does not exist yet. */

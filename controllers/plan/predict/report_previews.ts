@@ -9,7 +9,7 @@ import { findLive, isTransient } from "../../../shared/release/changes/live.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import type { Findings } from "./findings.ts";
 import { findEditedParameter } from "./new_rules.ts";
-import { findCustomKinds } from "../../../shared/release/desired/items.ts";
+import { findCustomKinds } from "../../../shared/release/desired/mod.ts";
 import type { PlannedPeers } from "./planned_peers.ts";
 
 export interface ReportContext extends Uses<"release" | "target" | "signal">, Omit<Surroundings, "deleted"> {

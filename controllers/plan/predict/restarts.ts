@@ -2,7 +2,7 @@
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { replacesPods } from "../../../shared/cluster/deletion/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import { isRestartable } from "../../../shared/release/common/queries.ts";
+import { isRestartable } from "../../../shared/release/common/mod.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import type { Findings } from "./findings.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";

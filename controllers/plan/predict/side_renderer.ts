@@ -16,9 +16,8 @@ import {
 } from "../../../shared/render/pipeline/mod.ts";
 import type { DecryptionKeys } from "../../../shared/render/sops/mod.ts";
 import type { PlanContext, ReleaseSide } from "./types.ts";
-import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
+import { Blocked, catchTargetErrors, getTarget } from "../../../shared/release/common/mod.ts";
 import type { Source } from "../../../shared/release/render/source.ts";
-import { getTarget } from "../../../shared/release/common/access.ts";
 import { loadSource, prepareJob, renderRelease } from "../../../shared/release/render/render_release.ts";
 import { type GeneratedValues, withPlaceholders } from "./placeholders/engines.ts";
 import type { Placeholders } from "./placeholders/placeholders.ts";

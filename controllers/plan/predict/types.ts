@@ -9,7 +9,7 @@ import type { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
 import type { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
 import type { Pacer } from "./pacer.ts";
-import type { ReleaseInformers } from "../../../shared/release/common/informers.ts";
+import type { ReleaseInformers } from "../../../shared/release/common/mod.ts";
 import type { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 
 /** A Release at the base commit, or after the merge. */

@@ -2,11 +2,11 @@
 import { applyRank } from "../../../shared/render/pipeline/mod.ts";
 import { type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
-import { groupByRank } from "../../../shared/release/common/group_by_rank.ts";
+import { groupByRank } from "../../../shared/release/common/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import type { AppliedReason } from "../../../shared/api/state/mod.ts";
-import { type ApplyItem, isCrd } from "../../../shared/release/desired/items.ts";
+import { type ApplyItem, isCrd } from "../../../shared/release/desired/mod.ts";
 import { type ApplyContext, applyItem } from "./apply_item.ts";
 
 /** Whether the result needs a user's intervention. */

@@ -6,7 +6,7 @@ import type { EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import type { EventReason } from "../common/reasons.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import { getReplicas } from "./replicas.ts";
 
 const MAX_DETAIL = 500;

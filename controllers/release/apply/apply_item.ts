@@ -14,7 +14,7 @@ import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { AcceptedOutcome } from "./apply_events.ts";
 import { getItems } from "../../../shared/base/json_fields/mod.ts";
 

@@ -1,10 +1,8 @@
 /** Preserves autoscaled replica counts while their autoscaler moves to another Release. @module */
 import { isAutoscaler } from "../../../shared/cluster/apply/mod.ts";
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked, hasSucceeded, POLL_MS } from "../../../shared/release/common/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { hasSucceeded } from "../../../shared/release/common/queries.ts";
-import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { RolloutContext } from "../context.ts";
 import { decideHandovers } from "../../../shared/release/changes/handover.ts";
 import { describeWaits } from "../../../shared/release/changes/change_set.ts";

@@ -5,14 +5,17 @@ import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { isPrerequisite } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { type Correction, describeContest, isContested, nextCorrection } from "../../../shared/status/release/mod.ts";
-import { type Blocked, Rejected } from "../../../shared/release/common/blocked.ts";
+import {
+  type Blocked,
+  isHealthyOrSuspended,
+  POLL_MS,
+  Rejected,
+  toObjectKey,
+} from "../../../shared/release/common/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { toObjectKey } from "../../../shared/release/common/object_key.ts";
-import { isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
-import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { type ApplyItem, findPrerequisites } from "../../../shared/release/desired/items.ts";
+import { type ApplyItem, findPrerequisites } from "../../../shared/release/desired/mod.ts";
 import { installCrds } from "./crds.ts";
 import { createNamespace } from "./namespace.ts";
 import { type SendContext, sendObjects } from "./send.ts";

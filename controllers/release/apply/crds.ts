@@ -7,9 +7,8 @@ import {
   isPrerequisite,
   unmarkPrerequisite,
 } from "../../../shared/render/pipeline/mod.ts";
-import { Blocked, Rejected } from "../../../shared/release/common/blocked.ts";
+import { Blocked, POLL_MS, Rejected } from "../../../shared/release/common/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { contains, FIELD_MANAGER, planInstall } from "../../../shared/release/changes/crds.ts";
 import { getItems } from "../../../shared/base/json_fields/mod.ts";

@@ -1,7 +1,7 @@
 /** Implements `spec.createNamespace`. @module */
 import { ensureNamespace } from "../../../shared/cluster/apply/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { type Blocked, Rejected } from "../../../shared/release/common/blocked.ts";
+import { type Blocked, Rejected } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 
 /** Creates or updates the target namespace. Returns `Blocked` if the cluster rejects that. */

@@ -9,11 +9,15 @@ import { assessOnTarget, compileHealthRules, type HealthContext } from "../../..
 import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
-import { hasSucceeded, isActionRunning, isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
-import { toObjectKey } from "../../../shared/release/common/object_key.ts";
-import { requeueDelay } from "../../../shared/release/common/requeue.ts";
+import {
+  hasSucceeded,
+  isActionRunning,
+  isHealthyOrSuspended,
+  requeueDelay,
+  toObjectKey,
+} from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 
 const MAX_POLL_MS = 15_000;
 

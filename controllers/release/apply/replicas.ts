@@ -14,9 +14,9 @@ import {
 } from "../../../shared/cluster/apply/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
-import { toObjectKey } from "../../../shared/release/common/object_key.ts";
+import { toObjectKey } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 export type ReplicasContext = Uses<"release" | "target" | "signal" | "rendered" | "applyCache">;

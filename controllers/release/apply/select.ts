@@ -10,11 +10,9 @@ import {
 import { recentCorrections } from "../../../shared/status/release/mod.ts";
 import { type ApplyCache, awaitsDependency } from "../caches/apply_cache.ts";
 import { correctsDrift } from "../caches/drift_cache.ts";
-import { hasSucceeded } from "../../../shared/release/common/queries.ts";
-import { requeueDelay } from "../../../shared/release/common/requeue.ts";
+import { hasSucceeded, requeueDelay } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
-import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
+import type { ApplyItem, DesiredState } from "../../../shared/release/desired/mod.ts";
 
 type SelectContext = Uses<
   "release" | "status" | "now" | "target" | "inventory" | "peers" | "applyCache" | "driftCache" | "hookCache"

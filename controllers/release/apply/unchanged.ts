@@ -5,8 +5,7 @@ import { desiredObject, digestDriftSettings, isAutoscaler, isUntouched } from ".
 import { hookPhases } from "../../../shared/render/pipeline/mod.ts";
 import { type EntryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
-import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
+import type { ApplyItem, DesiredState } from "../../../shared/release/desired/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findWatched } from "./watched.ts";
 

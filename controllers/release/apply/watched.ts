@@ -7,7 +7,7 @@
  */
 import { type Target, TargetError, unconfined } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 
 /** This many reads of one kind on one cluster within the window start a watch, which costs a list and memory. */
 const BURST_READS = 20;

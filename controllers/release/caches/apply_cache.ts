@@ -1,7 +1,7 @@
 /** Cached results of the current apply. @module */
 import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
-import { isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
+import { isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 
 export type ApplyResult =
   /** `modified`: the apply created the object or changed its generation. */

@@ -1,6 +1,6 @@
 /** Cached progress of pruning and deletion. @module */
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import type { Blocked } from "../../../shared/release/common/blocked.ts";
+import type { Blocked } from "../../../shared/release/common/mod.ts";
 
 /** The cached prune state of one Release. Losing it repeats requests and events, but changes no decision. */
 export class PruneCache {

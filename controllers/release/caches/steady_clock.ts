@@ -1,6 +1,6 @@
 /** The time by which a Release's timeouts and retries are measured. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import { isActionRunning, rolloutStatus } from "../../../shared/release/common/queries.ts";
+import { isActionRunning, rolloutStatus } from "../../../shared/release/common/mod.ts";
 
 /** If the wall clock and the monotonic clock diverge by more than this, the wall clock is considered to have jumped. */
 const JUMP_MS = 2_000;

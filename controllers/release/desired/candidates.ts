@@ -1,16 +1,14 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
 import { activeRender, appliedRender } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { conditionStatus, mayRunUnrecorded } from "../../../shared/release/common/queries.ts";
+import { Blocked, conditionStatus, getTarget, mayRunUnrecorded } from "../../../shared/release/common/mod.ts";
 import { activePin, haveSameRevisions, pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import { getTarget } from "../../../shared/release/common/access.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
 import { renderInputs } from "../../../shared/release/render/renderer.ts";
 import { currentArtifact, type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
 import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
-import { type Candidate, findPinnedRender } from "../../../shared/release/desired/desired_state.ts";
+import { type Candidate, findPinnedRender } from "../../../shared/release/desired/mod.ts";
 import { loadSource, type SourceContext } from "../../../shared/release/render/render_release.ts";
 
 export type CandidateContext =

@@ -1,7 +1,7 @@
 /** Adds the rollout settings that have no effect to the warnings of a Render. @module */
 import type { Uses } from "../context.ts";
 import { getWave } from "../../../shared/hub/mod.ts";
-import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
+import type { DesiredState } from "../../../shared/release/desired/mod.ts";
 
 const WAVES = "spec.waves has no effect";
 const MAX_PRUNE = "spec.maxPrune has no effect";

@@ -20,13 +20,12 @@ import {
   type ParentDeps,
   type ParentWait,
 } from "../../../shared/hub/parent/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { FAST_POLL_MS, SLOW_POLL_MS } from "../../../shared/release/common/requeue.ts";
+import { Blocked, FAST_POLL_MS, SLOW_POLL_MS } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
 import { listFileInputs, type Revisions } from "../../../shared/api/state/mod.ts";
 import { sharesRevisions } from "../../../shared/hub/source_use/mod.ts";
-import type { Release } from "../../../shared/api/mod.ts";
+import { type Release, SET_REVISION } from "../../../shared/api/mod.ts";
 
 const BRIEF_POLL_MS = 500;
 
@@ -51,7 +50,9 @@ export async function checkParents(
   const { release, releases } = ctx;
   const isNew = !isDeployed(ctx, found);
   const references = await ctx.referenceOwners.listManaged(release);
-  const own = isNew && getOwner(release) ? [{ kind: "Release" as const, object: release }] : [];
+  // A set that has adopted the Release writes its spec, even while its former parent still owns it.
+  const hasParent = getOwner(release) && !release.metadata.annotations?.[SET_REVISION];
+  const own = isNew && hasParent ? [{ kind: "Release" as const, object: release }] : [];
   const reads = listFileInputs(release).map(({ use, read }) => ({ use, revision: read(getRevisions(found)) }));
   const unready = isNew ? await checkTemplate(ctx, found, reads) : undefined;
   if (unready) return unready;

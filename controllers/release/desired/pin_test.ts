@@ -3,7 +3,7 @@ import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { activeMutations, msUntilExpiry } from "../../../shared/cluster/apply/mod.ts";
 import { assertBlocked, unblocked } from "../../../tests/support/release/blocked.ts";
 import { activePin } from "../../../shared/api/state/mod.ts";
-import { findPinnedRender } from "../../../shared/release/desired/desired_state.ts";
+import { findPinnedRender } from "../../../shared/release/desired/mod.ts";
 
 const NOW = Date.UTC(2026, 0, 1);
 const at = (ms: number) => new Date(NOW + ms).toISOString();

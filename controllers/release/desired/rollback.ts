@@ -3,10 +3,10 @@ import { describeRollback, type Release } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 import { activePin, isRollbackReason } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 
 /** Returns the value for `status.remediation.inputs`. @param inputs those of the candidate that failed */
 export function inputsDigest({ metadata }: Release, inputs: string): string {

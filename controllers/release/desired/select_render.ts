@@ -6,27 +6,28 @@ import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { getGeneratorRevisions } from "../../../shared/hub/parent/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
 import {
+  Blocked,
   conditionStatus,
+  type ConnectedCluster,
   hasSucceeded,
   isActionRunning,
   isSyncRequested,
-} from "../../../shared/release/common/queries.ts";
-import type { ConnectedCluster } from "../../../shared/release/common/access.ts";
+} from "../../../shared/release/common/mod.ts";
 import { appliedCandidate, type CandidateContext, fallbackCandidate, preferredCandidate } from "./candidates.ts";
 import {
+  type ApplyItem,
   applyOverrides,
   type Candidate,
   type DesiredState,
+  findLegacySyncHooks,
   isRollbackTarget,
+  planApply,
+  resolveItems,
   type SettledState,
-} from "../../../shared/release/desired/desired_state.ts";
+} from "../../../shared/release/desired/mod.ts";
 import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
-import { type ApplyItem, resolveItems } from "../../../shared/release/desired/items.ts";
-import { findLegacySyncHooks } from "../../../shared/release/desired/legacy_hooks.ts";
 import { ParentPending } from "./parent.ts";
-import { planApply } from "../../../shared/release/desired/plan_apply.ts";
 import { checkRolledBack, withoutMovedObjects } from "./rollback.ts";
 import type { Selection } from "./selection.ts";
 import type { Uses } from "../context.ts";

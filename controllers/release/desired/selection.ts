@@ -1,6 +1,6 @@
 /** The result of selecting what a reconcile acts on. @module */
 import type { Revisions } from "../../../shared/api/state/mod.ts";
-import type { Blocked } from "../../../shared/release/common/blocked.ts";
+import type { Blocked } from "../../../shared/release/common/mod.ts";
 
 /** Describes the pinned or newest Render, whether or not it can be applied. */
 export interface Attempt {

@@ -8,7 +8,7 @@ import {
   hooksWriter,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { toObjectKey } from "../../../shared/release/common/object_key.ts";
+import { toObjectKey } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import type { RenderHook } from "../../../shared/release/diff/mod.ts";

@@ -10,14 +10,16 @@ import { type HookPhase, runsToCompletion } from "../../../shared/render/pipelin
 import { rolloutPhases, selectHooks } from "../../../shared/release/diff/mod.ts";
 import { entryId, formatObjectRef, hookId, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import {
+  Blocked,
+  earliestRequeue,
   hasSucceeded,
   isDeletedOrRetired,
   isHealthUnreachable,
+  POLL_MS,
   rolloutStatus,
-} from "../../../shared/release/common/queries.ts";
-import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
+} from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import { findLegacySyncHooks } from "../../../shared/release/desired/legacy_hooks.ts";
+import { type ApplyItem, findLegacySyncHooks } from "../../../shared/release/desired/mod.ts";
 import { applyDeletePolicies, pruneRemovedHooks } from "./cleanup.ts";
 import { type HookContext, type HookDeps, hookStates } from "./context.ts";
 import { formatHooks, type HookState, nextHookStep } from "./plan.ts";
@@ -25,8 +27,6 @@ import { finishTime } from "./state.ts";
 import { checkOwnership, formatOwner } from "../../../shared/cluster/apply/mod.ts";
 import { isContainerKind } from "../../../shared/cluster/deletion/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
 import { findReadable, hasStartedHook } from "../../../shared/release/changes/delete_hooks.ts";
 
 export interface RolloutHooks {

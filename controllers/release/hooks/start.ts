@@ -17,8 +17,8 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { applyItem } from "../apply/apply_item.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
-import { requeueDelay } from "../../../shared/release/common/requeue.ts";
-import { findCustomKinds } from "../../../shared/release/desired/items.ts";
+import { requeueDelay } from "../../../shared/release/common/mod.ts";
+import { findCustomKinds } from "../../../shared/release/desired/mod.ts";
 import {
   HOOK_RENDER_ANNOTATION,
   type HookContext,

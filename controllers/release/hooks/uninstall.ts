@@ -2,8 +2,7 @@
 import { durationMs, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { getRender, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
 import { recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
+import { Blocked, earliestRequeue, POLL_MS } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { applyDeletePolicies } from "./cleanup.ts";
 import { type HookContext, hookStates } from "./context.ts";

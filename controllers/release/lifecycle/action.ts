@@ -1,13 +1,12 @@
 /** Runs the last action requested through /lifecycle and reports its progress. @module */
 import type { HealthState, Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { isSuspendable } from "../../../shared/cluster/apply/mod.ts";
-import type { Blocked } from "../../../shared/release/common/blocked.ts";
+import { type Blocked, isActionRunning, isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { isActionRunning, isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
 import { appliedStatus } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { RolloutResult } from "../rollout/result.ts";
 import { type ActionProgress, blockedActionProgress } from "./progress.ts";
 import { type RestartContext, restartWorkloads } from "./restart.ts";

@@ -1,5 +1,5 @@
 /** The progress of a lifecycle action, which `LifecycleSucceeded` reports. @module */
-import type { Blocked } from "../../../shared/release/common/blocked.ts";
+import type { Blocked } from "../../../shared/release/common/mod.ts";
 import { appliedStatus } from "../../../shared/api/state/mod.ts";
 
 /** The state of a lifecycle action, with its message. `after` is the delay until the next check, in ms. */

@@ -12,12 +12,10 @@ import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.
 import { entryId, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { createHealthContext } from "../apply/recheck_health.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { toObjectKey } from "../../../shared/release/common/object_key.ts";
-import { requeueDelay } from "../../../shared/release/common/requeue.ts";
+import { isRestartable, requeueDelay, toObjectKey } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { ActionProgress } from "./progress.ts";
-import { isRestartable } from "../../../shared/release/common/queries.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 
 const RESTART_ANNOTATION = "convoy.kumodo.io/restart";

@@ -1,9 +1,8 @@
 /** Removes a Release's objects from its cluster, between its delete hooks. Deleting and retiring both use it. @module */
 import { type HookRecord, NAMESPACES } from "../../../shared/api/mod.ts";
 import { type ManagedEntry, recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked, deletionPollDelay, isFrozen, POLL_MS, requeueDelay } from "../../../shared/release/common/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { deletionPollDelay, POLL_MS, requeueDelay } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { findSkipReason } from "../../../shared/release/changes/delete_hooks.ts";
 import { removeHookObjects } from "../hooks/cleanup.ts";
@@ -15,7 +14,6 @@ import { waitForSuccessors } from "../prune/successor.ts";
 import { findDeletionBlockers } from "../../../shared/cluster/apply/mod.ts";
 import { DiscoveryError, StatusError } from "../../../shared/kube/client/mod.ts";
 import { loadRedactor } from "../../../shared/render/pipeline/mod.ts";
-import { isFrozen } from "../../../shared/release/common/queries.ts";
 import type { RemoveContext } from "../../../shared/release/changes/removal.ts";
 import { checkUse, createGuard, readNamespace } from "../../../shared/release/changes/namespace.ts";
 

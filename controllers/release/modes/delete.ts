@@ -20,17 +20,25 @@ import {
   recordedHooks,
   toMembershipEntry,
 } from "../../../shared/status/inventory/mod.ts";
-import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
-import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../../shared/release/common/queries.ts";
-import { toObjectKey } from "../../../shared/release/common/object_key.ts";
-import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
+import {
+  Blocked,
+  catchTargetErrors,
+  checkGrants,
+  DELETION_POLICY_ANNOTATION,
+  earliestRequeue,
+  findOutage,
+  getTarget,
+  isOrphaned,
+  POLL_MS,
+  type TargetDeps,
+  toObjectKey,
+} from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { Mode } from "./mode.ts";
 import { checkDeletion } from "../restore/restore.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
 import { removeNamespace, uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
-import { checkGrants, findOutage, getTarget, type TargetDeps } from "../../../shared/release/common/access.ts";
 import { describeRecovery } from "../prune/remove_all.ts";
 import { findByOwnerLabel } from "../../../shared/release/changes/untracked.ts";
 import { orphanEntries } from "../prune/remove.ts";

@@ -1,10 +1,10 @@
 /** Mode Manage: rolls the pinned or newest Render out, or maintains the active one while that is blocked. @module */
-import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
+import { Blocked, catchTargetErrors, rolloutStatus } from "../../../shared/release/common/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
 import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
-import { type DesiredState, isSettled, type SettledState } from "../../../shared/release/desired/desired_state.ts";
+import { type DesiredState, isSettled, type SettledState } from "../../../shared/release/desired/mod.ts";
 import { selectRender } from "../desired/select_render.ts";
 import type { Mode } from "./mode.ts";
 import { checkOrderIsPossible } from "../../../shared/release/gates/predecessors.ts";
@@ -24,7 +24,6 @@ import { storeRender } from "../retention.ts";
 import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/release/gates/gates.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { rolloutStatus } from "../../../shared/release/common/queries.ts";
 
 type Subject = DesiredState | SettledState;
 

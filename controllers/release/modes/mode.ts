@@ -2,8 +2,7 @@
 import type { ReconcileContext } from "../context.ts";
 import type { Attempt, Selection } from "../desired/selection.ts";
 import type { Outcome } from "../status/outcome.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
-import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
+import { Blocked, earliestRequeue } from "../../../shared/release/common/mod.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import type { Gate } from "../../../shared/release/gates/gates.ts";
 

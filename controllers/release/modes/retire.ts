@@ -6,7 +6,7 @@ import {
   monitoredEntries,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
+import { Blocked, catchTargetErrors, type ConnectedCluster } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { checkRetirement } from "../restore/restore.ts";
 import { writeRecords } from "../hooks/context.ts";
@@ -14,7 +14,6 @@ import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import type { ActionProgress } from "../lifecycle/progress.ts";
 import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
 import { checkPreconditions } from "../preconditions.ts";
-import type { ConnectedCluster } from "../../../shared/release/common/access.ts";
 import type { Mode } from "./mode.ts";
 import { findFirstHold, RETIREMENT_GATES } from "../../../shared/release/gates/gates.ts";
 

@@ -21,12 +21,11 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { isDeletedOrRetired } from "../../../shared/release/common/queries.ts";
+import { getTarget, isDeletedOrRetired, type TargetDeps } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../../shared/hub/source_use/mod.ts";
-import { getTarget, type TargetDeps } from "../../../shared/release/common/access.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findClaims, type Revision } from "../../../shared/release/changes/handover.ts";
 import { locateEntry } from "../../../shared/release/changes/live.ts";
@@ -120,7 +119,8 @@ export async function awaitPendingHandovers(
   await forEachLimit(conflicts, async ({ item, owner }) => {
     const other = others.get(owner);
     const isTemporary = other
-      ? willHandOver(item.id, other, peers.sourceOverlap(release, other.release), rendered)
+      ? peers.awaitsPrune(other.release) ||
+        willHandOver(item.id, other, peers.sourceOverlap(release, other.release), rendered)
       : await hasLeftOwner(ctx, item, owner);
     if (!isTemporary) return;
     results.set(item.id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });

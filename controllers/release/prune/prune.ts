@@ -10,15 +10,21 @@ import {
 } from "../../../shared/release/changes/prune.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { objectCounter } from "../common/metrics.ts";
-import { deletionPollDelay, earliestRequeue, POLL_MS, requeueDelay } from "../../../shared/release/common/requeue.ts";
+import {
+  Blocked,
+  catchTargetErrors,
+  deletionPollDelay,
+  earliestRequeue,
+  POLL_MS,
+  requeueDelay,
+} from "../../../shared/release/common/mod.ts";
 import type { RolloutContext, Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { checkEdits } from "../../../shared/release/changes/fleet_limit.ts";
 import { handOver } from "./handover.ts";
 import { findContent, type RemoveContext, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
 import { orphanEntries, removeEntries } from "./remove.ts";
-import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
 import { describeWaits, selectEntries } from "../../../shared/release/changes/change_set.ts";

@@ -1,7 +1,7 @@
 /** Removes all objects of a Release that is deleted or retired. @module */
 import { entryId, formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { deletionPollDelay, requeueDelay } from "../../../shared/release/common/requeue.ts";
+import { deletionPollDelay, requeueDelay } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { handOver } from "./handover.ts";

@@ -4,9 +4,8 @@ import { activePin } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked, conditionStatus } from "../../../shared/release/common/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { conditionStatus } from "../../../shared/release/common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { isSameHelmRelease } from "../../../shared/release/changes/handover.ts";
@@ -67,6 +66,7 @@ export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | 
     const other = peer.release;
     const { spec, status } = other;
     if (activePin(other, wallTime) || !peers.sourceOverlap(release, other) || peers.isUpToDate(peer)) return false;
+    if (peers.awaitsPrune(other)) return false;
     const applied = findCondition(status?.conditions, "Applied");
     if (!applied || peers.isInBacklog(other)) return true;
     if (applied.reason === "SourceFailed" || applied.reason === "RenderFailed") return false;

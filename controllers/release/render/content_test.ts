@@ -4,7 +4,7 @@ import type { Release } from "../../../shared/api/mod.ts";
 import { ArtifactError, DiskArtifactStore, type NewEntry } from "../../../shared/render/artifact/mod.ts";
 import { ListedFiles, prepareRender, type RenderSettings } from "../../../shared/render/pipeline/mod.ts";
 import { unblocked } from "../../../tests/support/release/blocked.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 import { addContentDigest } from "../../../shared/release/render/source.ts";
 
 /** A repository whose folders reference each other in most of the supported ways. `-> x` denotes a symlink to `x`. */

@@ -21,14 +21,21 @@ import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { haveRelisted } from "../../common/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
-import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
-import { toObjectKey } from "../../../shared/release/common/object_key.ts";
-import { isActionRunning, isOrphaned, isUnchecked, rolloutStatus } from "../../../shared/release/common/queries.ts";
+import {
+  Blocked,
+  catchTargetErrors,
+  type ConnectedCluster,
+  getTarget,
+  isActionRunning,
+  isOrphaned,
+  isUnchecked,
+  rolloutStatus,
+  toObjectKey,
+} from "../../../shared/release/common/mod.ts";
 import { activePin } from "../../../shared/api/state/mod.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
 import { currentArtifact } from "../../../shared/release/render/source.ts";
-import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
-import { type ConnectedCluster, getTarget } from "../../../shared/release/common/access.ts";
+import type { DesiredState } from "../../../shared/release/desired/mod.ts";
 import { findUntracked, type Recovery } from "../../../shared/release/changes/untracked.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { describeReverts, hasSpecFromBackup, type Risk } from "./reverts.ts";

@@ -13,14 +13,13 @@ import {
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { isSyncHook } from "../../../shared/render/pipeline/mod.ts";
 import { hasTtl } from "../../../shared/release/changes/finished_jobs.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { activePin, getPinnedImage } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/items.ts";
-import { applyOverrides, type DesiredState } from "../../../shared/release/desired/desired_state.ts";
+import { type ApplyItem, applyOverrides, type DesiredState } from "../../../shared/release/desired/mod.ts";
 import { findLive, isTransient } from "../../../shared/release/changes/live.ts";
 import { createManifestFinder, loadStoredObjects } from "../../../shared/hub/mod.ts";
 

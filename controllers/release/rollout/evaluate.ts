@@ -6,13 +6,12 @@ import {
   type ReleaseSpec,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
-import { describeRepair, omitBuiltInRule } from "../../../shared/api/state/mod.ts";
+import { omitBuiltInRule } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
+import { isHealthyOrSuspended, POLL_MS } from "../../../shared/release/common/mod.ts";
 import type { RolloutReason } from "../common/reasons.ts";
-import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 
 export type Wave = NonNullable<ReleaseStatus["waves"]>[number];
 
@@ -44,8 +43,6 @@ export function addHealthStates(
   const byId = new Map(states.filter((s) => s.assessedRenderRef === renderRef).map((s) => [entryId(s), s]));
   return entries.map((entry) => {
     const s = byId.get(entryId(entry));
-    const repair = s && isHealthyOrSuspended(s.state) && describeRepair(s);
-    if (repair) return { ...entry, state: "Progressing", message: repair };
     return {
       ...entry,
       ...(s?.state === undefined ? {} : { state: s.state }),

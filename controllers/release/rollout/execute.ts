@@ -5,10 +5,9 @@ import { PROGRESS_DELAY_MS } from "../../../shared/status/release/mod.ts";
 import { isRejected } from "../apply/apply.ts";
 import { recheckHealth } from "../apply/recheck_health.ts";
 import { type SendContext, sendObjects } from "../apply/send.ts";
-import { hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
-import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
+import { earliestRequeue, hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 import type { RolloutContext, Uses } from "../context.ts";
-import { type ApplyItem, findNamespaces, findPrerequisites } from "../../../shared/release/desired/items.ts";
+import { type ApplyItem, findNamespaces, findPrerequisites } from "../../../shared/release/desired/mod.ts";
 import { type HookContext, hookKey } from "../hooks/context.ts";
 import type { HookState } from "../hooks/plan.ts";
 import { checkHooks, type RolloutHooks } from "../hooks/rollout.ts";
@@ -17,7 +16,7 @@ import { pruneBlockers } from "../prune/blockers/prune_blockers.ts";
 import { awaitPendingHandovers, dropEntries } from "../prune/handover.ts";
 import { prune, type StaleObjects } from "../prune/prune.ts";
 import { nextStep, type ObjectState, type RolloutState, type Step } from "./plan.ts";
-import { findUnusableHealth } from "./usable_health.ts";
+import { discountRepair, findUnusableHealth } from "./usable_health.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
 import { omitBuiltInRule } from "../../../shared/api/state/mod.ts";
 
@@ -117,7 +116,7 @@ function describeObjects(
       ...entryKey(item),
       wave: item.wave,
       sent: !result ? "unsent" : result.state === "accepted" ? "accepted" : isRejected(result) ? "rejected" : "waiting",
-      isHealthy: isAssessed && isHealthyOrSuspended(entry.state),
+      isHealthy: isAssessed && isHealthyOrSuspended(discountRepair(ctx, entry).state),
       ...isAssessed &&
         {
           isPromoting: entry.isPromoting,

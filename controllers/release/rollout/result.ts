@@ -1,9 +1,8 @@
 /** Combines apply results and health into the result of a rollout. @module */
 import { durationMs, type InventoryEntry, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import { entryId, type EntryKey, entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded, rolloutStatus } from "../../../shared/release/common/queries.ts";
+import { earliestRequeue, hasSucceeded, rolloutStatus } from "../../../shared/release/common/mod.ts";
 import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
-import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
 import { isConfirmed } from "../../../shared/release/changes/fleet_limit.ts";
@@ -18,7 +17,7 @@ import {
   type RolloutVerdict,
   type Wave,
 } from "./evaluate.ts";
-import { findUnusableHealth } from "./usable_health.ts";
+import { discountRepair, findUnusableHealth } from "./usable_health.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 
 export interface RolloutResult {
@@ -60,7 +59,7 @@ export function rolloutEntries(
   // object cannot fail the rollout ahead of its wave.
   const isUsable = (entry: InventoryEntry): boolean =>
     !unusable.has(entryId(entry)) && (!entry.unchanged || ctx.applyCache.isAccepted(entryId(entry)));
-  return addHealthStates(entries, recorded.filter(isUsable), renderRef);
+  return addHealthStates(entries, recorded.filter(isUsable).map((entry) => discountRepair(ctx, entry)), renderRef);
 }
 
 interface Observations extends Omit<RolloutResult, "waves" | "verdict">, Pick<RolloutInput, "hooks" | "pruning"> {

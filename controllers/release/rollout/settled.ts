@@ -4,7 +4,7 @@ import { entryId, entryKey, managedEntries } from "../../../shared/status/invent
 import { summarizeApply } from "../apply/apply.ts";
 import type { Uses } from "../context.ts";
 import type { SettledContext } from "../desired/select_render.ts";
-import type { SettledState } from "../../../shared/release/desired/desired_state.ts";
+import type { SettledState } from "../../../shared/release/desired/mod.ts";
 import { rolloutEntries, type RolloutResult, toRolloutResult } from "./result.ts";
 
 /** Evaluates the waves and the rollout from the health in the inventory. */

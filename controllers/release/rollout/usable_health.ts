@@ -1,8 +1,9 @@
 /** Selects the recorded health that a rollout may act on. @module */
 import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
+import { hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
+import { describeRepair } from "../../../shared/api/state/mod.ts";
 
 /**
  * Returns the IDs of the entries whose recorded health must be ignored. That always includes results that may predate
@@ -28,4 +29,10 @@ export function findUnusableHealth(
   const opensGate = ({ wave = 0 }: InventoryEntry) =>
     unhealthyWaves.size === 0 || !(unhealthyWaves.has(wave) || finishedWaves.has(wave));
   return stale.union(new Set(current.filter(opensGate).map(entryId)));
+}
+
+/** The health of a workload that was repaired by hand must not advance a rollout. After a success, that is only drift. */
+export function discountRepair({ status }: Uses<"status">, entry: InventoryEntry): InventoryEntry {
+  const message = !hasSucceeded(status) && isHealthyOrSuspended(entry.state) && describeRepair(entry);
+  return message ? { ...entry, state: "Progressing", message } : entry;
 }

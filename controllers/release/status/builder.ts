@@ -2,7 +2,7 @@
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
-import type { ControllerCondition } from "../../../shared/release/common/queries.ts";
+import type { ControllerCondition } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 
 export type Condition = NonNullable<ReleaseStatus["conditions"]>[number];

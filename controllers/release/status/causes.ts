@@ -13,8 +13,12 @@ import {
   hasExpired,
   haveSameRevisions,
 } from "../../../shared/api/state/mod.ts";
-import { type DesiredState, isRollbackTarget } from "../../../shared/release/desired/desired_state.ts";
-import { overridesDigest, settingsDigest } from "../../../shared/release/desired/plan_apply.ts";
+import {
+  type DesiredState,
+  isRollbackTarget,
+  overridesDigest,
+  settingsDigest,
+} from "../../../shared/release/desired/mod.ts";
 import type { StatusBuilder } from "./builder.ts";
 
 const SPEC: readonly Trigger[] = ["Creation", "ReleaseSet", "SpecChange"];

@@ -15,11 +15,12 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import {
   conditionStatus,
+  earliestRequeue,
   hasSucceeded,
   isActionRunning,
+  POLL_MS,
   rolloutStatus,
-} from "../../../shared/release/common/queries.ts";
-import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
+} from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
 import { type ActionProgress, blockedActionProgress } from "../lifecycle/progress.ts";

@@ -1,6 +1,5 @@
 /** Turns a rollout's success into a failure if the Pods that it started do not stay up. @module */
 import type { InventoryEntry, ReleaseStatus } from "../../../shared/api/mod.ts";
-import { describeRepair } from "../../../shared/api/state/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
@@ -35,10 +34,6 @@ export function recordEarlyCrash(ctx: StatusInputs & Uses<"status" | "inventory"
   return status;
 }
 
-function describeFault(entry: InventoryEntry): string | undefined {
-  const { pods, state, stale } = entry;
-  if (!pods?.startedBy || stale) return undefined;
-  if (pods.fault && state === "Degraded") return pods.fault;
-  // After a repair by hand, the health loop can report before the drift loop.
-  return pods.isEdited ? describeRepair(entry) : undefined;
+function describeFault({ pods, state, stale }: InventoryEntry): string | undefined {
+  return pods?.startedBy && !stale && state === "Degraded" ? pods.fault : undefined;
 }

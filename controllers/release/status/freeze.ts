@@ -1,7 +1,7 @@
 /** Records how a rollout has used a freeze override. See docs/reference/freezes.md. @module */
 import { activeRender } from "../../../shared/api/mod.ts";
 import { haveSameRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
-import { isFrozen } from "../../../shared/release/common/queries.ts";
+import { isFrozen } from "../../../shared/release/common/mod.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
 import { describeOverride, isRecorded } from "../../../shared/release/gates/freeze.ts";

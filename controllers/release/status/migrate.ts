@@ -2,8 +2,8 @@
 import { activeRender, pendingFetchRequest, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { activeMutations } from "../../../shared/cluster/apply/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { conditionStatus, hasSucceeded, rolloutStatus } from "../../../shared/release/common/queries.ts";
-import { overridesDigest } from "../../../shared/release/desired/plan_apply.ts";
+import { conditionStatus, hasSucceeded, rolloutStatus } from "../../../shared/release/common/mod.ts";
+import { overridesDigest } from "../../../shared/release/desired/mod.ts";
 import type { StatusBuilder } from "./builder.ts";
 
 /** Derives the fields from the conditions, so that upgrading Convoy reapplies nothing that was already applied. */

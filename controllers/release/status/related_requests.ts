@@ -3,7 +3,7 @@ import { type Cause, readChanges } from "../../../shared/api/history/mod.ts";
 import { clusterKey, getSourceRef, isHubOnly, listAllUses, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import { getSourceObject, type SourceDeps } from "../../../shared/hub/source_use/mod.ts";
 import type { Uses } from "../context.ts";
-import { checkGrants } from "../../../shared/release/common/access.ts";
+import { checkGrants } from "../../../shared/release/common/mod.ts";
 import { appendOperations } from "./history.ts";
 
 /** Returns the status with the latest unpause, end of a freeze or sync of each of these objects since the last rollout started. */

@@ -20,11 +20,11 @@ import {
   isActionRunning,
   isHealthUnreachable,
   isSyncRequested,
+  POLL_MS,
   rolloutStatus,
-} from "../../../shared/release/common/queries.ts";
+} from "../../../shared/release/common/mod.ts";
 import { activePin, isRollbackReason, reasonHas } from "../../../shared/api/state/mod.ts";
-import { POLL_MS } from "../../../shared/release/common/requeue.ts";
-import { overridesDigest } from "../../../shared/release/desired/plan_apply.ts";
+import { overridesDigest } from "../../../shared/release/desired/mod.ts";
 import { inputsDigest, rolloutSettingsDigest } from "../desired/rollback.ts";
 import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";

@@ -1,6 +1,6 @@
 /** Derives `RolloutSucceeded`. It is only an output: the controller reads a rollout's result from the history. @module */
 import { activeRender, describeRollback } from "../../../shared/api/mod.ts";
-import { hasSucceeded } from "../../../shared/release/common/queries.ts";
+import { hasSucceeded } from "../../../shared/release/common/mod.ts";
 import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";
 

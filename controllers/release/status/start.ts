@@ -4,10 +4,9 @@ import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../../shar
 import { hasDrifted, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded } from "../../../shared/release/common/queries.ts";
+import { hasSucceeded } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
-import { overridesDigest, settingsDigest } from "../../../shared/release/desired/plan_apply.ts";
+import { type DesiredState, overridesDigest, settingsDigest } from "../../../shared/release/desired/mod.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import { computeWaves } from "../rollout/evaluate.ts";
 import { spendApproval } from "./approval.ts";

@@ -15,14 +15,12 @@ import { parseChart } from "../../../shared/api/state/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { redactImages, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked, mayRunUnrecorded } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import { applyOverrides } from "../../../shared/release/desired/desired_state.ts";
-import { overridesDigest } from "../../../shared/release/desired/plan_apply.ts";
+import { applyOverrides, overridesDigest } from "../../../shared/release/desired/mod.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
-import { mayRunUnrecorded } from "../../../shared/release/common/queries.ts";
 
 /** Limits the size of a version. */
 const MAX_IMAGES = 20;

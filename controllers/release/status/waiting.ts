@@ -15,7 +15,7 @@ import {
 } from "../../../shared/api/state/mod.ts";
 import { sleep } from "../../../shared/base/runtime/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 import { StatusWriter } from "../common/status_writer.ts";
 import type { ReconcileContext, ReconcilerDeps } from "../context.ts";
 import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";

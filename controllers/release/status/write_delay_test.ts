@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { selectControllerDelay, WriteThrottle } from "../../../shared/status/release/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 import { computeStatus } from "./compute.ts";
 import { recordRequests } from "./requests.ts";
 

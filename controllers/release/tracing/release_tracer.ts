@@ -4,9 +4,9 @@ import { isTracing, recordSpan } from "../../../shared/base/tracing/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { describeChange } from "../../../shared/release/diff/mod.ts";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 import type { ReconcileContext } from "../context.ts";
-import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
+import type { DesiredState } from "../../../shared/release/desired/mod.ts";
 import type { Selection } from "../desired/selection.ts";
 import { listSteps, type Step } from "./steps.ts";
 

@@ -4,7 +4,7 @@ import { createInformerFactory } from "../../../shared/kube/client/mod.ts";
 import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
 import { startSystem } from "../../../tests/harness/system.ts";
-import { addIndexes } from "../../../shared/release/common/indexes.ts";
+import { addIndexes } from "../../../shared/release/common/mod.ts";
 import { onDependencyChange } from "./releases.ts";
 
 Deno.test("a status write enqueues the dependents, but never its own Release, also in a cycle", async () => {

@@ -1,7 +1,7 @@
 /** Triggers for the results of the drift and health loops. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { hasSucceeded, isActionRunning } from "../../../shared/release/common/queries.ts";
+import { hasSucceeded, isActionRunning } from "../../../shared/release/common/mod.ts";
 import { driftChanged, healthChanged, healthMessagesChanged, hooksChanged } from "./predicates.ts";
 import type { Trigger } from "./types.ts";
 

@@ -7,7 +7,7 @@ import {
   releasesDependingOn,
   releasesInLaterWaves,
   releasesOfTenant,
-} from "../../../shared/release/common/indexes.ts";
+} from "../../../shared/release/common/mod.ts";
 import { relatedReleases } from "../../../shared/release/peers/foreign_releases.ts";
 import { appliedOrHealthyChanged, applyChanged, readinessChanged, restoreChanged } from "./predicates.ts";
 import type { Trigger } from "./types.ts";

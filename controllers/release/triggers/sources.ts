@@ -7,7 +7,7 @@ import {
   type Release,
 } from "../../../shared/api/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
-import { releasesReadingFrom, releasesUsingSource } from "../../../shared/release/common/indexes.ts";
+import { releasesReadingFrom, releasesUsingSource } from "../../../shared/release/common/mod.ts";
 import { enqueueChangedFirst } from "./new_revision.ts";
 import { dependenciesChanged, entryChanged, sourceChanged } from "./predicates.ts";
 import type { Trigger } from "./types.ts";

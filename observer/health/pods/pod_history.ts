@@ -1,6 +1,6 @@
 /** Compares successive samples of a workload's Pods, to tell faults from routine activity. @module */
 import { POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
-import type { PodSample } from "./sample.ts";
+import type { PodSample } from "../../live/mod.ts";
 
 interface KnownPod extends PodSample {
   /** The monotonic time since which the Pod has been seen in this state without a further exit, or has been starting. */

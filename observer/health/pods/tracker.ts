@@ -3,8 +3,7 @@ import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
 import { type Clock, rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { type PodFindings, PodHistory } from "./pod_history.ts";
-import type { PodSample } from "./sample.ts";
-import type { WantedPods } from "./workload.ts";
+import type { PodSample, WantedPods } from "../../live/mod.ts";
 
 export type PodFacts = NonNullable<InventoryEntry["pods"]>;
 
@@ -82,7 +81,7 @@ export class PodTracker {
       this.facts = { ...wanted, phase: "Stable", readyAt: rfc3339(targetTime) };
       this.#forgetPods();
       this.#lastRead = { at: this.clock.monotonic(), resourceVersion, pods: 0 };
-    } else this.#set(wanted);
+    } else this.#set({ ...wanted, ...isNewRender && !before.startedBy && { isEdited: undefined } });
     if (this.facts.phase !== "Untested" || wanted.replicas === 0) return;
     this.#set({ startedBy: rollout ?? this.facts.startedBy });
     if (!isHealthy) return;

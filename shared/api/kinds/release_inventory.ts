@@ -84,6 +84,7 @@ const entry = z.object({
     estimated: z.boolean().optional().describe(
       "The observed object was compared without a dry run, because the credentials may not patch it.",
     ),
+    template: z.string().optional().describe("Digest of the live Pod template that was compared, as in pods.template."),
     verifiedSettings: z.string().optional().describe(
       "Digest of the settings with which a watched object was found to match. Only then may a rollout skip the object.",
     ),

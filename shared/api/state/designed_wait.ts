@@ -60,9 +60,11 @@ export class DesignedWaits {
     const open = listSteps(set).filter(({ state }) => state !== "Done" && state !== "Pending");
     const isOfStep = open.some(({ reason }) => reason === condition.reason);
     if (!isOfStep) return SET_HOLDS.includes(condition.reason) ? "Held" : undefined;
-    return combine(open.map(({ reason = "", soakEndsAt }) => {
+    return combine(open.map(({ reason = "", step, soakEndsAt }) => {
       if (reason === "Progressing") return this.#findForMembers(set);
-      if (reason === "Soaking") return soakEndsAt ? "Verifying" : "RollingOut";
+      // The wait for new Pods to stay up is part of every rollout.
+      const hasSoak = set.spec.strategy.steps?.[step - 1]?.soak !== undefined;
+      if (reason === "Soaking") return soakEndsAt && hasSoak ? "Verifying" : "RollingOut";
       if (reason === "WaitingForChecks") return "Verifying";
       return SET_HOLDS.includes(reason) ? "Held" : undefined;
     }));

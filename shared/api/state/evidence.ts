@@ -54,6 +54,9 @@ export function isSound(
 export function describeRepair(
   { kind, pods, drift, assessedRenderRef }: Pick<InventoryEntry, "kind" | "pods" | "drift" | "assessedRenderRef">,
 ): string | undefined {
+  if (pods?.isEdited && drift?.template !== pods.template) {
+    return "has a Pod template that changed during the rollout, and that the drift loop has not compared yet";
+  }
   if (!pods || !drift || drift.checkedRenderRef !== assessedRenderRef) return undefined;
   const { fields = [], added = [], changedBy = [] } = drift;
   const image = fields.find((path) => path.endsWith("/image"));

@@ -10,4 +10,3 @@ export { dataLossWarning, isContainerKind, isStorage } from "./objects.ts";
 export { isActivePod, isReadyPod, replacesPods } from "./pods.ts";
 export { CLAIMS, ClusterReader, PODS, unlessForbidden } from "./reader.ts";
 export type { DeleteOptions, DeletionCause, DeletionScope, Denial, RetainedObject } from "./types.ts";
-export { getField as field, getItems as listField } from "../../base/json_fields/mod.ts";

@@ -12,7 +12,7 @@ function assessChild(kind: string, spec: object, conditions: string[], status: o
 
 Deno.test("a set waits as designed only if all of its open steps do", () => {
   const assessSet = (condition: string, ...reasons: string[]) =>
-    assessChild("ReleaseSet", { template: {} }, [`RolloutSucceeded ${condition}`], {
+    assessChild("ReleaseSet", { template: {}, strategy: {} }, [`RolloutSucceeded ${condition}`], {
       steps: reasons.map((reason) => ({ state: "Waiting", reason })),
     });
   const gate = "WaitingForApproval";

@@ -2,7 +2,7 @@
 import type { ManagedEntry } from "../../status/inventory/mod.ts";
 import { formatList, formatObjectRef } from "../../base/format/mod.ts";
 import { goesToHub, type Release } from "../../api/mod.ts";
-import { isOrphaned } from "../common/queries.ts";
+import { isOrphaned } from "../common/mod.ts";
 
 export type ObjectChange =
   | { action: "Delete" }

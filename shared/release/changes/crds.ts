@@ -1,5 +1,5 @@
 /** Decides what a rollout does with each object of a chart's `crds/`. @module */
-import { isCrd } from "../desired/items.ts";
+import { isCrd } from "../desired/mod.ts";
 import { unconfined } from "../../cluster/target/mod.ts";
 import { Buffer } from "node:buffer";
 import { cloneJson } from "../../base/json/mod.ts";

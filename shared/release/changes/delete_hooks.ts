@@ -11,14 +11,13 @@ import { isContainerKind } from "../../cluster/deletion/mod.ts";
 import { hasReason, type Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isHook, selectManagedObjects } from "../../render/pipeline/mod.ts";
 import { type EntryKey, recordedHooks } from "../../status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
-import { type ApplyItem, resolveItems } from "../desired/items.ts";
+import { type ApplyItem, applyOverrides, resolveItems } from "../desired/mod.ts";
 import { findClaims, isSameHelmRelease } from "./handover.ts";
 import { findLive, isOwned, type LiveObject } from "./live.ts";
-import { applyOverrides } from "../desired/desired_state.ts";
 import { areHooksDisabled, type RenderHook, selectHooks } from "../diff/mod.ts";
 
 /**

@@ -5,7 +5,7 @@ import { getLive } from "../../cluster/apply/mod.ts";
 import { isManifestAssessed } from "../../status/inventory/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../desired/items.ts";
+import type { ApplyItem } from "../desired/mod.ts";
 
 /** Returns the Jobs that completed with their current manifest and no longer exist. */
 export async function findExpiredJobs(

@@ -3,10 +3,9 @@ import { goesToHub, GROUP, PRUNE_CONFIRMED, pruneToken, type Release, type Relea
 import type { KubeObject } from "../../kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { POLL_MS } from "../common/requeue.ts";
+import { Blocked, POLL_MS } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../desired/items.ts";
+import type { ApplyItem } from "../desired/mod.ts";
 import { findUninstalls, type UninstallContext } from "./fleet_limit/find_uninstalls.ts";
 
 const FLEET_KINDS: ReadonlySet<string> = new Set([

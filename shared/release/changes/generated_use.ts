@@ -7,7 +7,7 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import { listGeneratedReferences, readObjectData, removeHashSuffix } from "../../render/inputs/mod.ts";
 import type { ManagedEntry } from "../../status/inventory/mod.ts";
 import { loadStoredObjects } from "../../hub/mod.ts";
-import { isDeletedOrRetired } from "../common/queries.ts";
+import { isDeletedOrRetired } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 
 /**

@@ -113,7 +113,7 @@ async function findPendingClaims(
   const { release, peers, client, rendered } = ctx;
   const { release: other, lastRendered, plannedEntries } = peer;
   const overlap = peers.sourceOverlap(release, other);
-  if (!overlap) return {};
+  if (!overlap || (peers.awaitsPrune(other) && !peers.sets?.findSet(other))) return {};
   if (plannedEntries) return { next: { ids: new Set(plannedEntries.map(entryId)), reason: "Held", isCertain: true } };
   if (isSameRevision(lastRendered, rendered) || (overlap !== "object" && await peers.hasCaughtUp(peer, release))) {
     const { next } = lastRendered!;
@@ -122,14 +122,14 @@ async function findPendingClaims(
   }
   // The peer waits for its parent to update its spec, so it may claim any object. The objects are held, but this
   // rollout does not wait for them, because that parent may be waiting for this rollout.
-  if (overlap !== "remote" && mayAwaitParent(other)) {
+  if (overlap !== "remote" && mayAwaitParent(other) && !peers.awaitsPrune(other)) {
     return { next: { ids: new Set(stale.map(entryId)), reason: "WaitingForDependency" } };
   }
   // A peer that is about to read the revision delays the pruning of all stale objects, because the wait is short. A
   // peer that may take longer delays only the objects that it might render.
-  if (overlap === "object" && !isStuck(other)) return { behind: true };
+  if (overlap === "object" && !isStuck(other) && !peers.awaitsPrune(other)) return { behind: true };
   const reason = isStuck(other) ? getDelayReason(other) : "OtherRevision";
-  const set = overlap === "ref" ? peers.sets?.findSet(other, release) : undefined;
+  const set = overlap !== "remote" ? peers.sets?.findSet(other, release) : undefined;
   const preview = set && peers.sets!.hasReadSource(set, release) ? await loadSetPreview(client, set, other) : undefined;
   if (preview) return { next: claimObjects(other, preview.objects, stale, reason) };
   // A working peer that follows another ref may never reach this revision, and must not hold every object indefinitely.
@@ -255,9 +255,10 @@ function toChange(decision: HandoverDecision, isClaimed: boolean, revision: stri
   const kind = reason === "NotCreated" ? "ReleaseSet" : "Release";
   const message = `waits for ${kind} ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
   if (reason === "NotReadYet") return { action: "Wait", reason, message };
+  if (isClaimed) return { action: "Wait", reason: "Claimed", message };
   const fix =
     `if that ${kind} is stuck, fix or resume it, or set spec.pruneHandover: None to delete the object and any data in it`;
-  return { action: "Wait", reason: isClaimed ? "Claimed" : "MayBeClaimed", message: `${message}: ${fix}` };
+  return { action: "Wait", reason: "MayBeClaimed", message: `${message}: ${fix}` };
 }
 
 /** Whether the two Releases explicitly name the same Helm release. */

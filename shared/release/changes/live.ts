@@ -4,7 +4,7 @@ import type { ObjectKey, Resource, StatusError, Unstructured } from "../../kube/
 import type { EntryKey, ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import type { Target } from "../../cluster/target/mod.ts";
-import { toObjectKey } from "../common/object_key.ts";
+import { toObjectKey } from "../common/mod.ts";
 
 export interface LiveObject {
   key: EntryKey;

@@ -28,8 +28,7 @@ import { DeletionGuard, type Denial, unlessForbidden } from "../../cluster/delet
 import { getOwner, unconfined } from "../../cluster/target/mod.ts";
 import { ignoreNotFound, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { wasCreatedAsHook } from "../../render/pipeline/mod.ts";
-import { isOrphaned } from "../common/queries.ts";
-import { toObjectKey } from "../common/object_key.ts";
+import { isOrphaned, toObjectKey } from "../common/mod.ts";
 import type { RemoveContext } from "./removal.ts";
 import { deletionScope } from "./scope.ts";
 

@@ -4,11 +4,10 @@ import { formatCount, formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
 import { checkFleetLimit, isConfirmed, isFleetObject, isOverLimit } from "./fleet_limit.ts";
 import { findContent, previewRemoval, type RemoveContext, type RemoveOptions } from "./removal.ts";
-import type { ApplyItem } from "../desired/items.ts";
-import { Blocked } from "../common/blocked.ts";
+import type { ApplyItem } from "../desired/mod.ts";
+import { Blocked, isPruneFrozen } from "../common/mod.ts";
 import { isSyncHook } from "../../render/pipeline/mod.ts";
 import { type ChangeSet, type ObjectChange, selectEntries } from "./change_set.ts";
-import { isPruneFrozen } from "../common/queries.ts";
 import { decideHandovers, type HandoverInputs } from "./handover.ts";
 import { waitForUnfinishedSets } from "./unfinished_sets.ts";
 

@@ -1,8 +1,8 @@
 /** Finds the stale objects that hold a unique value for which the target rejects their successor. @module */
 import { isObject } from "../../base/json/mod.ts";
 import { toDryRunReplacement } from "../../cluster/apply/mod.ts";
-import { field, listField } from "../../cluster/deletion/mod.ts";
 import { isKubeMessage, keyOf, type Unstructured } from "../../kube/client/mod.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
 
 const HOST_FIELD = /^(hosts?|hostnames?|fqdn)$/;
 
@@ -60,8 +60,8 @@ function isNamed(old: Unstructured, successor: Unstructured, message: string, wo
 /** Returns the node ports and cluster IPs that a Service specifies. */
 function getAllocations({ spec }: Unstructured): Set<unknown> {
   const values: unknown[] = [
-    ...listField(spec, "ports").map((port) => port.nodePort),
-    ...["healthCheckNodePort", "clusterIP", "clusterIPs"].map((name) => field(spec, name)),
+    ...getItems(spec, "ports").map((port) => port.nodePort),
+    ...["healthCheckNodePort", "clusterIP", "clusterIPs"].map((name) => getField(spec, name)),
   ];
   return new Set(values.flat().filter((value) => value && value !== "None"));
 }

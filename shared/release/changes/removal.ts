@@ -17,7 +17,7 @@ import type { ReleaseStatus } from "../../api/mod.ts";
 import { checkGeneratedUse } from "./generated_use.ts";
 import { deletionScope } from "./scope.ts";
 import { locateEntry } from "./live.ts";
-import { groupByRank } from "../common/group_by_rank.ts";
+import { groupByRank } from "../common/mod.ts";
 import { formatObjectRef } from "../../base/format/mod.ts";
 
 export type RemoveContext = Uses<"release" | "target" | "signal" | "peers" | "client">;

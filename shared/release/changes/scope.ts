@@ -9,7 +9,7 @@ import {
 import { keyOf } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, wasCreatedAsHook } from "../../render/pipeline/mod.ts";
 import { entryId, type EntryKey, entryKey } from "../../status/inventory/mod.ts";
-import { isDeletedOrRetired, isOrphaned } from "../common/queries.ts";
+import { isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 
 /**

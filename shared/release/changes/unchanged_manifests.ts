@@ -3,7 +3,7 @@ import { equalJson } from "../../base/json/mod.ts";
 import { entryId, entryKey, isManifestAssessed, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { hasTtl } from "./finished_jobs.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../desired/items.ts";
+import type { ApplyItem } from "../desired/mod.ts";
 import { createManifestFinder, loadLastManifests } from "../../hub/mod.ts";
 
 /**

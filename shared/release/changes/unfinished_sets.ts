@@ -3,10 +3,12 @@ import {
   GROUP,
   type Release,
   RELEASE_INVENTORIES,
+  RELEASE_SET,
   RELEASE_SETS,
   type ReleaseInventory,
   RELEASES,
   type ReleaseSet,
+  SET_REVISION,
 } from "../../api/mod.ts";
 import {
   findClusterStep,
@@ -16,11 +18,11 @@ import {
   listSteps,
 } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { createManifestFinder, releaseName } from "../../hub/mod.ts";
+import { createManifestFinder, releaseName, setLabel } from "../../hub/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ChangeSet } from "./change_set.ts";
+import type { ChangeSet, ObjectChange } from "./change_set.ts";
 import { loadSetPreview } from "./handover.ts";
 
 export async function waitForUnfinishedSets(
@@ -31,40 +33,59 @@ export async function waitForUnfinishedSets(
   if (!release.spec.hub) return changes;
   const removed = new Set(stale.map(entryId));
   const children = managedEntries(inventory()).filter((entry) => entry.group === GROUP && !removed.has(entryId(entry)));
+  const releases = new Map<ManagedEntry, Release | undefined>();
+  for (const entry of stale.filter(({ group, kind }) => group === GROUP && kind === "Release")) {
+    releases.set(entry, await ignoreNotFound(client.get<Release>(RELEASES, entry)));
+  }
   // The sets of a child count too.
   const owners = new Set([keyOf(release), ...children.map((metadata) => keyOf({ metadata }))]);
   for (const namespace of new Set(children.map((entry) => entry.namespace).filter(Boolean))) {
     for (const set of (await client.list<ReleaseSet>(RELEASE_SETS, { namespace })).items) {
       const isRemoved = removed.has(entryId({ group: GROUP, kind: "ReleaseSet", namespace, name: set.metadata.name }));
       if (isRemoved || !owners.has(getOwner(set)?.release ?? "") || set.spec.items?.pullRequests) continue;
-      if (getRolloutCondition(set)?.status === "True") continue;
-      const message = `waits for ReleaseSet ${keyOf(set)} to finish, because it may still need it`;
-      for (const entry of stale) {
-        if (await mayNeed(client, set, entry)) changes.set(entry, { action: "Wait", reason: "MayBeClaimed", message });
+      for (const entry of stale.filter((entry) => changes.get(entry)?.action !== "Keep")) {
+        const change = await decide(client, set, entry, releases.get(entry));
+        if (change) changes.set(entry, change);
       }
     }
   }
   return changes;
 }
 
-async function mayNeed(client: KubeClient, set: ReleaseSet, entry: ManagedEntry): Promise<boolean> {
+async function decide(
+  client: KubeClient,
+  set: ReleaseSet,
+  entry: ManagedEntry,
+  removed: Release | undefined,
+): Promise<ObjectChange | undefined> {
+  const message = `waits for ReleaseSet ${keyOf(set)} to finish, because it may still need it`;
+  const isFinished = getRolloutCondition(set)?.status === "True";
+  const wait: ObjectChange | undefined = isFinished ? undefined : { action: "Wait", reason: "MayBeClaimed", message };
   // Deleting a set leaves its Releases in place.
-  if (entry.group !== GROUP || entry.kind !== "Release") return entry.kind !== "ReleaseSet";
-  const removed = await ignoreNotFound(client.get<Release>(RELEASES, entry));
-  if (!removed || removed.metadata.deletionTimestamp || entry.namespace !== set.metadata.namespace) return false;
+  if (entry.group !== GROUP || entry.kind !== "Release") return entry.kind === "ReleaseSet" ? undefined : wait;
+  if (!removed || removed.metadata.deletionTimestamp || entry.namespace !== set.metadata.namespace) return undefined;
+  if (removed.metadata.labels?.[RELEASE_SET] !== setLabel(set.metadata.name)) {
+    return wait && await mayNeed(client, set, removed) ? wait : undefined;
+  }
+  // Without a parent, the Release would follow its source until the set has written it.
+  if (!removed.metadata.annotations?.[SET_REVISION]) return { action: "Wait", reason: "Claimed", message };
+  return { action: "Keep", reason: "Protected", message: `ReleaseSet ${keyOf(set)} has adopted it` };
+}
+
+async function mayNeed(client: KubeClient, set: ReleaseSet, removed: Release): Promise<boolean> {
   if (!isCurrent(set.status, set) || hasUnrecordedInputs(set)) return true;
   const cluster = removed.spec.cluster.name;
   const step = listSteps(set)[(findClusterStep(set, cluster) ?? 0) - 1];
   if (!step) return listSteps(set).some(({ ownClusters = 0, clusterNames = [] }) => ownClusters > clusterNames.length);
   // Once the set's Releases have the revision, the uninstall hands the objects over.
   if (step.revision === set.status!.revision && step.updated === step.clusters) return false;
-  const key = { namespace: entry.namespace, name: releaseName(set.metadata.name, cluster) };
+  const key = { ...removed.metadata, name: releaseName(set.metadata.name, cluster) };
   const preview = await loadSetPreview(
     client,
     set,
     await ignoreNotFound(client.get<Release>(RELEASES, key)) ?? key.name,
   );
   if (!preview) return true;
-  const owned = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, entry));
+  const owned = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, removed.metadata));
   return !owned || managedEntries(owned).map(entryKey).some(createManifestFinder(preview.objects, preview.release));
 }

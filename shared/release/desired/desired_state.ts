@@ -1,7 +1,6 @@
 /** Describes the Render that a Release is about to apply, and how. @module */
 import type { Release, ReleaseStatus, RenderRow } from "../../api/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import type { ClusterChange, ConnectedCluster } from "../common/access.ts";
+import { Blocked, type ClusterChange, type ConnectedCluster } from "../common/mod.ts";
 import type { Rendered } from "../render/renderer.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import type { ApplyItem } from "./items.ts";

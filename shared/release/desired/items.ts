@@ -7,7 +7,7 @@ import type { GroupKind, Target } from "../../cluster/target/mod.ts";
 import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } from "../../kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../status/inventory/mod.ts";
 import { findWaveAnnotation } from "../../hub/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 
 /** A rendered object with its API resource, namespace and wave resolved. */
 export interface ApplyItem extends EntryKey {

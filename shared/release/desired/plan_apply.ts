@@ -3,8 +3,13 @@ import { activeRender, getRestoreState, type Release } from "../../api/mod.ts";
 import { canonicalJson } from "../../base/json/mod.ts";
 import { sha256 } from "../../hub/mod.ts";
 import { overridesKey } from "../../cluster/apply/mod.ts";
-import { isActionRunning, isHealthUnreachable, isSyncRequested, rolloutStatus } from "../common/queries.ts";
-import type { ClusterChange } from "../common/access.ts";
+import {
+  type ClusterChange,
+  isActionRunning,
+  isHealthUnreachable,
+  isSyncRequested,
+  rolloutStatus,
+} from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 
 /** Specifies which objects of the desired Render a reconcile applies, and whether a rollout starts. */

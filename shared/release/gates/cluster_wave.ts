@@ -2,10 +2,8 @@
 import { FINALIZER, isInOtherEnvironment, type Release } from "../../api/mod.ts";
 import { describeNotReady, type Milestone, readReleaseState } from "../../api/state/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked, FAST_POLL_MS, isPassive, SLOW_POLL_MS } from "../common/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
-import { isPassive } from "../common/queries.ts";
-import { FAST_POLL_MS, SLOW_POLL_MS } from "../common/requeue.ts";
 
 /** Returns why a rollout cannot build on another Release yet, or undefined if it can. */
 export type DescribeUnready = (other: Release, until: Milestone) => string | undefined;

@@ -1,9 +1,6 @@
 /** Releases that are deleted together are uninstalled in the reverse order of their rollout. @module */
-import { Blocked } from "../common/blocked.ts";
+import { Blocked, isOrphaned, POLL_MS, releasesOfTenant } from "../common/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
-import { releasesOfTenant } from "../common/indexes.ts";
-import { isOrphaned } from "../common/queries.ts";
-import { POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { relatedReleases } from "../peers/foreign_releases.ts";
 import { findTerminatingHigherWaves } from "./cluster_wave.ts";

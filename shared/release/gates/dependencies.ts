@@ -3,11 +3,16 @@ import { FINALIZER, listGenerators, type Release } from "../../api/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { type Informer, keyOf } from "../../kube/client/mod.ts";
 import { getWave } from "../../hub/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import {
+  Blocked,
+  dependencyKey,
+  isPassive,
+  releasesDependingOn,
+  releasesOfTenant,
+  releasesReadingFrom,
+  SLOW_POLL_MS,
+} from "../common/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
-import { dependencyKey, releasesDependingOn, releasesOfTenant, releasesReadingFrom } from "../common/indexes.ts";
-import { isPassive } from "../common/queries.ts";
-import { SLOW_POLL_MS } from "../common/requeue.ts";
 import type { DescribeUnready } from "./cluster_wave.ts";
 
 /** Limits the length of a cycle's path in a message. */

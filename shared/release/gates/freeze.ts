@@ -11,11 +11,15 @@ import {
 } from "../../api/mod.ts";
 import { activePin, describeFreeze, haveSameRevisions, type Revisions } from "../../api/state/mod.ts";
 import { managedEntries, recordedHooks } from "../../status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { hasSucceeded, isActionRunning, isFrozen, isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import { Blocked, hasSucceeded, isActionRunning, isFrozen, isSyncRequested, rolloutStatus } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
-import { findPinnedRender, isRollbackTarget, type PendingRollout } from "../desired/desired_state.ts";
-import { overridesDigest, settingsDigest } from "../desired/plan_apply.ts";
+import {
+  findPinnedRender,
+  isRollbackTarget,
+  overridesDigest,
+  type PendingRollout,
+  settingsDigest,
+} from "../desired/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { isNamedBy } from "../render/source.ts";
 

@@ -6,14 +6,14 @@
 import { checkPromotion } from "./promotion.ts";
 import { checkFreeze, checkFrozenUninstall } from "./freeze.ts";
 import type { GateContext, Uses } from "../context.ts";
-import type { Blocked } from "../common/blocked.ts";
+import type { Blocked } from "../common/mod.ts";
 import { checkHubObjects } from "./hub_objects.ts";
 import { checkGrantedObjects } from "./granted_objects.ts";
 import { checkClusterPause, checkPause, checkPin } from "./pause.ts";
 import { checkOrderIsPossible, checkPredecessors } from "./predecessors.ts";
 import { checkApproval } from "./manual_sync.ts";
-import { checkLeavingOwners } from "./leaving_owner.ts";
-import type { PendingRollout } from "../desired/desired_state.ts";
+import { checkLeavingOwners, checkWaitingSuccessors } from "./leaving_owner.ts";
+import type { PendingRollout } from "../desired/mod.ts";
 import { checkDependents, checkHigherWaves } from "./deletion_order.ts";
 
 /** Returns `Blocked` if the Release must not act on the subject. */
@@ -51,6 +51,7 @@ export const DELETION_GATES = {
   Freeze: checkFrozenUninstall,
   HigherWaves: checkHigherWaves,
   Dependents: checkDependents,
+  Successor: checkWaitingSuccessors,
 } satisfies Record<string, Gate<unknown>>;
 
 /** Yields the holds in order. A gate is checked only when the next hold is requested. */

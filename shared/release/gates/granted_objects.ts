@@ -4,9 +4,9 @@ import { findSkip, resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isPrerequisite } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import { formatObjectRef } from "../../status/inventory/mod.ts";
-import { findCustomKinds, findResource } from "../desired/items.ts";
+import { findCustomKinds, findResource } from "../desired/mod.ts";
 
 /** Checks objects and hooks. A chart's `crds/` is exempt, because a CRD that already exists is not written. */
 export async function checkGrantedObjects(

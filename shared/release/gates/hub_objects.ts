@@ -4,7 +4,7 @@ import { equalJson } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isHook, isPrerequisite } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import { formatObjectRef } from "../../status/inventory/mod.ts";
 
 /**

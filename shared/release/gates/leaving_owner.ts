@@ -1,43 +1,85 @@
-/** Holds an installation back while its objects belong to a Release that its ReleaseSet is going to delete. @module */
-import { clusterKey } from "../../api/mod.ts";
-import { selectsCluster } from "../../api/releaseset/mod.ts";
-import { isContainerKind } from "../../cluster/deletion/mod.ts";
-import { keyOf } from "../../kube/client/mod.ts";
-import { findCondition } from "../../kube/controller/mod.ts";
-import { entryKey, formatObjectRef } from "../../status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { FAST_POLL_MS } from "../common/requeue.ts";
-import type { Uses } from "../context.ts";
-import type { PendingRollout } from "../desired/desired_state.ts";
+/** Holds a Release back while objects move between it and a ReleaseSet that is not ready for that. @module */
+import { entryKey, managedEntries } from "../../status/inventory/mod.ts";
+import type { GateContext } from "../context.ts";
+import type { PendingRollout } from "../desired/mod.ts";
+import { Blocked, FAST_POLL_MS } from "../common/mod.ts";
 import { createManifestFinder } from "../../hub/mod.ts";
+import { isContainerKind } from "../../cluster/deletion/mod.ts";
+import { selectManagedObjects } from "../../render/pipeline/mod.ts";
+import { formatObjectRef } from "../../base/format/mod.ts";
+import { keyOf } from "../../kube/client/mod.ts";
+import { clusterKey, type Release, type ReleaseSet } from "../../api/mod.ts";
+import { selectsCluster } from "../../api/releaseset/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+import { loadSetPreview } from "../changes/handover.ts";
 
-/**
- * The deletion hands the objects over. A rollout that started earlier would fail with an ownership conflict, or time out
- * during the set's `deletionDelay`.
- */
-export function checkLeavingOwners(
-  { release, status, peers, clusters }: Uses<"release" | "status" | "peers" | "clusters">,
-  { plan, objects }: PendingRollout,
-): Blocked | undefined {
-  if (plan.rollout !== "Start" || status.renderRef !== undefined) return undefined;
-  for (const { release: owner, entries } of peers.list(release)) {
-    const set = peers.sets?.findSet(owner);
-    if (set?.spec.onUnmatch !== "Delete") continue;
+/** A rollout that started earlier would fail with an ownership conflict, or time out while the set waits. */
+export async function checkLeavingOwners(
+  ctx: GateContext,
+  { plan, objects, rendered }: PendingRollout,
+): Promise<Blocked | undefined> {
+  const { release, status, peers, peers: { sets }, clusters } = ctx;
+  if (plan.rollout !== "Start" || !sets) return undefined;
+  const find = createManifestFinder(objects.filter((object) => !isContainerKind(object)), release);
+  const applied = managedEntries(ctx.inventory()).filter((entry) => !entry.stale && find(entryKey(entry)));
+  if (applied.length >= selectManagedObjects(objects).filter((object) => !isContainerKind(object)).length) {
+    return undefined;
+  }
+  for (const { release: owner, entries, isHeld } of peers.list(release)) {
+    const set = sets.findSet(owner);
+    const key = set && set !== sets.findSet(release) && entries().map(entryKey).find(find);
+    if (!key) continue;
+    const conflict = `${formatObjectRef(key)} belongs to Release ${keyOf(owner)}, which`;
     // The status of the set may not show yet that the cluster has left.
     const cluster = clusters.get(clusterKey(owner));
-    if (!cluster || selectsCluster(set.spec.clusters, cluster)) continue;
-    const find = createManifestFinder(objects.filter((object) => !isContainerKind(object)), release);
-    const item = entries().map(entryKey).find(find);
-    if (!item) continue;
-    const { name } = set.metadata;
-    const end = set.spec.suspend
-      ? `"convoy unpause releaseset/${name}"`
-      : findCondition(set.status?.conditions, "DeletionBlocked")?.status === "True"
-      ? `"convoy approve ${name} --deletion"`
-      : "its spec.deletionDelay";
-    const message = `${formatObjectRef(item)} belongs to Release ${keyOf(owner)}, which hands it over when ` +
-      `ReleaseSet ${name} deletes that Release, after ${end}`;
-    return new Blocked("WaitingForDependency", message, FAST_POLL_MS);
+    if (cluster && !selectsCluster(set.spec.clusters, cluster)) {
+      if (set.spec.onUnmatch !== "Delete" || status.renderRef !== undefined) continue;
+      const message = `${conflict} hands it over when ReleaseSet ${set.metadata.name} deletes that Release, after ${
+        describeEnd(set)
+      }`;
+      return new Blocked("WaitingForDependency", message, FAST_POLL_MS);
+    }
+    if (rendered.digest === undefined || !peers.sourceOverlap(release, owner)) continue;
+    if (!isHeld && !await sets.describeBehind(owner, release)) continue;
+    const message = `${conflict} cannot hand it over until ReleaseSet ${set.metadata.name} has updated that Release`;
+    return new Blocked("WaitingForPromotion", message, FAST_POLL_MS);
   }
-  return undefined;
+}
+
+function describeEnd({ metadata: { name }, spec, status }: ReleaseSet): string {
+  if (spec.suspend) return `"convoy unpause releaseset/${name}"`;
+  const needsApproval = findCondition(status?.conditions, "DeletionBlocked")?.status === "True";
+  return needsApproval ? `"convoy approve ${name} --deletion"` : "its spec.deletionDelay";
+}
+
+/** Keeps an uninstall from deleting what a set is going to take over once its step reaches the cluster. */
+export async function checkWaitingSuccessors(
+  { release, peers, peers: { sets }, client, inventory }: GateContext,
+): Promise<Blocked | undefined> {
+  if (release.spec.pruneHandover !== "Wait" || !sets) return undefined;
+  const isOther = (set: ReleaseSet): boolean => set !== sets.findSet(release) && !set.spec.items?.pullRequests;
+  const future = await sets.listFutureReleases(release, peers.listAll(release), isOther);
+  const candidates = [
+    ...future.map(({ set, name = "" }) => ({ set, member: name })),
+    ...peers.list(release).map(({ release: member }) => ({ set: sets.findSet(member), member })),
+  ];
+  for (const { set, member } of candidates) {
+    if (!set || !isOther(set)) continue;
+    const preview = await loadSetPreview(client, set, member);
+    const objects = preview?.objects.filter((object) => !isContainerKind(object)) ?? [];
+    const find = createManifestFinder(objects, preview?.release ?? release);
+    // Without a preview, the spec still shows a Release that continues the application.
+    const { spec } = !preview && future.find(({ name }) => name === member) || {};
+    const isCopy = spec && isSameApplication(release, spec);
+    if (!isCopy && !managedEntries(inventory()).map(entryKey).some(find)) continue;
+    const message = `ReleaseSet ${set.metadata.name} is going to take over objects of this Release. Let it continue, ` +
+      "or set spec.pruneHandover: None to uninstall the application, which can destroy its data";
+    return new Blocked("Deleting", message, FAST_POLL_MS);
+  }
+}
+
+function isSameApplication({ spec }: Release, other: Release["spec"]): boolean {
+  const identify = ({ source: { git, chart, oci }, render }: Release["spec"]): string =>
+    [git?.path, chart?.name, oci?.repository, render?.targetNamespace].join();
+  return identify(spec) === identify(other);
 }

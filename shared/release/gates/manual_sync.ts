@@ -1,10 +1,10 @@
 /** Holds back a new Render until a sync request approves it. @module */
 import { activeRender, findNewApproval, getRestoreState, isRenderName, type ReleaseStatus } from "../../api/mod.ts";
 import { describeImages, findChangedImages, haveSameRevisions, type Revisions } from "../../api/state/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import { isNamedBy } from "../render/source.ts";
-import type { PendingRollout } from "../desired/desired_state.ts";
+import type { PendingRollout } from "../desired/mod.ts";
 
 /**
  * Returns `Blocked` for a Render of the source that no sync has approved. A pinned Render needs no approval, because a

@@ -1,8 +1,8 @@
 /** Holds a Release back at a user's request. @module */
 import type { Uses } from "../context.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import { clusterKey, isHubOnly } from "../../api/mod.ts";
-import type { PendingRollout } from "../desired/desired_state.ts";
+import type { PendingRollout } from "../desired/mod.ts";
 import { activePin } from "../../api/state/mod.ts";
 
 export function checkPause({ release, status }: Uses<"release" | "status">): Blocked | undefined {

@@ -1,17 +1,13 @@
 /** Holds a rollout back until its lower cluster waves and its dependencies are ready. @module */
-import { GROUP, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
+import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
 import { activePin, describeNotReady, readReleaseState } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ignoreNotFound, keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { managedEntries } from "../../status/inventory/mod.ts";
 import { getRelease } from "../../hub/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked, dependencyKeys, FAST_POLL_MS, releasesOfTenant, toObjectKey } from "../common/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
-import { dependencyKeys, releasesOfTenant } from "../common/indexes.ts";
-import { toObjectKey } from "../common/object_key.ts";
-import { FAST_POLL_MS } from "../common/requeue.ts";
-import { isRollbackTarget, type PendingRollout, type SettledState } from "../desired/desired_state.ts";
+import { isRollbackTarget, type PendingRollout, type SettledState } from "../desired/mod.ts";
 import { relatedReleases } from "../peers/foreign_releases.ts";
 import { checkLowerWaves, type DescribeUnready, listLowerWaves } from "./cluster_wave.ts";
 import { checkCycle, checkDependencies, listHealthDependencies } from "./dependencies.ts";
@@ -91,9 +87,7 @@ async function awaitsPrune(ctx: GateContext, child: Release): Promise<boolean> {
   // A shard caches only its own inventories.
   const inventory = inventories.get(keyOf(parent)) ?? (shard &&
     await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, toObjectKey(parent.metadata), { signal })));
-  return managedEntries(inventory).some((entry) =>
-    entry.stale && entry.group === GROUP && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(child)
-  );
+  return ctx.peers.awaitsPrune(child, inventory);
 }
 
 /**

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { GROUP } from "../../api/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL } from "../../cluster/target/mod.ts";
 import { checkPredecessors } from "./predecessors.ts";
+import { PeerReleases } from "../peers/peers.ts";
 
 /** Checks a rollout in wave 1, whose sibling in wave 0 waits and was removed from the Render of their parent. */
 async function checkAfterRemoval(parentSpec: { prune: boolean }): Promise<string | undefined> {
@@ -19,7 +20,7 @@ async function checkAfterRemoval(parentSpec: { prune: boolean }): Promise<string
   const ctx = {
     release,
     status: {},
-    peers: {},
+    peers: new PeerReleases({} as never),
     releases: { get: () => parent, byIndex: () => [removed, release] },
     inventories: { get: () => ({ inventory }) },
   };

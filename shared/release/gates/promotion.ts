@@ -1,8 +1,8 @@
 /** Holds back a revision for which a gate of the Release's ReleaseSet has closed since the set wrote the spec. @module */
 import { findSetHold } from "../../api/state/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
-import type { PendingRollout } from "../desired/desired_state.ts";
+import type { PendingRollout } from "../desired/mod.ts";
 
 /** A running rollout continues, and so does one of a Render that the Release is pinned to or rolls back to. */
 export function checkPromotion(

@@ -9,8 +9,7 @@ import {
   keyOf,
 } from "../../kube/client/mod.ts";
 import type { RoleContext, Shard } from "../../role/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { addIndexes, dependencyKeys } from "../common/indexes.ts";
+import { addIndexes, Blocked, dependencyKeys } from "../common/mod.ts";
 
 const WITH_DEPENDENCIES = "release-with-dependencies";
 /** Changes within this time start and stop watches together. */

@@ -33,8 +33,7 @@ import { type Informer, keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { WriteThroughCache } from "../../status/release/mod.ts";
-import { releasesOfTenant } from "../common/indexes.ts";
-import { isDeletedOrRetired } from "../common/queries.ts";
+import { isDeletedOrRetired, releasesOfTenant } from "../common/mod.ts";
 import {
   activePin,
   type AppliedReason,
@@ -72,7 +71,8 @@ export interface Peer {
   lastRendered: RenderedRevision | undefined;
   /** Returns the inventory entries of the peer's active Render, without stale ones. */
   entries(): ManagedEntry[];
-  /** In a plan, its objects after the merge, if it is not going to roll them out by itself. */
+  /** In a plan, whether it is not going to roll the change out by itself. `plannedEntries` are then its later objects. */
+  isHeld?: boolean | undefined;
   plannedEntries?: ManagedEntry[];
 }
 
@@ -143,6 +143,17 @@ export class PeerReleases {
     const { digest, revision = "" } = status?.source ?? {};
     return applied?.status === "True" && isCurrent(applied, release) &&
       isSameRevision({ digest, revision }, artifact);
+  }
+
+  /** Whether the Release's parent no longer renders it. It then reads no further revision. */
+  awaitsPrune(
+    child: Release,
+    ofParent: ReleaseInventory | undefined = this.deps.inventories.get(getOwner(child)?.release ?? ""),
+  ): boolean {
+    return findCondition(child.status?.conditions, "Applied")?.reason === "WaitingForDependency" &&
+      managedEntries(ofParent).some((entry) =>
+        entry.stale && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(child)
+      );
   }
 
   /** Whether the controller has not yet tried to render the newest revision of the Release's source. */

@@ -31,8 +31,7 @@ import { findCondition } from "../../kube/controller/mod.ts";
 import { getSourceArtifact } from "../../hub/source_use/mod.ts";
 import { unlessForbidden } from "../../cluster/deletion/mod.ts";
 import { mapLimit, silentLogger } from "../../base/runtime/mod.ts";
-import { toObjectKey } from "../common/object_key.ts";
-import { addIndexes } from "../common/indexes.ts";
+import { addIndexes, toObjectKey } from "../common/mod.ts";
 import { SetOrder } from "../../releaseset/order/mod.ts";
 import { WriteThroughCache } from "../../status/release/mod.ts";
 

@@ -12,7 +12,7 @@ import type { Uses } from "../context.ts";
 import { locateEntry } from "../changes/live.ts";
 import type { StoredPeers } from "../peers/stored_peers.ts";
 import type { ArtifactStore } from "../../render/artifact/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 
 /** What a Plan knows about the rest of its change. With it, creations and deletions also get a full dry run. */
 export interface PlanScope {

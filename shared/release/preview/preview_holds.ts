@@ -1,11 +1,9 @@
 /** Asks the controller's gates what a rollout or an uninstall would wait for. @module */
 import { type Mode, readFreeze, type Revisions, selectMode } from "../../api/state/mod.ts";
 import type { GateContext, Uses } from "../context.ts";
-import { Blocked } from "../common/blocked.ts";
-import type { PendingRollout } from "../desired/desired_state.ts";
-import { planApply } from "../desired/plan_apply.ts";
+import { Blocked, isOrphaned } from "../common/mod.ts";
+import { type PendingRollout, planApply } from "../desired/mod.ts";
 import { DELETION_GATES, evaluateGates, RETIREMENT_GATES, ROLLOUT_GATES } from "../gates/gates.ts";
-import { isOrphaned } from "../common/queries.ts";
 import { clusterKey, isHubOnly, type Release, SYNC_REQUESTED_AT } from "../../api/mod.ts";
 import { bindFreeze } from "../gates/freeze.ts";
 import { bindApproval } from "../gates/manual_sync.ts";

@@ -1,7 +1,7 @@
 /** Asks for every step of a prune or an uninstall at once, where the controller asks for one at a time. @module */
 import { type ChangeSet, decideUninstall, describeWaits, explainKept, selectEntries } from "../changes/change_set.ts";
 import { type ObjectPreview, type ObjectsInput, orUnknown, previewDeletion, unlessBlocked } from "./object_preview.ts";
-import type { DesiredState } from "../desired/desired_state.ts";
+import type { ApplyItem, DesiredState } from "../desired/mod.ts";
 import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { NO_ARTIFACTS, readSurroundings } from "../peers/stored_peers.ts";
 import { activePin } from "../../api/state/mod.ts";
@@ -10,7 +10,7 @@ import { previewRemoval, type RemoveContext, type RemoveOptions } from "../chang
 import { createManifestFinder, loadLastManifests } from "../../hub/mod.ts";
 import { getGroupVersionKind } from "../../render/pipeline/mod.ts";
 import type { RenderHook } from "../diff/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import type { Denial } from "../../cluster/deletion/mod.ts";
 import type { Uses } from "../context.ts";
 import { findClaims } from "../changes/handover.ts";
@@ -18,7 +18,6 @@ import { keyOf } from "../../kube/client/mod.ts";
 import { previewNamespaceRemoval } from "../changes/namespace.ts";
 import { findSkipReason, isRetired, selectDeleteHooks } from "../changes/delete_hooks.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
-import type { ApplyItem } from "../desired/items.ts";
 import { goesToHub } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";

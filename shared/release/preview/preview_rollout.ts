@@ -39,10 +39,8 @@ import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../stat
 import { createManifestFinder } from "../../hub/mod.ts";
 import { previewCrd } from "../changes/crds.ts";
 import { findExpiredJobs, hasTtl } from "../changes/finished_jobs.ts";
-import { isUnchecked } from "../common/queries.ts";
-import { type ApplyItem, findCustomKinds, resolveItems } from "../desired/items.ts";
-import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
-import { applyOverrides } from "../desired/desired_state.ts";
+import { isUnchecked } from "../common/mod.ts";
+import { type ApplyItem, applyOverrides, findCustomKinds, findLegacySyncHooks, resolveItems } from "../desired/mod.ts";
 import { findUntracked } from "../changes/untracked.ts";
 import { findUnchangedManifests } from "../changes/unchanged_manifests.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";

@@ -24,7 +24,7 @@ import {
   RenderError,
   type SourceFiles,
 } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import { digestDependencies, findDependencies, type FoundDependencies, sourceKey } from "../../hub/source_use/mod.ts";
 import { type AddedChart, describeApplied, type Source, sourceFailed } from "./source.ts";
 

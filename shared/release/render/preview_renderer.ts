@@ -5,11 +5,10 @@ import type { ReleaseContent } from "../../api/releaseset/mod.ts";
 import { keyOf, type KubeClient, StatusError } from "../../kube/client/mod.ts";
 import { type Rendered, Renderer } from "./renderer.ts";
 import { QUOTA_CAUSE, type RoleContext } from "../../role/mod.ts";
-import { getReleaseInformers, type ReleaseInformers } from "../common/informers.ts";
+import { Blocked, catchTargetErrors, getReleaseInformers, type ReleaseInformers } from "../common/mod.ts";
 import { MissingDependencyCache } from "../../render/pipeline/mod.ts";
 import { SopsProgram } from "../../render/sops/mod.ts";
 import { getReleaseTarget } from "../../cluster/target/mod.ts";
-import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { loadSource } from "./render_release.ts";
 import { ArtifactPendingError } from "../../render/artifact/mod.ts";
 

@@ -6,8 +6,7 @@ import { type Clock, limitEntries } from "../../base/runtime/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
 import { type Capabilities, RenderError } from "../../render/pipeline/mod.ts";
-import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { FAST_POLL_MS, POLL_MS } from "../common/requeue.ts";
+import { Blocked, catchTargetErrors, FAST_POLL_MS, POLL_MS } from "../common/mod.ts";
 import {
   type ReferencedValues,
   type ReferenceWatches,

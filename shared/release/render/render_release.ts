@@ -24,7 +24,7 @@ import {
   selectManagedObjects,
   type SourceFiles,
 } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import { addCharts, resolveDependencies } from "./charts.ts";
 import { addContentDigest, type ArtifactContext, currentArtifact, type FoundSource, type Source } from "./source.ts";
 import { requireGrant } from "../../cluster/target/mod.ts";

@@ -33,8 +33,7 @@ import {
   withHiddenSpans,
 } from "../../render/pipeline/mod.ts";
 import type { DecryptionKeys, SopsProgram } from "../../render/sops/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { POLL_MS } from "../common/requeue.ts";
+import { Blocked, POLL_MS } from "../common/mod.ts";
 import { checkEmptyRender, prepareJob, type RenderOptions, renderRelease } from "./render_release.ts";
 import type { ReferenceWatches } from "../../render/inputs/mod.ts";
 import { RenderInputLoader, type RenderInputs } from "./render_inputs.ts";

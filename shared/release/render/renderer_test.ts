@@ -8,7 +8,7 @@ import type { Target } from "../../cluster/target/mod.ts";
 import { createKubeClient, failure, type InformerHandler, type Unstructured } from "../../kube/client/mod.ts";
 import type { ArtifactStore } from "../../render/artifact/mod.ts";
 import { getRender, putRender } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../common/mod.ts";
 import { type Rendered, Renderer } from "./renderer.ts";
 
 const configMap = (data: string) => `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {${data}}\n`;

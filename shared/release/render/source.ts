@@ -34,11 +34,9 @@ import {
   type FetchedRemote,
   type InputStore,
 } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { POLL_MS } from "../common/requeue.ts";
+import { Blocked, checkGrants, POLL_MS, type TargetDeps } from "../common/mod.ts";
 import type { SourceDeps } from "../../hub/source_use/mod.ts";
 import { requireGrant } from "../../cluster/target/mod.ts";
-import { checkGrants, type TargetDeps } from "../common/access.ts";
 
 /** A fetched chart dependency and the path at which `helm dependency build` would store it. */
 export interface AddedChart {

@@ -50,6 +50,7 @@ function ownedFields(drift: Drift): Drift {
     ...(drift.fields === undefined || drift.fields.length === 0 ? {} : { fields: drift.fields }),
     ...(drift.changedBy?.length ? { changedBy: drift.changedBy } : {}),
     ...(drift.added?.length ? { added: drift.added } : {}),
+    ...(drift.template ? { template: drift.template } : {}),
     ...(drift.estimated ? { estimated: true } : {}),
     ...(drift.verifiedSettings ? { verifiedSettings: drift.verifiedSettings } : {}),
     ...(drift.checkedRenderRef === undefined ? {} : { checkedRenderRef: drift.checkedRenderRef }),

@@ -86,14 +86,14 @@ Deno.test("an updated object costs one request, and an unchanged one none", coun
   await using s = await Scenario.start(true);
   await t.step("install", async () => {
     const requests = await s.commit({ ...maps({ a: "1", b: "1" }), web: deployment("web") });
-    assert.deepEqual(requests, ["list pods", "list pods", "patch a", "patch apps", "patch b", "patch web"]);
+    assert.deepEqual(requests, [...Array(4).fill("list pods"), "patch a", "patch apps", "patch b", "patch web"]);
   });
   await t.step("a commit that changes one object", async () => {
     assert.deepEqual(await s.commit(maps({ a: "2" })), ["patch a"]);
   });
   await t.step("a commit that changes all objects", async () => {
     const changed = { ...maps({ a: "3", b: "3" }), web: deployment("web", { image: "img:2" }) };
-    assert.deepEqual(await s.commit(changed), ["list pods", "list pods", "patch a", "patch b", "patch web"]);
+    assert.deepEqual(await s.commit(changed), [...Array(4).fill("list pods"), "patch a", "patch b", "patch web"]);
   });
   await t.step("an unchanged object that has drifted", async () => {
     await s.measure(() => s.edit("b"));

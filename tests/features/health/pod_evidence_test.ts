@@ -331,14 +331,31 @@ testFleet("a variable that was added by hand earlier does not stop a rollout", a
   assert.equal(await readResults(fleet), "Succeeded Succeeded");
 });
 
-testFleet("a success is revoked if the drift loop reports a repair after the health loop", app("1"), async (fleet) => {
+const WITH_OLD = { ...app("1"), "web/old.yaml": versioned("old", "1") };
+
+testFleet(
+  "a repair that the drift loop reports late neither finishes a rollout nor prunes",
+  WITH_OLD,
+  async (fleet) => {
+    await installRelease(fleet);
+    await fleet.commit({ ...app("2-start-999s"), "web/old.yaml": undefined });
+    await fleet.run(10);
+    const { faults } = (fleet.platform.clusters["c1"] as TargetCluster & { sim: SimCluster }).sim;
+    await patchCanary(fleet, { template: { spec: { containers: [{ name: "app", image: "img:1" }] } } });
+    faults.set({ refuse: [{ verb: "patch", resource: "deployments", code: 500 }] });
+    for (let second = 0; second < 90; second++) {
+      if (second === 45) faults.set({});
+      await fleet.run(1);
+      assert.deepEqual([await readResults(fleet), await fleet.read("old")], ["Succeeded Progressing", "1 -"]);
+    }
+  },
+);
+
+testFleet("a Pod template that is edited after its rollout does not hold a dependent", app("1"), async (fleet) => {
   await installRelease(fleet);
-  await fleet.commit(app("2-start-999s"));
+  await patchCanary(fleet, { template: { spec: { containers: [{ name: "app", image: "img:9" }] } } });
+  await fleet.commit({ "shop/shop.yaml": versioned("shop", "1") });
   await fleet.run(10);
-  const { faults } = (fleet.platform.clusters["c1"] as TargetCluster & { sim: SimCluster }).sim;
-  await patchCanary(fleet, { template: { spec: { containers: [{ name: "app", image: "img:1" }] } } });
-  faults.set({ refuse: [{ verb: "patch", resource: "deployments", code: 500 }] });
-  await fleet.until(() => readResults(fleet), /^Succeeded Succeeded$/);
-  faults.set({});
-  await fleet.until(() => readResults(fleet), /^Succeeded (Failed|Progressing)$/);
+  await fleet.applyRelease("shop", "c1", { ...inGit("shop"), dependsOn: [{ name: "web" }] });
+  await fleet.expect({ shop: "1 -" });
 });

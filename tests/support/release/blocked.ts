@@ -1,6 +1,6 @@
 /** Assertions on the results of reconcile steps. @module */
 import assert from "node:assert/strict";
-import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/mod.ts";
 
 /** Asserts that the step was blocked with this reason and message. */
 export function assertBlocked(result: unknown, reason: string, message: RegExp): Blocked {

@@ -10,9 +10,9 @@ import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from ".
 import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
 import { checkPruneLimit, decidePrune, findPruneObstacle } from "../../../../shared/release/changes/prune.ts";
 import { formatList } from "../../../../shared/base/format/mod.ts";
-import { POLL_MS, requeueDelay } from "../../../../shared/release/common/requeue.ts";
+import { type Blocked, POLL_MS, requeueDelay } from "../../../../shared/release/common/mod.ts";
 import type { Uses } from "../../context.ts";
-import type { ApplyItem } from "../../../../shared/release/desired/items.ts";
+import type { ApplyItem } from "../../../../shared/release/desired/mod.ts";
 import { loadLastManifests } from "../../../../shared/hub/mod.ts";
 import type { PruneContext, StaleObjects } from "../prune.ts";
 import { locateEntry } from "../../../../shared/release/changes/live.ts";
@@ -22,7 +22,6 @@ import { findQuotaBlockers } from "./quota.ts";
 import { findValueHolders } from "../../../../shared/release/changes/rejections.ts";
 import { findWorkloadBlockers, isWorkload } from "./workloads.ts";
 import type { PruneResult } from "../../caches/prune_cache.ts";
-import type { Blocked } from "../../../../shared/release/common/blocked.ts";
 import { explainKept, selectEntries } from "../../../../shared/release/changes/change_set.ts";
 
 /** Quotas and admission webhooks notice a deletion with a delay. This many retries take about 15 seconds. */

@@ -7,9 +7,9 @@ import { keyOf, StatusError, type Unstructured } from "../../../kube/client/mod.
 import { entryId, type EntryKey, managedEntries } from "../../../status/inventory/mod.ts";
 import { getRelease } from "../../../hub/mod.ts";
 import type { HubChange } from "../../../releaseset/resolve/mod.ts";
-import { DELETION_POLICY_ANNOTATION } from "../../common/queries.ts";
+import { DELETION_POLICY_ANNOTATION } from "../../common/mod.ts";
 import type { Uses } from "../../context.ts";
-import type { ApplyItem } from "../../desired/items.ts";
+import type { ApplyItem } from "../../desired/mod.ts";
 import { GUARD_FIELDS } from "./guards.ts";
 
 export type ChangeContext =

@@ -60,11 +60,13 @@ function decideReplacements(
   for (const [name, variants] of Map.groupBy(open, ({ name }) => name)) {
     const entries = images.filter((image) => getReplacedName(image) === name);
     if (entries.length === 0) continue;
+    // Entries that have selected the same image leave no choice.
+    const isSingle = new Set(entries.map(({ tag, digest }) => tag + digest)).size === 1;
     const free = new Set(entries);
     for (const reference of variants) {
       // The tag that a single entry replaces may be a placeholder.
-      const [entry, other] = entries.length === 1
-        ? entries
+      const [entry, other] = isSingle && (entries.length === 1 || variants.length === 1)
+        ? [entries[0]]
         : entries.filter((one) => allowsTag(policies.find(({ name }) => name === one.name), reference));
       if (!entry || other || !free.delete(entry)) throw createAmbiguityError(variants, entries);
       replacements.set(getVariant(reference), entry);

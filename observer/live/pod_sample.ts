@@ -1,7 +1,7 @@
 /** Reduces a Pod to what shows whether it stays up. @module */
-import { getField, getItems, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
-import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { matchCondition } from "../../../shared/cluster/health/mod.ts";
+import { getField, getItems, getNumber, getString } from "../../shared/base/json_fields/mod.ts";
+import type { JsonObject } from "../../shared/base/json/mod.ts";
+import { matchCondition } from "../../shared/cluster/health/mod.ts";
 
 /** The reasons with which a kubelet reports containers that it lost, as in a reboot of its node. */
 const LOST_CONTAINER = ["Unknown", "ContainerStatusUnknown"];

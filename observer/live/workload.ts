@@ -1,10 +1,10 @@
 /** Reads which Pods a workload wants, and lists the ones that it has. @module */
 import { hash } from "node:crypto";
-import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { getField, getItems, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
-import { formatSelector, PODS } from "../../../shared/cluster/health/mod.ts";
-import type { KubeClient, KubeList, Unstructured } from "../../../shared/kube/client/mod.ts";
-import { type PodSample, samplePod } from "./sample.ts";
+import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
+import { getField, getItems, getNumber, getString } from "../../shared/base/json_fields/mod.ts";
+import { formatSelector, PODS } from "../../shared/cluster/health/mod.ts";
+import type { KubeClient, KubeList, Unstructured } from "../../shared/kube/client/mod.ts";
+import { type PodSample, samplePod } from "./pod_sample.ts";
 
 const PAGE_SIZE = 500;
 const RESTART_ANNOTATIONS = ["kubectl.kubernetes.io/restartedAt", "convoy.kumodo.io/restart"];
