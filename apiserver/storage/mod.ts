@@ -1,12 +1,6 @@
 /** The storage backends of the API server. @module */
 export * from "./contract.ts";
-export {
-  DecryptionFailed,
-  EncryptionCodec,
-  type EncryptionFile,
-  loadEncryptionFile,
-  watchEncryptionFile,
-} from "./encryption.ts";
+export * from "./encryption.ts";
 export {
   type EncryptionKey,
   type EncryptionRule,
@@ -22,13 +16,7 @@ export {
   type MigrationSource,
   type MigrationTarget,
 } from "./migrate.ts";
-export {
-  type Closable,
-  createSqliteTarget,
-  openEtcdSource,
-  openEtcdTarget,
-  openSqliteSource,
-} from "./migrate_backends.ts";
+export * from "./migrate_backends.ts";
 export { MemoryStorage } from "./memory.ts";
 export { checkEtcd } from "./etcd_check.ts";
 export { scan } from "./scan.ts";

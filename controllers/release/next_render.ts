@@ -1,4 +1,4 @@
-/** Stores the Render that a suspended, pinned or waiting Release would apply, for `status.next`. @module */
+/** Stores the Render that a held Release would apply, for `status.next`, and deletes expired Renders. @module */
 import { activeRender, type ReleaseStatus } from "../../shared/api/mod.ts";
 import { activePin, pickRevisions, reasonHas } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
@@ -10,8 +10,10 @@ import { type CandidateContext, preferredCandidate, sourceCandidate } from "./de
 import { handOverEarly } from "./prune/handover.ts";
 import type { Rendered } from "../../shared/release/render/renderer.ts";
 import type { Outcome } from "./status/outcome.ts";
-import { deleteUnreferenced, storeRender } from "./retention.ts";
+import { deleteExpiredRenders, deleteUnreferenced, storeRender } from "./retention.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
+import { reconcileSetPreview } from "./set_preview.ts";
+import { hasChildren } from "./status/compute.ts";
 
 export type NextContext = CandidateContext & Uses<"client" | "inventory" | "writer" | "events" | "signal">;
 
@@ -122,4 +124,23 @@ function loadCandidate(ctx: NextContext, select: typeof sourceCandidate): Promis
     const candidate = await select(ctx, false);
     return candidate instanceof Blocked ? candidate : await candidate.load();
   });
+}
+
+/**
+ * Updates the stored Renders, and writes the status again if that changes one of its references to them.
+ * @param ctx its `status` must be the result of `computeStatus`
+ */
+export async function retainRenders(
+  ctx: NextContext & Uses<"statusWriter" | "previews" | "setRevisions">,
+  blocked: Blocked | undefined,
+): Promise<void> {
+  const { release, status, statusWriter } = ctx;
+  if (release.metadata.deletionTimestamp) return;
+  const { next, sourceRender } = { ...status, ...await reconcileNextRender(ctx, blocked) };
+  const renders = await deleteExpiredRenders({ ...ctx, status: { ...status, next } });
+  const setPreview = await reconcileSetPreview({ ...ctx, status: { ...status, next, renders } });
+  const recorded = hasChildren(release, ctx.inventory()) ? sourceRender : status.sourceRender;
+  const isSame = next === status.next && renders === status.renders && setPreview === status.setPreview &&
+    equalJson(recorded ?? null, status.sourceRender ?? null);
+  if (!isSame) await statusWriter.write({ ...status, next, renders, setPreview, sourceRender: recorded });
 }

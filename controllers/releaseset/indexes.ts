@@ -1,8 +1,11 @@
 /** Informer indexes of the ReleaseSet controller, and lookups that use them. @module */
 import {
   type Cluster,
+  clusterKey,
+  getClusterAccess,
   getItemsRepository,
   type GitRepository,
+  type GrantLister,
   listSourceUses,
   type Release,
   type ReleaseSet,
@@ -10,6 +13,7 @@ import {
 } from "../../shared/api/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { owningSetKey, setLabel, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
+import { mayUseCluster } from "../../shared/releaseset/resolve/mod.ts";
 
 const BY_SET = "release-by-set";
 const BY_REPOSITORY = "release-by-git-repository";
@@ -85,4 +89,19 @@ export function listInNamespace<T extends KubeObject>(informer: Informer<T>, nam
 export function findOwningSets(sets: Informer<ReleaseSet>, release: Release): ReleaseSet[] {
   const key = owningSetKey(release);
   return key === undefined ? [] : sets.byIndex(BY_LABEL, key);
+}
+
+interface GrantedDeps {
+  clusters: Informer<Cluster>;
+  listGrants: GrantLister;
+}
+
+export function listUsableClusters({ clusters, listGrants }: GrantedDeps, set: ReleaseSet): Cluster[] {
+  return listInNamespace(clusters, set.spec.clusters.namespace ?? set.metadata.namespace ?? "")
+    .filter((cluster) => mayUseCluster(listGrants, set, cluster));
+}
+
+/** Returns why one of the set's Releases may not use its Cluster, or undefined if it may. */
+export function checkClusterGrant({ clusters, listGrants }: GrantedDeps, release: Release): string | undefined {
+  return getClusterAccess(listGrants, release, clusters.get(clusterKey(release))).denied;
 }

@@ -2,8 +2,7 @@
 import type { Cluster, ReleaseSet } from "../../shared/api/mod.ts";
 import { selectsCluster } from "../../shared/api/releaseset/mod.ts";
 import type { SetDeps } from "./deps.ts";
-import { listUsableClusters } from "./granted.ts";
-import { listMembers } from "./indexes.ts";
+import { listMembers, listUsableClusters } from "./indexes.ts";
 import { InstallPreviews } from "./install_previews.ts";
 import { SoakTimer } from "../../shared/releaseset/steps/mod.ts";
 import { DelayTimer } from "./removal/delay_timer.ts";

@@ -1,6 +1,6 @@
 /** Adds what the Pods show to the health results of workloads. @module */
-import { durationMs, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
-import { keepsPodsRunning } from "../../shared/api/state/mod.ts";
+import { durationMs, type InventoryEntry, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
+import { isSound, keepsPodsRunning, omitBuiltInRule } from "../../shared/api/state/mod.ts";
 import { type Clock, forEachLimit, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { assess, type CompiledHealthRules, isIgnored } from "../../shared/cluster/health/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
@@ -116,4 +116,18 @@ function describeWorkload(ctx: PodContext, result: EntryResult, object: LiveObje
         return { error: `its Pods cannot be read; ${advice}`, isDenied };
       }),
   };
+}
+
+/** Returns the entry's new `recovery`. Its cause is a stored text, which is already redacted. */
+export function findRecovery(release: Release, result: EntryResult, now: number): InventoryEntry["recovery"] {
+  const { entry, state, pods } = result;
+  if (!getSetKey(release) || result.assessedRenderRef !== entry.assessedRenderRef) return undefined;
+  // The end of a rollout starts the soak period anyway.
+  if (release.status?.history?.at(-1)?.result !== "Succeeded") return entry.recovery;
+  const time = rfc3339(now);
+  if (pods && entry.pods && pods.template !== entry.pods.template) {
+    return { time, cause: "its Pod template was changed" };
+  }
+  if (isSound(entry) || !isSound({ ...entry, state, pods })) return entry.recovery;
+  return { time, cause: entry.pods?.fault ?? omitBuiltInRule(entry.message ?? `it was ${entry.state}`) };
 }

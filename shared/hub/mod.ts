@@ -3,12 +3,4 @@ export { getRelease } from "./get_release.ts";
 export { sha256, sortByKey } from "./keys.ts";
 export { type LabeledObject, listLabeled } from "./list_labeled.ts";
 export { releaseName, setLabel, truncateName } from "./names.ts";
-export {
-  createManifestFinder,
-  findWaveAnnotation,
-  getWave,
-  isKnownApplied,
-  type LastManifests,
-  loadLastManifests,
-  loadStoredObjects,
-} from "./manifests.ts";
+export * from "./manifests.ts";

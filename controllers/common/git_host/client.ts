@@ -6,6 +6,7 @@ import {
   formatByteLimit,
   HostDeniedError,
   type HttpResponse,
+  MAX_RETRY_AFTER_MS,
   parseLimitedJson,
   ResponseTooLargeError,
   sendRequest,
@@ -13,7 +14,6 @@ import {
 } from "../../../shared/base/net/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { describeRequestError } from "../outgoing.ts";
-import { getRequestedDelay } from "./rate_limit.ts";
 
 const TIMEOUT_MS = 15_000;
 const PAGE_SIZE = 100;
@@ -150,4 +150,15 @@ export class GitHostClient {
     else pages.delete(path);
     return { value, next };
   }
+}
+
+/** GitHub's minimum wait after a secondary rate limit. */
+const RATE_LIMIT_MS = 60_000;
+
+/** Returns the ms to wait before the next request. A successful response can also have used up the quota. */
+export function getRequestedDelay({ status, text, retryAfterMs, headers }: HttpResponse, now: number): number {
+  const read = (name: string): string | null => headers.get(`x-ratelimit-${name}`) ?? headers.get(`ratelimit-${name}`);
+  const reset = read("remaining") === "0" ? Number(read("reset")) * 1000 : 0;
+  const minimum = status === 429 || (status === 403 && /rate limit/i.test(text)) ? RATE_LIMIT_MS : 0;
+  return retryAfterMs ?? Math.min(Math.max(reset - now || 0, minimum), MAX_RETRY_AFTER_MS);
 }

@@ -1,7 +1,6 @@
 /** The client for the APIs of GitHub, GitLab and Gitea. @module */
 export { findDefaultAddress } from "./address.ts";
-export { createResponseCache, GitHostClient, GitHostError, type ResponseCache } from "./client.ts";
+export { createResponseCache, getRequestedDelay, GitHostClient, GitHostError, type ResponseCache } from "./client.ts";
 export { putComment } from "./comments.ts";
 export { type CommitStatus, setCommitStatus } from "./commit_status.ts";
 export { getCommitTime, getPullRequest, type HostPullRequest, listOpenPullRequests } from "./pull_requests.ts";
-export { getRequestedDelay } from "./rate_limit.ts";

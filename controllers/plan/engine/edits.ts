@@ -13,11 +13,11 @@ import { sha256 } from "../../../shared/hub/mod.ts";
 import { hasPlaceholder } from "../predict/placeholders/placeholder.ts";
 import type { Prediction, RenderedChange } from "../predict/types.ts";
 import { isRejection } from "./failures.ts";
-import { type ManifestChange, withGeneratedChanges } from "./generated_changes.ts";
 import { editId, FOLLOWED_RESOURCES, type PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
 import { checkHubObjects } from "../../../shared/release/gates/hub_objects.ts";
+import { getStableName, removeHashSuffix } from "../../../shared/render/inputs/mod.ts";
 
 export interface EditSource {
   release: Release;
@@ -202,4 +202,33 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
     merged,
     holds: [...new Set([...inheritedHolds, ...own])].sort(),
   };
+}
+
+/** Adds the changes as entries with `generatedBy` see them: under their stable names, and regardless of pruning. */
+function withGeneratedChanges(generator: Release, changes: readonly ManifestChange[]): ManifestChange[] {
+  const renamed = changes.filter(({ object }) => object.group === "").map(({ object, ...change }) => {
+    const reference = { name: removeHashSuffix(object.name), generatedBy: generator.metadata.name };
+    return { ...change, object: { ...object, name: getStableName(generator, reference) } };
+  });
+  const groups = Map.groupBy(renamed, ({ object: { kind, namespace, name } }) => `${kind} ${namespace}/${name}`);
+  return [
+    ...changes,
+    ...groups.values().map((group): ManifestChange => {
+      const before = group.find((change) => change.before)?.before;
+      const [after, ...rivals] = group.flatMap((change) => change.after ?? []);
+      // An ambiguous name provides no data.
+      return {
+        object: group[0]!.object,
+        ...before && { before },
+        ...after && rivals.length === 0 ? { after } : { isDeleted: true },
+      };
+    }),
+  ];
+}
+
+interface ManifestChange {
+  object: PlanObject;
+  before?: Unstructured;
+  after?: Unstructured;
+  isDeleted?: boolean;
 }

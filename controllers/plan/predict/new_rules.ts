@@ -2,15 +2,22 @@
 import { goesToHub, GROUP, matchesLabels } from "../../../shared/api/mod.ts";
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { parseQuantity } from "../../../shared/cluster/drift/mod.ts";
-import { isKubeMessage, parseApiVersion, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import {
+  DiscoveryError,
+  isKubeMessage,
+  parseApiVersion,
+  StatusError,
+  type Unstructured,
+} from "../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
 import { findResource } from "../../../shared/release/desired/mod.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import type { Edit } from "./diff.ts";
-import { readLivePolicies } from "./live_policies.ts";
 import { includesName, mayRevoke, type Request } from "./permissions.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
+import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
+import { isTransient } from "../../../shared/release/changes/live.ts";
 
 interface ParamRef {
   name?: string;
@@ -179,4 +186,32 @@ function isCounted(resource: string, { kind, plural, operation }: Request): bool
   if (name === plural) return operation === "CREATE" || kind === "Service";
   if (/requests\.storage$|persistentvolumeclaims$/.test(resource)) return CLAIM_KINDS.test(kind);
   return /^(pods|replicasets|cpu|memory|requests|limits|ephemeral|hugepages)/.test(name!) && POD_KINDS.test(kind);
+}
+
+type LivePolicies = readonly Unstructured[] | "Denied" | "Unavailable";
+
+/** By the signal of the plan, and then by Cluster. */
+const cache = new WeakMap<AbortSignal, Map<string, Promise<LivePolicies>>>();
+
+/** Uses the Cluster's own credentials, so the result must not be shown. Sends at most four requests. */
+function readLivePolicies({ target, signal }: Uses<"target" | "signal">): Promise<LivePolicies> {
+  const byCluster = cache.getOrInsertComputed(signal, () => new Map<string, Promise<LivePolicies>>());
+  return byCluster.getOrInsertComputed(target.key, () => listPolicies(unconfined(target), signal));
+}
+
+async function listPolicies(target: Target, signal: AbortSignal): Promise<LivePolicies> {
+  const list = async (kind: string): Promise<Unstructured[]> => {
+    const resource = await target.resourceFor({ group: "admissionregistration.k8s.io", kind });
+    const items = resource ? (await target.client.list<Unstructured>(resource, { signal })).items : [];
+    return items.filter((item) => getField(item, "spec", "paramKind") ?? getField(item, "spec", "paramRef"))
+      .map((item) => ({ ...item, kind }));
+  };
+  try {
+    const kinds = ["ValidatingAdmissionPolicy", "MutatingAdmissionPolicy"].flatMap((kind) => [kind, `${kind}Binding`]);
+    return (await Promise.all(kinds.map(list))).flat();
+  } catch (error) {
+    if (error instanceof StatusError) return isTransient(error) ? "Unavailable" : "Denied";
+    if (error instanceof DiscoveryError) return "Unavailable";
+    throw error;
+  }
 }

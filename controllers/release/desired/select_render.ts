@@ -1,6 +1,6 @@
 /** Selects the Render to apply and prepares its objects. @module */
 import type { Release, ReleaseInventory } from "../../../shared/api/mod.ts";
-import { activePin, type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
+import { activePin, type AppliedReason, isCurrent, type Revisions } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -29,7 +29,6 @@ import {
 import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
 import { ParentPending } from "./parent.ts";
 import { checkRolledBack, withoutMovedObjects } from "./rollback.ts";
-import type { Selection } from "./selection.ts";
 import type { Uses } from "../context.ts";
 import { decideRolloutKind } from "../../../shared/release/diff/mod.ts";
 
@@ -169,4 +168,23 @@ export function findSettledRender(ctx: SettledContext, inputs: string, cluster: 
     status.appliedGeneration === release.metadata.generation &&
     driftCache.due(ctx, entries).length === 0 && !driftCache.arePrerequisitesDue(ctx);
   return isSettled ? renderRef : undefined;
+}
+
+/** Describes the pinned or newest Render, whether or not it can be applied. */
+export interface Attempt {
+  /** The revisions that the controller tried to render. */
+  attempted?: Revisions | undefined;
+  attemptedGenerators?: Record<string, string> | undefined;
+  failedPolls?: readonly string[] | undefined;
+  /** Identifies the inputs of that Render. */
+  inputs?: string | undefined;
+  /** The delay in ms after which the source must be read again. */
+  rereadAfter?: number | undefined;
+}
+
+export interface Selection<T> {
+  subject: T | Blocked;
+  attempt?: Attempt;
+  /** Returns what to act on while the subject is blocked, if anything. */
+  selectFallback?(blocked: Blocked): Promise<T | Blocked | undefined>;
 }

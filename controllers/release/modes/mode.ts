@@ -1,6 +1,6 @@
 /** The shape that the four modes of a Release share. @module */
 import type { ReconcileContext } from "../context.ts";
-import type { Attempt, Selection } from "../desired/selection.ts";
+import type { Attempt, Selection } from "../desired/select_render.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { Blocked, earliestRequeue } from "../../../shared/release/common/mod.ts";
 import { selectBlocked } from "../desired/rollback.ts";

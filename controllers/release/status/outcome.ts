@@ -1,7 +1,7 @@
 /** What the steps of a reconcile return. The status is computed from it. @module */
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import type { Blocked } from "../../../shared/release/common/mod.ts";
-import type { Attempt } from "../desired/selection.ts";
+import type { Attempt } from "../desired/select_render.ts";
 import type { ActionProgress } from "../lifecycle/progress.ts";
 import type { RolloutResult } from "../rollout/result.ts";
 

@@ -7,7 +7,7 @@ import { describeChange } from "../../../shared/release/diff/mod.ts";
 import { Blocked } from "../../../shared/release/common/mod.ts";
 import type { ReconcileContext } from "../context.ts";
 import type { DesiredState } from "../../../shared/release/desired/mod.ts";
-import type { Selection } from "../desired/selection.ts";
+import type { Selection } from "../desired/select_render.ts";
 import { listSteps, type Step } from "./steps.ts";
 
 /** Traces one reconcile. Disposing it records the steps that have ended. */

@@ -1,13 +1,6 @@
 /** Code shared by the source roles: scheduling, Secrets, status writes, pruning and the registry reconciler. @module */
 export { runSourceController, type SourceRole } from "./source_controller.ts";
-export {
-  asFailure,
-  diskFullFailure,
-  type FailureReason,
-  printable,
-  SourceFailure,
-  UntrustedSelection,
-} from "./failure.ts";
+export * from "./failure.ts";
 export { getHostLimit, limitHosts, withHostLimit } from "./host_limits.ts";
 export { connectionFailure } from "./connection_failure.ts";
 export { requestedAt, watchFetchRequests } from "./fetch_requests.ts";

@@ -3,13 +3,13 @@ import type { Commit, GitRepositorySpec, Secret } from "../../../shared/api/mod.
 import { type ArtifactLimits, type ArtifactStore, defaultLimits } from "../../../shared/render/artifact/mod.ts";
 import { type Address, parseAddress } from "./address.ts";
 import { printable, SourceFailure } from "../common/mod.ts";
-import { pathFilter } from "./globs.ts";
 import { hasParent, readCommit } from "./read_commit.ts";
 import { isPartial, readFiles, type ReadOptions, type SubmoduleCheck } from "./read_files.ts";
 import { formatRevision, parseRevision, type ResolvedRef } from "./remote_refs.ts";
 import { defaultFetchLimits, type FetchedCommit, type FetchLimits, RemoteRepository } from "./repository.ts";
 import { writePublicKeys } from "./signature/public_keys.ts";
 import { verifySignatures } from "./signature/verify.ts";
+import { compileGlobs, GlobError, type PathFilter } from "../../../shared/base/globs/mod.ts";
 
 export type FetchSpec = Omit<GitRepositorySpec, "interval" | "timeout" | "suspend">;
 
@@ -176,4 +176,13 @@ async function detectRewrite(
   const message =
     `The ${subject} ${fetched.name} was force-pushed to ${to}; the previous commit ${from} is no longer in its history`;
   return { reason: "ForcePushed", message };
+}
+
+/** @throws SourceFailure (InvalidPattern) */
+export function pathFilter(include?: readonly string[], exclude?: readonly string[]): PathFilter {
+  try {
+    return compileGlobs("spec", include, exclude);
+  } catch (error) {
+    throw error instanceof GlobError ? new SourceFailure("InvalidPattern", error.message) : error;
+  }
 }

@@ -3,7 +3,7 @@ import { gitRepositorySpec } from "../../../shared/api/mod.ts";
 import { parseAddress } from "./address.ts";
 import { SourceFailure } from "../common/mod.ts";
 import { classifyGitError } from "./failure.ts";
-import { pathFilter } from "./globs.ts";
+import { pathFilter } from "./fetch_source.ts";
 import { formatRevision, parseRevision, pickRef, refPatterns, type RefSpec, tagsInRange } from "./remote_refs.ts";
 import { resolveAddress } from "./submodules.ts";
 

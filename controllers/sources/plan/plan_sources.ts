@@ -28,7 +28,7 @@ import { LimitedFetcher } from "./limited_fetcher.ts";
 import { MergedRepositories } from "./merged_repositories.ts";
 import { isNotFetched, toNotFetched } from "./not_fetched.ts";
 import { SideResolver } from "./resolver.ts";
-import { startRetention } from "./retention.ts";
+import { createPruner } from "../../common/mod.ts";
 
 /** @param replaced replaces git and the registry clients, for simulations that keep their sources in memory */
 export function createPlanSources(ctx: RoleContext, replaced: Partial<SourceClients> = {}): PlanSources {
@@ -115,5 +115,39 @@ async function openChange(ctx: DependencyContext, plan: Plan): Promise<Omit<Open
     dependents: new Set(dependents.map(getSourceId)),
     resolve: (release, side, edited) => new SideResolver(context, side, edited).resolve(release),
     getRepository: (key, side, edited) => new SideResolver(context, side, edited).getRepository(key),
+  };
+}
+
+/** The time for which the store keeps a new artifact even if nothing references it. */
+const GRACE_MS = 600_000;
+
+interface Retention {
+  retained: Set<string>;
+  release(): void;
+}
+
+/** Prunes until the role stops, starting with what an earlier process left. Returns a function to call for each plan. */
+function startRetention(ctx: RoleContext): () => Retention {
+  const running = new Set<Set<string>>();
+  const pruner = createPruner(ctx, () => [...running].flatMap((digests) => [...digests]));
+  let cancel: (() => void) | undefined;
+  pruner.request();
+  ctx.signal.addEventListener("abort", () => {
+    cancel?.();
+    void pruner.stop();
+  }, { once: true });
+  return () => {
+    const retained = new Set<string>();
+    running.add(retained);
+    return {
+      retained,
+      release() {
+        if (!running.delete(retained) || ctx.signal.aborted) return;
+        pruner.request();
+        // A prune that was already scheduled comes too early for these artifacts.
+        cancel?.();
+        cancel = ctx.clock.after(GRACE_MS, () => pruner.request());
+      },
+    };
   };
 }

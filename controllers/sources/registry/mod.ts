@@ -5,13 +5,5 @@ export { basicAuthHeader, type Credentials, readCredentials } from "./credential
 export { getRegistryCredentials } from "./credential_helper.ts";
 export { verifyStream } from "./digest.ts";
 export { HttpClient, readBody, requireOk, statusFailure, streamBody } from "./http.ts";
-export {
-  createOciSession,
-  findContent,
-  findVersion,
-  PRE_RELEASE_HINT,
-  pullContent,
-  type PullDeps,
-  storeArchive,
-} from "./pull.ts";
+export * from "./pull.ts";
 export { openVerifier, type Verifier } from "./verifier.ts";

@@ -29,32 +29,12 @@ export { type ApplyPreview, previewApply } from "./predict/preview.ts";
 export { digestDriftSettings, isUntouched } from "./predict/verified.ts";
 export { impersonation } from "./write/impersonation.ts";
 export { APPLY_MANAGER, isOwnEntry, ownFields, wasApplied } from "./common/manager.ts";
-export {
-  DELETE_WITH_NAMESPACE,
-  ensureNamespace,
-  explainNotDisposable,
-  getDisposableNamespace,
-  previewNamespace,
-} from "./namespace.ts";
+export * from "./namespace.ts";
 export { checkOwnership, formatOwner } from "./ownership/owner.ts";
 export { OWNER_ANNOTATION, OWNER_LABEL } from "../target/mod.ts";
 export { immutableFields, mayRecreate, toDryRunReplacement } from "./write/recreate.ts";
 export { getLive, objectKey, sendApply } from "./write/requests.ts";
 export { findDeletionBlockers, releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";
-export {
-  activeMutations,
-  applyOverrides,
-  applyOverridesToAll,
-  findMutationNames,
-  isScaled,
-  isSuspendable,
-  LIFECYCLE_MANAGER,
-  matchesMutationTarget,
-  msUntilExpiry,
-  MUTATED_REPLICAS_ANNOTATION,
-  MutationError,
-  overridesKey,
-  REPLICAS_ANNOTATION,
-} from "./overrides/overrides.ts";
+export * from "./overrides/overrides.ts";
 export { typingErrors } from "./common/errors.ts";
 export { ObjectSizes } from "./common/size_limits.ts";

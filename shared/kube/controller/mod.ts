@@ -40,13 +40,7 @@
  */
 export * from "./contract.ts";
 export { WorkQueue, type WorkQueueOptions } from "./work_queue.ts";
-export {
-  type ControllerOptions,
-  type Enqueue,
-  RECONCILE_GRACE_MS,
-  runController,
-  whenAborted,
-} from "./run_controller.ts";
+export * from "./run_controller.ts";
 export { shouldEnqueueOnUpdate, SYNC_ANNOTATION } from "./should_enqueue.ts";
 export { createEventRecorder, type EventRecorderOptions, type StoppableRecorder } from "./event_recorder.ts";
 export type { Claims } from "./lease_lock.ts";

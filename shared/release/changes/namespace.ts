@@ -29,8 +29,7 @@ import { getOwner, unconfined } from "../../cluster/target/mod.ts";
 import { ignoreNotFound, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { wasCreatedAsHook } from "../../render/pipeline/mod.ts";
 import { isOrphaned, toObjectKey } from "../common/mod.ts";
-import type { RemoveContext } from "./removal.ts";
-import { deletionScope } from "./scope.ts";
+import { deletionScope, type RemoveContext } from "./removal.ts";
 
 /**
  * Returns the namespace that deleting the Release would delete with all its contents, unless there is a `denial`.

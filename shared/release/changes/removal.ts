@@ -1,24 +1,43 @@
 /** Decides whether an object that a Release no longer needs is deleted. @module */
-import { impersonation, removeObject, type RemoveOutcome } from "../../cluster/apply/mod.ts";
+import {
+  checkOwnership,
+  formatOwner,
+  impersonation,
+  removeObject,
+  type RemoveOutcome,
+  wasApplied,
+} from "../../cluster/apply/mod.ts";
 import {
   ClusterReader,
+  type DeletionCause,
   DeletionGuard,
   type DeletionScope,
   type Denial,
+  findKeepMarker,
+  type RetainedObject,
   unlessForbidden,
 } from "../../cluster/deletion/mod.ts";
-import { DiscoveryError, isKubeMessage, type ObjectKey, type Resource, StatusError } from "../../kube/client/mod.ts";
-import { applyRank, loadRedactor } from "../../render/pipeline/mod.ts";
-import { entryId, type EntryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
+import {
+  DiscoveryError,
+  isKubeMessage,
+  keyOf,
+  type ObjectKey,
+  type Resource,
+  StatusError,
+  type Unstructured,
+} from "../../kube/client/mod.ts";
+import { applyRank, getGroupVersionKind, loadRedactor, wasCreatedAsHook } from "../../render/pipeline/mod.ts";
+import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
-import { isKnownApplied, type LastManifests } from "../../hub/mod.ts";
-import type { ReleaseStatus } from "../../api/mod.ts";
-import { checkGeneratedUse } from "./generated_use.ts";
-import { deletionScope } from "./scope.ts";
+import { isKnownApplied, type LastManifests, loadStoredObjects } from "../../hub/mod.ts";
+import { activeRender, type Release, type ReleaseStatus } from "../../api/mod.ts";
 import { locateEntry } from "./live.ts";
-import { groupByRank } from "../common/mod.ts";
+import { groupByRank, isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
 import { formatObjectRef } from "../../base/format/mod.ts";
+import { Buffer } from "node:buffer";
+import { stringifyJson } from "../../base/json/mod.ts";
+import { listGeneratedReferences, readObjectData, removeHashSuffix } from "../../render/inputs/mod.ts";
 
 export type RemoveContext = Uses<"release" | "target" | "signal" | "peers" | "client">;
 
@@ -167,4 +186,86 @@ function groupForDeletion(entries: readonly ManagedEntry[]): ManagedEntry[][] {
     group === "" && kind === "Namespace" ? Math.min(wave, firstWave.get(name) ?? Infinity) : wave;
   const rank = (entry: ManagedEntry) => getWave(entry) * 1000 + applyRank(entry.group, entry.kind);
   return groupByRank(entries.toSorted((a, b) => rank(a) - rank(b)).reverse(), rank);
+}
+
+/**
+ * Denies the deletion while a Release with `useName` may need the object. The check of running pods is not enough, because
+ * it misses CronJobs, workloads without replicas, custom resources and the target of an automatic rollback.
+ */
+async function checkGeneratedUse(
+  { release, peers, client }: Uses<"release" | "peers" | "client">,
+  { group, kind, namespace, name }: ManagedEntry,
+): Promise<Denial | undefined> {
+  if (group !== "" || (kind !== "ConfigMap" && kind !== "Secret")) return undefined;
+  for (const reader of peers.listAll(release)) {
+    const isReader = listGeneratedReferences(reader).some((from) =>
+      from.useName && from.generatedBy === release.metadata.name && from.kind === kind &&
+      from.clusterNamespace === namespace && from.name === removeHashSuffix(name)
+    );
+    if (!isReader || isDeletedOrRetired(reader)) continue;
+    const title = `Release ${reader.metadata.name}`;
+    if (reader.status?.observedSince) return { kind: "hold", reason: `the observed objects of ${title} may use it` };
+    for (const renderRef of listDeployedRenders(reader)) {
+      const objects = await loadStoredObjects(renderRef, reader, client);
+      if (objects?.some((object) => mentions(object, name))) return { kind: "hold", reason: `${title} uses it` };
+    }
+  }
+  return undefined;
+}
+
+/** Lists the Renders since the last successful rollout, because parts of each may still be deployed. */
+function listDeployedRenders({ status }: Release): Set<string> {
+  const history = status?.history ?? [];
+  const rollouts = history.slice(Math.max(0, history.findLastIndex(({ result }) => result === "Succeeded")));
+  return new Set([status, activeRender(status), ...rollouts].flatMap((row) => row?.renderRef ?? []));
+}
+
+function mentions(object: Unstructured, name: string): boolean {
+  const decoded = object.kind === "Secret" ? [...readObjectData(object, true).entries.values()] : [];
+  return stringifyJson(object).includes(name) || decoded.some((bytes) => Buffer.from(bytes).includes(name));
+}
+
+/**
+ * Builds the scope of a prune or an uninstall.
+ *
+ * @param deleting entry IDs that are to be deleted; the caller removes those that turn out to be protected
+ * @param desired the Release's objects that stay
+ */
+export function deletionScope(
+  { release, target, signal, peers }: Uses<"release" | "target" | "signal" | "peers">,
+  cause: DeletionCause,
+  deleting: ReadonlySet<string>,
+  desired: readonly EntryKey[],
+): DeletionScope {
+  let retained: RetainedObject[] | undefined;
+  let uninstalling: Set<string> | undefined;
+  return {
+    target,
+    release,
+    cause,
+    signal,
+    ...impersonation(release),
+    retained: () =>
+      retained ??= [
+        ...desired.map((key) => ({ key: entryKey(key) })),
+        ...peers.list(release).flatMap((peer) =>
+          peer.entries().map((entry) => ({ key: entryKey(entry), release: keyOf(peer.release) }))
+        ),
+      ],
+    isAlsoDeleted(object) {
+      const owner = checkOwnership(object, release);
+      if (owner === "none" || findKeepMarker(object, owner === "other" ? "uninstall" : cause)) return false;
+      if (owner !== "other") {
+        return wasCreatedAsHook(object) ||
+          deleting.has(entryId({ ...getGroupVersionKind(object), ...object.metadata }));
+      }
+      uninstalling ??= new Set(
+        peers.list(release, true).map((peer) => peer.release)
+          .filter((other) => isDeletedOrRetired(other) && !(other.metadata.deletionTimestamp && isOrphaned(other))).map(
+            keyOf,
+          ),
+      );
+      return uninstalling.has(formatOwner(object)) && wasApplied(object);
+    },
+  };
 }

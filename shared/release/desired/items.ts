@@ -5,9 +5,11 @@ import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import { createRedactor, type Redact } from "../../masking/mod.ts";
 import type { GroupKind, Target } from "../../cluster/target/mod.ts";
 import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } from "../../kube/client/mod.ts";
-import { entryId, type EntryKey, formatObjectRef } from "../../status/inventory/mod.ts";
-import { findWaveAnnotation } from "../../hub/mod.ts";
+import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
+import { createManifestFinder, findWaveAnnotation } from "../../hub/mod.ts";
 import { Blocked } from "../common/mod.ts";
+import { isSyncHook } from "../../render/pipeline/mod.ts";
+import type { Uses } from "../context.ts";
 
 /** A rendered object with its API resource, namespace and wave resolved. */
 export interface ApplyItem extends EntryKey {
@@ -128,5 +130,22 @@ function parseWave(object: Unstructured, key: EntryKey, mask: Redact): number | 
   return new Blocked(
     "RenderFailed",
     `Annotation ${annotation} of ${formatObjectRef(key)} must be an integer, not ${shown}`,
+  );
+}
+
+/**
+ * Returns the Sync hooks that the inventory lists for this Render. They remain regular objects until the next Render, so
+ * that upgrading Convoy neither runs nor deletes them, even in the middle of a rollout.
+ */
+export function findLegacySyncHooks(
+  { release, inventory }: Uses<"release" | "inventory">,
+  renderRef: string,
+  objects: readonly Unstructured[],
+): Unstructured[] {
+  const hooks = objects.filter(isSyncHook);
+  if (hooks.length === 0) return [];
+  const find = createManifestFinder(hooks, release, { hooks: true });
+  return managedEntries(inventory()).filter((entry) => entry.renderRef === renderRef).flatMap((entry) =>
+    find(entry) ?? []
   );
 }

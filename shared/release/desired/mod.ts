@@ -1,5 +1,4 @@
 /** The Render that a Release is about to apply, its objects, and the plan of the apply. @module */
 export * from "./desired_state.ts";
 export * from "./items.ts";
-export * from "./legacy_hooks.ts";
 export * from "./plan_apply.ts";

@@ -1,14 +1,6 @@
 /** The decisions about a rollout that the Release controller shares with the previews of the API server and the CLI. @module */
 export { type RenderHook, selectHooks } from "./select_hooks.ts";
-export {
-  areHooksDisabled,
-  decideRolloutKind,
-  HOOKS_ANNOTATION,
-  previewHooks,
-  type RolloutKind,
-  rolloutPhases,
-  selectRolloutHooks,
-} from "./rollout_hooks.ts";
+export * from "./rollout_hooks.ts";
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";
 export * from "./install_previews.ts";
 export * from "./find_render.ts";

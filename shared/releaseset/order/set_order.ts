@@ -11,6 +11,7 @@ import {
   CLUSTERS,
   getEnvironment,
   getHeadCommit,
+  getPullRequestRef,
   type Release,
   RELEASE_SET,
   type ReleaseSet,
@@ -24,9 +25,8 @@ import { equalJson } from "../../base/json/mod.ts";
 import { ignoreNotFound, type Informer, keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { releaseName, setLabel } from "../../hub/mod.ts";
-import { type HubDeps, loadRevision, type PinnedRelease, type SetRevision } from "../resolve/mod.ts";
+import { type HubDeps, loadRevision, type PinnedRelease, resolveSet, type SetRevision } from "../resolve/mod.ts";
 import { isSameRevision, type SourceDeps } from "../../hub/source_use/mod.ts";
-import { listEnvironmentReleases } from "./environment.ts";
 import {
   type Followed,
   getFollowed,
@@ -270,4 +270,29 @@ function listSetSources(set: ReleaseSet): Followed[] {
     git ? { kind: "GitRepository" as const, name: git.repository, namespace: git.namespace } : []
   );
   return qualify(set, [...set.status?.sources ?? [], ...named]);
+}
+
+/**
+ * Lists the Releases that the set wants for the pull request of `release`. They are built from the last listing, because
+ * the set records a revision only after it has fetched the commit. A spec that depends on a ConfigMap is unknown.
+ */
+async function listEnvironmentReleases(
+  deps: HubDeps,
+  set: ReleaseSet,
+  cluster: Cluster,
+  release: Release,
+): Promise<{ set: ReleaseSet; name: string; spec: Release["spec"] | undefined }[]> {
+  const ref = getPullRequestRef(release);
+  const { namespace = set.metadata.namespace, repository } = set.spec.items!.pullRequests!;
+  const listing = deps.repositories.get(`${namespace}/${repository}`)?.status?.pullRequests;
+  if (!ref || listing?.target !== ref.target) return [];
+  const pullRequests = { ...listing, items: listing.items.filter(({ number }) => number === ref.number) };
+  const view = { ...deps, pullRequests, listClusters: () => [cluster], getConfigMap: () => undefined };
+  const result = await resolveSet(view, set);
+  if ("error" in result) return [];
+  return result.resolved.resolveCluster(cluster).releases.map(({ item, content }) => ({
+    set,
+    name: releaseName(set.metadata.name, cluster.metadata.name, item),
+    spec: "spec" in content ? content.spec as Release["spec"] : undefined,
+  }));
 }

@@ -1,9 +1,8 @@
 /** Reads the results of a step's checks, and records them in its status. @module */
 import type { CheckStatus, StepCheck } from "../../api/mod.ts";
 import { findSkip } from "../../api/state/mod.ts";
-import type { CheckRequest } from "./check_reader.ts";
+import type { CheckRequest, ClusterState, Verdict } from "./types.ts";
 import type { StepContext } from "./context.ts";
-import type { ClusterState, Verdict } from "./types.ts";
 
 /** Returns the checks that have neither passed nor been waived. */
 export function readOpenChecks(

@@ -1,5 +1,4 @@
 /** The planner of a ReleaseSet. It sends no request and reads no clock. @module */
-export type * from "./check_reader.ts";
 export { hasRolledOut, resolveCount, type StepContext } from "./context.ts";
 export { ClusterRecords } from "./cluster_records.ts";
 export { describeUnknownClusters } from "./evidence.ts";

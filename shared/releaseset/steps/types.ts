@@ -1,15 +1,16 @@
 /** The input and the result of the planner. All times are in ms since the epoch. @module */
 import type {
+  CheckStatus,
   ReleaseSetSpec,
   ReleaseSetStatus,
   SetHistoryEntry,
   SetRecord,
   SetRevisionStatus,
+  StepCheck,
   StepStatus,
 } from "../../api/mod.ts";
 import type { Change } from "../../api/history/mod.ts";
 import type { StepRevision } from "../../api/state/mod.ts";
-import type { CheckReader } from "./check_reader.ts";
 import type { SoakTimer } from "./soak_timer.ts";
 
 export type StepSpec = NonNullable<ReleaseSetSpec["strategy"]["steps"]>[number];
@@ -233,3 +234,19 @@ export interface Plan {
   message: string;
   requeueAt?: number;
 }
+
+export interface CheckRequest {
+  /** Number of the step, starting at 1. */
+  step: number;
+  check: StepCheck;
+  revision: string;
+  /** The clusters that wait for the revision if the check runs before the step, or else those that soak it. */
+  clusters: readonly string[];
+  /** Set for a check during the soak period. `since` is in ms since the epoch, and changes when the soak restarts. */
+  soak?: { since: number; durationMs: number; isOver: boolean };
+  /** The result in the status, if it is for this revision. */
+  stored: CheckStatus | undefined;
+}
+
+/** Returns the latest result without waiting for a query. */
+export type CheckReader = (request: CheckRequest) => CheckStatus;

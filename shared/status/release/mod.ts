@@ -31,12 +31,4 @@ export * from "./write_delay.ts";
 export { WriteThrottle } from "./write_throttle.ts";
 export * from "./release_controller.ts";
 export { WriteThroughCache } from "./write_through_cache.ts";
-export {
-  createWriterDeps,
-  patchHeader,
-  pickDefined,
-  sendOwned,
-  skipWrite,
-  type WriterDeps,
-  type WriteResult,
-} from "./writer.ts";
+export * from "./writer.ts";

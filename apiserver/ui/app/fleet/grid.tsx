@@ -1,8 +1,7 @@
 /** The grid of applications by clusters. Only the visible rows and columns are rendered. @module */
 import type { JSX } from "preact";
 import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
-import { Icon } from "../components/icon.tsx";
-import { useViewport, visibleRange } from "../components/virtual_list.tsx";
+import { Icon, useViewport, visibleRange } from "../components/mod.ts";
 import { objectHref, withQuery } from "../router.ts";
 import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
 import { compareVersions, type ShownVersion } from "./versions.ts";

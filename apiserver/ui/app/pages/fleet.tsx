@@ -6,11 +6,7 @@ import { FLAGS, OVERALL_STATES, parseVersionChange, type StateWord } from "../..
 import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
 import { RELEASES } from "../api/resources.ts";
-import { Badge } from "../components/badge.tsx";
-import { Icon } from "../components/icon.tsx";
-import { PageHeader } from "../components/page_header.tsx";
-import { Await, Empty } from "../components/states.tsx";
-import { type Column, Table } from "../components/table.tsx";
+import { Await, Badge, type Column, Empty, Icon, PageHeader, Table } from "../components/mod.ts";
 import { Causes, StoppedSets } from "./fleet_causes.tsx";
 import { Grid } from "../fleet/grid.tsx";
 import {

@@ -14,7 +14,7 @@ import {
 } from "../../../../shared/api/state/mod.ts";
 import { useGet, useList } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
-import { Badge, conditionTone } from "../components/badge.tsx";
+import { Badge, conditionTone } from "../components/mod.ts";
 import { formatRevision } from "./common/format.ts";
 import { causeHref } from "./release/cause_link.ts";
 import { objectHref, withQuery } from "../router.ts";

@@ -5,9 +5,7 @@ import type { GitRepository, HelmRegistry, RegistryStatus, Release } from "../..
 import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../shared/api/browser/mod.ts";
 import { useList, useObject } from "../api/hooks.ts";
 import { GIT_REPOSITORIES, GROUP, HELM_REGISTRIES, OCI_REGISTRIES, type Resource } from "../api/resources.ts";
-import { Badge } from "../components/badge.tsx";
-import { PageHeader } from "../components/page_header.tsx";
-import { type Column, Table } from "../components/table.tsx";
+import { Badge, type Column, PageHeader, Table } from "../components/mod.ts";
 import { useNamespace } from "../namespace.ts";
 import { type Action, ActionBar } from "./actions/action_bar.tsx";
 import { ConditionBadge, Conditions, findCondition } from "./common/conditions.tsx";

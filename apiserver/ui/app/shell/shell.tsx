@@ -4,9 +4,7 @@ import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "
 import { disconnectedLists } from "../api/list_watch.ts";
 import { signOutAndRevoke } from "../api/refresh.ts";
 import { session, settings } from "../api/session.ts";
-import { Icon } from "../components/icon.tsx";
-import { PageHeader } from "../components/page_header.tsx";
-import { Empty, Loading } from "../components/states.tsx";
+import { Empty, Icon, Loading, PageHeader } from "../components/mod.ts";
 import { defaultNamespace } from "../namespace.ts";
 import { matchPath, navigate, useLocation, withQuery } from "../router.ts";
 import { type Route, ROUTES } from "../routes.tsx";

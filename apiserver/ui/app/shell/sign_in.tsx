@@ -3,8 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { describeOidcError, startOidcSignIn } from "../api/oidc.ts";
 import { settings, signIn, signOut } from "../api/session.ts";
-import { Icon } from "../components/icon.tsx";
-import { PageHeader } from "../components/page_header.tsx";
+import { Icon, PageHeader } from "../components/mod.ts";
 import { Brand } from "./brand.tsx";
 
 export function SignInPage({ notice }: { notice: string | undefined }): JSX.Element {

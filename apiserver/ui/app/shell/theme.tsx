@@ -1,6 +1,6 @@
 /** Switches between the light and the dark theme. Until the user chooses, the system's setting applies. @module */
 import type { JSX } from "preact";
-import { Icon } from "../components/icon.tsx";
+import { Icon } from "../components/mod.ts";
 
 const { dataset } = document.documentElement;
 

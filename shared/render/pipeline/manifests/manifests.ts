@@ -1,12 +1,11 @@
 /** Applies a Release's namespace, labels and annotations to rendered objects, and rejects duplicates. @module */
 import { ObjectSizes, OWNER_ANNOTATION, OWNER_LABEL } from "../../../cluster/apply/mod.ts";
-import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
+import { cloneJson, equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import { type ObjectMeta, parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { markPrerequisite } from "../annotations/crds.ts";
 import type { LocatedObject } from "../common/documents.ts";
 import { hookProblems, identitySlots, isHook } from "../annotations/hooks.ts";
 import { createProblem, RenderError, type RenderProblem } from "../common/error.ts";
-import { overrideNamespace } from "./override_namespace.ts";
 import { createScopeLookup, type Scope } from "./scope.ts";
 
 interface ManifestOptions {
@@ -118,4 +117,39 @@ function mergeMetadata(
   const next: Record<string, string> = { ...existing, ...common };
   delete next[ownerKey];
   metadata[field] = next;
+}
+
+/** Fields of built-in kinds that refer to a ServiceAccount or a Service by name and namespace. */
+const REFERENCES: ReadonlyMap<string, readonly string[]> = new Map([
+  ["RoleBinding", ["subjects"]],
+  ["ClusterRoleBinding", ["subjects"]],
+  ["MutatingWebhookConfiguration", ["webhooks", "clientConfig", "service"]],
+  ["ValidatingWebhookConfiguration", ["webhooks", "clientConfig", "service"]],
+  ["APIService", ["spec", "service"]],
+  ["CustomResourceDefinition", ["spec", "conversion", "webhook", "clientConfig", "service"]],
+]);
+
+/** Replaces the namespace of every object that specifies one, and of references to the objects of the render. */
+export function overrideNamespace(all: readonly LocatedObject[], namespace: string): LocatedObject[] {
+  const moved = new Set(all.flatMap(({ object: { kind, metadata } }) => {
+    const from = metadata.namespace || "default";
+    // Moved pods use the default ServiceAccount of their new namespace.
+    return [`${kind}/${from}/${metadata.name}`, `ServiceAccount/${from}/default`];
+  }));
+  return all.map((located) => {
+    const object = cloneJson(located.object);
+    const path = REFERENCES.get(object.kind);
+    if (object.metadata.namespace) object.metadata.namespace = namespace;
+    for (const reference of path ? valuesAt(object as never, path).filter(isObject) : []) {
+      const id = `${reference.kind ?? "Service"}/${reference.namespace || "default"}/${reference.name}`;
+      if (moved.has(id)) reference.namespace = namespace;
+    }
+    return { ...located, object };
+  });
+}
+
+function valuesAt(value: JsonValue | undefined, path: readonly string[]): (JsonValue | undefined)[] {
+  if (Array.isArray(value)) return value.flatMap((item) => valuesAt(item, path));
+  if (path.length === 0) return [value];
+  return isObject(value) ? valuesAt(value[path[0]!], path.slice(1)) : [];
 }

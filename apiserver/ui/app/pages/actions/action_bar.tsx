@@ -4,8 +4,7 @@ import { useContext, useEffect, useState } from "preact/hooks";
 import { request, type RequestOptions } from "../../api/client.ts";
 import { type Access, useCanI } from "../../api/hooks.ts";
 import { apiPath } from "../../api/resources.ts";
-import { Icon } from "../../components/icon.tsx";
-import { Await } from "../../components/states.tsx";
+import { Await, Icon } from "../../components/mod.ts";
 import { type DiffRequest, DiffView, useDiff } from "../common/diff.tsx";
 import { Banner, Dialog } from "../common/layout.tsx";
 

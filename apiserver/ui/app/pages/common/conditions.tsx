@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
 import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
-import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/badge.tsx";
+import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
 import { formatRevision } from "./format.ts";
 import { Time } from "./time.tsx";
 import { TONES } from "../../fleet/model.ts";

@@ -5,7 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 import { request, toApiError } from "../../api/client.ts";
 import type { Loaded } from "../../api/hooks.ts";
 import { apiPath, RELEASES } from "../../api/resources.ts";
-import { Empty } from "../../components/states.tsx";
+import { Empty } from "../../components/mod.ts";
 import { formatCount } from "./format.ts";
 import { Banner, type ObjectKey } from "./layout.tsx";
 

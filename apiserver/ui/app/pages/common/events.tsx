@@ -2,9 +2,7 @@
 import type { JSX } from "preact";
 import { useList } from "../../api/hooks.ts";
 import { EVENTS, type KubeObject } from "../../api/resources.ts";
-import { Badge } from "../../components/badge.tsx";
-import { Await, Empty } from "../../components/states.tsx";
-import { type Column, Table } from "../../components/table.tsx";
+import { Await, Badge, type Column, Empty, Table } from "../../components/mod.ts";
 import { formatRevision } from "./format.ts";
 import type { ObjectKey } from "./layout.tsx";
 import { Time } from "./time.tsx";

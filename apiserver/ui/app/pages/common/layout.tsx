@@ -2,10 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import type { Loaded } from "../../api/hooks.ts";
-import type { Tone } from "../../components/badge.tsx";
-import { Icon } from "../../components/icon.tsx";
-import { PageHeader } from "../../components/page_header.tsx";
-import { Await } from "../../components/states.tsx";
+import { Await, Icon, PageHeader, type Tone } from "../../components/mod.ts";
 import { useQuery, withQuery } from "../../router.ts";
 
 export interface ObjectKey {

@@ -2,8 +2,7 @@
 import type { JSX } from "preact";
 import type { GitRepository, Plan } from "../../../../../shared/api/mod.ts";
 import type { PlanResult } from "../../../../../shared/api/plan/mod.ts";
-import { Badge, type Tone } from "../../components/badge.tsx";
-import type { IconName } from "../../components/icon.tsx";
+import { Badge, type IconName, type Tone } from "../../components/mod.ts";
 import { findCondition } from "../common/conditions.tsx";
 import { formatCount } from "../common/format.ts";
 

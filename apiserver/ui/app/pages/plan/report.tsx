@@ -12,8 +12,7 @@ import {
   type SummaryEntry,
   type SummarySection,
 } from "../../../../../shared/api/plan/mod.ts";
-import type { Tone } from "../../components/badge.tsx";
-import { Icon, type IconName } from "../../components/icon.tsx";
+import { Icon, type IconName, type Tone } from "../../components/mod.ts";
 import { RESULT_STYLES } from "./plan_state.tsx";
 import { type Diff, DiffView, parseDiff } from "../common/diff.tsx";
 import { formatObject } from "../common/format.ts";

@@ -5,9 +5,7 @@ import type { GitRepository, Plan, PullRequest } from "../../../../../shared/api
 import { findPullRequestPlan } from "../../../../../shared/api/plan/mod.ts";
 import { useList } from "../../api/hooks.ts";
 import { PLANS } from "../../api/resources.ts";
-import { Badge } from "../../components/badge.tsx";
-import { Empty } from "../../components/states.tsx";
-import { type Column, Table } from "../../components/table.tsx";
+import { Badge, type Column, Empty, Table } from "../../components/mod.ts";
 import { navigate, objectHref } from "../../router.ts";
 import { findCondition } from "../common/conditions.tsx";
 import { formatCount } from "../common/format.ts";

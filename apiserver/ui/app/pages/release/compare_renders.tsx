@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { activeRender } from "../../../../../shared/api/browser/mod.ts";
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
-import { Await, Empty } from "../../components/states.tsx";
+import { Await, Empty } from "../../components/mod.ts";
 import { useQuery } from "../../router.ts";
 import { DiffView, useDiff } from "../common/diff.tsx";
 import { describeRender } from "../common/renders.ts";

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
-import { Badge, type Tone } from "../../components/badge.tsx";
+import { Badge, type Tone } from "../../components/mod.ts";
 import { withQuery } from "../../router.ts";
 import { Bar } from "../common/layout.tsx";
 import {

@@ -2,8 +2,7 @@
 import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
-import { Badge } from "../../components/badge.tsx";
-import { Empty } from "../../components/states.tsx";
+import { Badge, Empty } from "../../components/mod.ts";
 import { Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
 

@@ -7,9 +7,7 @@ import {
   listHistoryRows,
 } from "../../../../../shared/api/history/mod.ts";
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
-import { Badge, type Tone } from "../../components/badge.tsx";
-import { Empty } from "../../components/states.tsx";
-import { type Column, Table } from "../../components/table.tsx";
+import { Badge, type Column, Empty, Table, type Tone } from "../../components/mod.ts";
 import { withQuery } from "../../router.ts";
 import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { historyActions } from "../actions/release_actions.tsx";

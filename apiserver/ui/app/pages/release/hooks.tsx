@@ -1,8 +1,7 @@
 /** Shows the last run of each hook. @module */
 import type { JSX } from "preact";
 import type { HookRecord } from "../../../../../shared/api/mod.ts";
-import { Empty } from "../../components/states.tsx";
-import { type Column, Table } from "../../components/table.tsx";
+import { type Column, Empty, Table } from "../../components/mod.ts";
 import { formatObject } from "../common/format.ts";
 import { formatElapsed, Time } from "../common/time.tsx";
 import { selectionHref } from "./tree_model.ts";

@@ -5,7 +5,7 @@ import type { LiveDifference, LiveKey, LiveObject } from "../../../../../shared/
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import type { JsonValue } from "../../../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../../../shared/base/yaml/mod.ts";
-import { Empty, Loading } from "../../components/states.tsx";
+import { Empty, Loading } from "../../components/mod.ts";
 import { formatCount, formatObject } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { activeRender, isObserved } from "../../../../../shared/api/browser/mod.ts";
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import { Badge, type Tone } from "../../components/badge.tsx";
+import { Badge, type Tone } from "../../components/mod.ts";
 import { describeProblem, HealthBadge, ResultBadge, STATE_TONES } from "./entry_state.tsx";
 import type { Live } from "./live_api.ts";
 import type { TreeNode } from "./tree_model.ts";

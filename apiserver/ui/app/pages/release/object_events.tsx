@@ -1,8 +1,7 @@
 /** Lists the events that the target cluster has for a live object. @module */
 import type { JSX } from "preact";
 import type { LiveObject } from "../../../../../shared/api/live/mod.ts";
-import { Badge } from "../../components/badge.tsx";
-import { Empty } from "../../components/states.tsx";
+import { Badge, Empty } from "../../components/mod.ts";
 import { Time } from "../common/time.tsx";
 
 export function ObjectEvents({ object: { events, unreadable, live } }: { object: LiveObject }): JSX.Element | null {

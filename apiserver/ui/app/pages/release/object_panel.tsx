@@ -2,8 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { LiveObject } from "../../../../../shared/api/live/mod.ts";
-import { Icon } from "../../components/icon.tsx";
-import { Empty, Loading } from "../../components/states.tsx";
+import { Empty, Icon, Loading } from "../../components/mod.ts";
 import { navigate, useQuery, withQuery } from "../../router.ts";
 import { Banner } from "../common/layout.tsx";
 import { EntryBadges } from "./entry_state.tsx";

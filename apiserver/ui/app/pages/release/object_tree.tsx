@@ -1,7 +1,7 @@
 /** Shows the tree from a Release to its Pods. Only the rows in the viewport are rendered. @module */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { useViewport, visibleRange } from "../../components/virtual_list.tsx";
+import { Icon, type IconName, useViewport, visibleRange } from "../../components/mod.ts";
 import { navigate } from "../../router.ts";
 import { StateBadge } from "../common/conditions.tsx";
 import { Time } from "../common/time.tsx";
@@ -9,7 +9,6 @@ import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { selectionHref, type TreeRow } from "./tree_model.ts";
 import { ResultBadge } from "./entry_state.tsx";
 import { readObjectDrift } from "../../../../../shared/api/state/mod.ts";
-import { Icon, type IconName } from "../../components/icon.tsx";
 
 interface TreeProps {
   rows: TreeRow[];

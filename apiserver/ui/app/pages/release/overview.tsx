@@ -16,8 +16,7 @@ import {
   readReleaseState,
 } from "../../../../../shared/api/state/mod.ts";
 import type { Loaded, StaleCauses } from "../../api/hooks.ts";
-import { SIGNALS } from "../../components/badge.tsx";
-import { Failure } from "../../components/states.tsx";
+import { Failure, SIGNALS } from "../../components/mod.ts";
 import { withQuery } from "../../router.ts";
 import { Conditions } from "../common/conditions.tsx";
 import { formatObject, formatRenderRef, formatRevision } from "../common/format.ts";

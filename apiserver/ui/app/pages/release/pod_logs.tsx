@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { LiveContainer, LiveNode, LiveObject } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import { Empty, Failure, Loading } from "../../components/states.tsx";
+import { Empty, Failure, Loading } from "../../components/mod.ts";
 import { navigate, useQuery, withQuery } from "../../router.ts";
 import { Banner } from "../common/layout.tsx";
 import { MissingPermission, useLive } from "./live_api.ts";

@@ -12,9 +12,7 @@ import {
 } from "../../../../../shared/api/state/mod.ts";
 import { type Loaded, type StaleCauses, useObject, useStale } from "../../api/hooks.ts";
 import { CLUSTERS, GROUP, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
-import { SignalBadge, SIGNALS } from "../../components/badge.tsx";
-import { PageHeader } from "../../components/page_header.tsx";
-import { Await, Empty } from "../../components/states.tsx";
+import { Await, Empty, PageHeader, SignalBadge, SIGNALS } from "../../components/mod.ts";
 import { ActionBar } from "../actions/action_bar.tsx";
 import { releaseActions } from "../actions/release_actions.tsx";
 import { findCondition, SIGNAL_TITLES, StateBadge } from "../common/conditions.tsx";

@@ -1,7 +1,7 @@
 /** Shows how many clusters of a ReleaseSet are in each state. @module */
 import type { JSX } from "preact";
 import type { ReleaseSetStatus } from "../../../../../shared/api/mod.ts";
-import type { Tone } from "../../components/badge.tsx";
+import type { Tone } from "../../components/mod.ts";
 import { Bar } from "../common/layout.tsx";
 
 export const CLUSTER_STATES = [

@@ -7,8 +7,7 @@ import type {
   SetRevisionStatus,
   StepStatus,
 } from "../../../../../shared/api/mod.ts";
-import { Badge, type Tone } from "../../components/badge.tsx";
-import { type Column, Table } from "../../components/table.tsx";
+import { Badge, type Column, Icon, Table, type Tone } from "../../components/mod.ts";
 import { Conditions } from "../common/conditions.tsx";
 import { formatRevision } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
@@ -18,7 +17,6 @@ import type { SetAction } from "./set_action.ts";
 import { getRevision, listShownSteps } from "../../../../../shared/api/state/mod.ts";
 import { useList } from "../../api/hooks.ts";
 import { CLUSTERS } from "../../api/resources.ts";
-import { Icon } from "../../components/icon.tsx";
 import { getSourceRef, ObjectLink } from "../common/links.tsx";
 import { Revision } from "./revision.tsx";
 import { getStepTone, StepCard } from "./step_card.tsx";

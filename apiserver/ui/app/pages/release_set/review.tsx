@@ -13,7 +13,7 @@ import {
   type SetDiff,
 } from "../../../../../shared/api/preview/mod.ts";
 import { describeRevision, listSteps } from "../../../../../shared/api/state/mod.ts";
-import { Loading } from "../../components/states.tsx";
+import { Loading } from "../../components/mod.ts";
 import { DiffView, parseDiff } from "../common/diff.tsx";
 import { formatCount, formatRevision } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";

@@ -13,7 +13,7 @@ import {
   type StepPin,
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
-import { Badge, conditionTone, type Tone } from "../../components/badge.tsx";
+import { Badge, conditionTone, type Tone } from "../../components/mod.ts";
 import { ActionButtons } from "../actions/action_bar.tsx";
 import { Bar, Fields } from "../common/layout.tsx";
 import { formatDuration, Time, useNow } from "../common/time.tsx";

@@ -1,0 +1,7 @@
+/** The components that the pages share. @module */
+export * from "./badge.tsx";
+export * from "./icon.tsx";
+export * from "./page_header.tsx";
+export * from "./states.tsx";
+export * from "./table.tsx";
+export * from "./virtual_list.tsx";
