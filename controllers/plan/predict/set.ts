@@ -18,6 +18,35 @@ import { planRemoval } from "../../../shared/releaseset/removal/removal.ts";
 import { checkUninstalls } from "../../../shared/releaseset/removal/uninstalls.ts";
 import type { PullRequestSelection, SetResolution } from "../../../shared/releaseset/resolve/mod.ts";
 
+/** A set and the objects around it, on one side of a change. */
+export interface SetPreviewInput extends SetResolution {
+  pullRequests: PullRequestSelection | undefined;
+  /** All Clusters, by `namespace/name`. */
+  clusters: ReadonlyMap<string, Cluster>;
+  listGrants: GrantLister;
+  /** The existing Releases that have the set's label. */
+  releases: readonly Release[];
+  /** In ms since the epoch. */
+  now: number;
+}
+
+export interface PreviewedMember {
+  cluster: string;
+  item: string | undefined;
+  live: Release | undefined;
+  /** The desired Release without pins, or why the set cannot write it. */
+  content: ReleaseContent | string;
+  /** What an update waits for. */
+  holds: string[];
+}
+
+export interface PreviewedSet {
+  /** By the name of the Release. */
+  members: ReadonlyMap<string, PreviewedMember>;
+  /** The names of the unmatched Releases that the set deletes, with what each deletion waits for. */
+  deletions: ReadonlyMap<string, string[]>;
+}
+
 interface Membership {
   selected: Cluster[];
   members: ObservedMember[];
@@ -119,33 +148,4 @@ function findStep(set: ReleaseSet, cluster: Cluster, live: Release | undefined):
     selectsCluster(clusters, cluster) && (upTo === "100%" || recorded === index + 1)
   );
   return (index < 0 ? steps.length : index) + 1;
-}
-
-/** A set and the objects around it, on one side of a change. */
-export interface SetPreviewInput extends SetResolution {
-  pullRequests: PullRequestSelection | undefined;
-  /** All Clusters, by `namespace/name`. */
-  clusters: ReadonlyMap<string, Cluster>;
-  listGrants: GrantLister;
-  /** The existing Releases that have the set's label. */
-  releases: readonly Release[];
-  /** In ms since the epoch. */
-  now: number;
-}
-
-export interface PreviewedMember {
-  cluster: string;
-  item: string | undefined;
-  live: Release | undefined;
-  /** The desired Release without pins, or why the set cannot write it. */
-  content: ReleaseContent | string;
-  /** What an update waits for. */
-  holds: string[];
-}
-
-export interface PreviewedSet {
-  /** By the name of the Release. */
-  members: ReadonlyMap<string, PreviewedMember>;
-  /** The names of the unmatched Releases that the set deletes, with what each deletion waits for. */
-  deletions: ReadonlyMap<string, string[]>;
 }

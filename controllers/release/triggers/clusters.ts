@@ -3,8 +3,7 @@ import { type Release, watchAccess } from "../../../shared/api/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import { releasesOnCluster } from "../../../shared/release/common/mod.ts";
-import { clusterChanged } from "./predicates.ts";
-import type { Trigger } from "./types.ts";
+import { clusterChanged, type Trigger } from "./predicates.ts";
 
 export const onClusterChange: Trigger = ({ clusters, releases }, enqueue) => [clusters.addHandler({
   onAdd: (cluster) => enqueueOnCluster(releases, keyOf(cluster), enqueue),

@@ -4,7 +4,7 @@ import { onAccessChange, onClusterChange, onConnectionChange } from "./clusters.
 import { onInventoryChange, onStalenessChange } from "./observer.ts";
 import { onDependencyChange, onReleaseProgress, onRestore, onSetPreview, onSetProgress } from "./releases.ts";
 import { onReferenceChange, onSourceChange } from "./sources.ts";
-import type { Trigger } from "./types.ts";
+import type { Trigger } from "./predicates.ts";
 
 /** One entry for each trigger in the Release controller's table in docs/development/status-ownership.md, which gives the reasons. */
 export const TRIGGERS: Readonly<Record<string, Trigger>> = {

@@ -2,8 +2,7 @@
 import type { Release } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { hasSucceeded, isActionRunning } from "../../../shared/release/common/mod.ts";
-import { driftChanged, healthChanged, healthMessagesChanged, hooksChanged } from "./predicates.ts";
-import type { Trigger } from "./types.ts";
+import { driftChanged, healthChanged, healthMessagesChanged, hooksChanged, type Trigger } from "./predicates.ts";
 
 /** Message changes within this time cause one reconcile. */
 const MESSAGE_DEBOUNCE_MS = 500;

@@ -13,8 +13,9 @@ import {
 } from "../../../shared/api/mod.ts";
 import { describeNotReady, describeRepair, isCurrent, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { type Enqueue, findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, hookId } from "../../../shared/status/inventory/mod.ts";
+import type { ReconcilerDeps } from "../context.ts";
 
 /** Whether the status of `Applied` or `Healthy` changed, which enqueues the higher cluster waves. */
 export function appliedOrHealthyChanged(old: Release, release: Release): boolean {
@@ -144,3 +145,6 @@ export function clusterChanged(old: Cluster, cluster: Cluster): boolean {
 function hasChanged<T>(old: T, current: T, summarize: (object: T) => unknown[]): boolean {
   return !equalJson(summarize(old), summarize(current));
 }
+
+/** Subscribes to one kind of change and enqueues the affected Releases. Returns the functions that unsubscribe. */
+export type Trigger = (deps: ReconcilerDeps, enqueue: Enqueue) => (() => void)[];

@@ -9,8 +9,7 @@ import {
   releasesOfTenant,
 } from "../../../shared/release/common/mod.ts";
 import { relatedReleases } from "../../../shared/release/peers/foreign_releases.ts";
-import { appliedOrHealthyChanged, applyChanged, readinessChanged, restoreChanged } from "./predicates.ts";
-import type { Trigger } from "./types.ts";
+import { appliedOrHealthyChanged, applyChanged, readinessChanged, restoreChanged, type Trigger } from "./predicates.ts";
 
 /** Enqueues the Releases that wait for the changed one: other cluster waves, its children, and peers in a handover. */
 export const onReleaseProgress: Trigger = ({ releases, inventories, peers }, enqueue) => {

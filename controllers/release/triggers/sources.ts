@@ -9,8 +9,7 @@ import {
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { releasesReadingFrom, releasesUsingSource } from "../../../shared/release/common/mod.ts";
 import { enqueueChangedFirst } from "./new_revision.ts";
-import { dependenciesChanged, entryChanged, sourceChanged } from "./predicates.ts";
-import type { Trigger } from "./types.ts";
+import { dependenciesChanged, entryChanged, sourceChanged, type Trigger } from "./predicates.ts";
 
 type Source = GitRepository | HelmRegistry | OCIRegistry;
 

@@ -80,11 +80,8 @@ async function mayNeed(client: KubeClient, set: ReleaseSet, removed: Release): P
   // Once the set's Releases have the revision, the uninstall hands the objects over.
   if (step.revision === set.status!.revision && step.updated === step.clusters) return false;
   const key = { ...removed.metadata, name: releaseName(set.metadata.name, cluster) };
-  const preview = await loadSetPreview(
-    client,
-    set,
-    await ignoreNotFound(client.get<Release>(RELEASES, key)) ?? key.name,
-  );
+  const member = await ignoreNotFound(client.get<Release>(RELEASES, key));
+  const preview = await loadSetPreview(client, set, member ?? key.name);
   if (!preview) return true;
   const owned = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, removed.metadata));
   return !owned || managedEntries(owned).map(entryKey).some(createManifestFinder(preview.objects, preview.release));

@@ -112,7 +112,7 @@ Deno.test("Unpin and Unpause name the drift that they revert, and a source revis
     });
     await create(RELEASES, { spec: { ...release("shop").spec, pin: { renderRef } } });
     await patch(RELEASES, { status: { renders: [{ renderRef, revision: "v1", time: TIME, size: 1, objects: 1 }] } });
-    const drift = { state: "Drifted", fields: ["/spec/replicas"] };
+    const drift = { state: "Drifted", fields: ["/spec/replicas"], checkedRenderRef: renderRef };
     await create(RELEASE_INVENTORIES, {
       inventory: [{ group: "apps", kind: "Deployment", name: "web", renderRef, drift }],
     });

@@ -52,7 +52,7 @@ Deno.test("the Release page explains a failure, and each action previews its cha
     await page.getByRole("link", { name: "web", exact: true }).click();
     await page.getByRole("region", { name: "Object details" }).getByText(/has not started/).waitFor();
     await openTab(page, "History");
-    await page.getByRole("row", { name: `${MARKUP}` }).getByRole("cell", { name: "test", exact: true }).waitFor();
+    await page.getByRole("row", { name: `${MARKUP}` }).getByText("test", { exact: true }).waitFor();
     assert.equal(await page.locator("main img").count(), 0);
     await checkAccessibility(page, "release-history");
     await page.getByRole("link", { name: "Changes" }).click();
