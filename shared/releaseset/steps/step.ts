@@ -151,13 +151,13 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
   const { input, record, index } = context;
   if (input.spec.strategy.onChange !== "Queue") return !input.isNewestUncertain;
   if (!running || record.status.trigger === "Rollback" || !mayUpdate(context)) return true;
-  const { revision, passedSteps } = record.revision!;
+  const { revision, passedSteps, discarded } = record.revision!;
   if (passedSteps === index) return running.isStuck === true;
   const hasFailedLater = input.progress.steps.some((later) =>
     (later.revision === revision && later.state === "Failed") || later.failedRevision === revision ||
     later.trigger === "Pin"
   );
-  if (hasFailedLater) return true;
+  if (hasFailedLater || discarded) return true;
   // The step keeps its revision for the later steps that soak it on these clusters. An approval may never come, so one
   // that selects all clusters soaks the revision on those of the approved step instead.
   const { state, ownClusters = 0 } = input.progress.steps[passedSteps] ?? {};
