@@ -45,7 +45,10 @@ export function checkImages(world: World, release: ReleaseModel): void {
   }
   if (!running?.images) return;
   if (!release.snapshots.some((snapshot) => wasDeployed(running, snapshot))) report("these images have never run");
-  if (!rollout && live.objects["web"] && !wasDeployed(running, live)) {
+  // A status for an earlier generation says that it is outdated.
+  if (
+    status.observedGeneration === metadata!.generation && !rollout && live.objects["web"] && !wasDeployed(running, live)
+  ) {
     report(`the cluster has ${live.objects["web"]} and side:${live.imagePatch ?? "v0"}`);
   }
 }

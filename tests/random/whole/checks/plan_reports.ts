@@ -81,6 +81,7 @@ function isUnmodeled(world: World, run: PlanRun, app: App): boolean {
 }
 
 function isExcused(world: World, run: PlanRun, { subject, object }: NotChecked): boolean {
+  if (subject && world.readRelease(subject)?.metadata.deletionTimestamp) return true;
   const isRestored = subject && world.readRelease(subject)?.metadata.annotations?.["convoy.kumodo.io/restored"];
   if (isPlanningDisturbed(world) || isRestored) return true;
   const app = findApp(world, subject?.name);
