@@ -22,9 +22,10 @@ Deno.test("drift: matching objects are InSync and record the Render that was che
   const ref = await env.rollOut("shop", configMap("cfg", { a: "1" }), deployment("web", "web:1"));
   assert.equal(await env.untilCondition("shop", "InSync", "True/InSync"), "2 objects match the render");
   for (const name of ["ConfigMap/cfg", "Deployment/web"]) {
-    const { verifiedSettings, ...drift } = (await env.entry("shop", name))!.drift!;
+    const { verifiedSettings, template, ...drift } = (await env.entry("shop", name))!.drift!;
     assert.deepEqual(drift, { state: "InSync", checkedRenderRef: ref });
     assert.ok(verifiedSettings);
+    assert.equal(template !== undefined, name === "Deployment/web");
   }
   assert.ok(env.requests.every((r) => r.method !== "PATCH"), "unchanged objects need no dry run");
 });
@@ -46,7 +47,9 @@ Deno.test("drift: a manual edit sets InSync to False, records the paths and leav
   const patches = env.requests.filter((r) => r.method === "PATCH");
   assert.ok(patches.length > 0 && patches.every((r) => r.path.includes("dryRun=All")), "every patch is a dry run");
   assert.ok(patches.every((r) => r.path.includes("fieldManager=convoy")), "dry runs use the apply's field manager");
-  assert.deepEqual((await env.entry("shop", "Deployment/web"))?.drift, {
+  const { template, ...drift } = (await env.entry("shop", "Deployment/web"))!.drift!;
+  assert.ok(template);
+  assert.deepEqual(drift, {
     state: "Drifted",
     fields: ["/spec/replicas", "/spec/template/spec/containers[name=c]/image"],
     changedBy: [{ manager: "edit", time }],

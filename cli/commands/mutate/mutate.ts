@@ -188,7 +188,7 @@ async function preview(
   const now = io.clock.now();
   const { objects, mutations } = applyOverridesToAll(render.objects, planned, now);
   for (const { name, message } of mutations) if (message) warn(`mutation ${name}: ${message}`);
-  let result = await previewOnCluster(api, planned, render, limitMs);
+  let result = await previewOnCluster(api, planned, { ...render, replacedMutations: current.spec.mutations }, limitMs);
   if (typeof result === "string") {
     warn(`${result}. Comparing the manifests instead`);
     const before = { ...render, objects: applyIfValid(render.objects, current, now), label: "before" };

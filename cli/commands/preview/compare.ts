@@ -14,7 +14,7 @@ import {
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { createMask, type RenderContent } from "../../../shared/render/pipeline/mod.ts";
-import { compareLive, listLiveRenders, type Side } from "../../../shared/release/preview/compare_live.ts";
+import { compareLive, listLiveRenders, type Side as LiveSide } from "../../../shared/release/preview/compare_live.ts";
 import { releasePath } from "../shared.ts";
 import { serialize } from "../../common/output.ts";
 import type { ApiConnection } from "../../common/connect.ts";
@@ -35,7 +35,7 @@ export interface DiffResult {
   incomplete?: string | undefined;
 }
 
-export type { Side };
+export type Side = LiveSide & { replacedMutations?: Release["spec"]["mutations"] };
 
 export async function readRender(client: KubeClient, { metadata }: Release, renderRef: string): Promise<RenderContent> {
   const list = await client.raw<{ items: Unstructured[]; metadata: Omit<RenderFacts, "objects"> }>({
@@ -79,7 +79,9 @@ export async function compareWithCluster(
   });
   const active = activeRender(release.status);
   const deployed = active && renders.find(({ renderRef }) => renderRef === active.renderRef)?.objects;
-  const mask = createMask(release, [side, ...renders]);
+  // The live objects still have the plain values of the mutations that a request replaces.
+  const mutations = [...release.spec.mutations ?? [], ...side.replacedMutations ?? []];
+  const mask = createMask({ ...release, spec: { ...release.spec, mutations } }, [side, ...renders]);
   const input = { release, inventory, client, target, side, deployed, mask, isDrift, isInventoryOnly, signal };
   return toDiffResult(release, await compareLive({ ...input, now: clock.now() }), format);
 }

@@ -20,7 +20,7 @@ import {
   type ParentDeps,
   type ParentWait,
 } from "../../../shared/hub/parent/mod.ts";
-import { Blocked, FAST_POLL_MS, SLOW_POLL_MS } from "../../../shared/release/common/mod.ts";
+import { Blocked, conditionStatus, FAST_POLL_MS, SLOW_POLL_MS } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
 import { listFileInputs, type Revisions } from "../../../shared/api/state/mod.ts";
@@ -123,10 +123,10 @@ function toBlocked({ message, isBrief }: Omit<ParentWait, "parent">, requeueAfte
   return new Blocked("WaitingForDependency", message, requeueAfter ?? FAST_POLL_MS);
 }
 
-/** Whether these files are applied with the current spec already. */
+/** Whether these files are applied with the current spec. A fallback records the generation too, but `Applied` is not True then. */
 function isDeployed({ release, status }: ParentContext, found: FoundSource): boolean {
   return status.source?.digest === found.artifact.digest && hasFiles(release, status.source, found) &&
-    status.appliedGeneration === release.metadata.generation;
+    status.appliedGeneration === release.metadata.generation && conditionStatus(status, "Applied") === "True";
 }
 
 function hasFiles(release: Release, record: Revisions | undefined, found: FoundSource): boolean {

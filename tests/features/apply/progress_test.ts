@@ -114,11 +114,13 @@ for (const [when, wave] of [["before an apply", 2], ["during an apply", -1]] as 
     await using simulation = await startWithRelease(withBroken("1"), { timeout: "1h" });
     await setImage(simulation, "web-2", "img:fixed-by-hand");
     await simulation.runUntilIdle(MINUTE);
-    assert.match(await readCondition(simulation, "Healthy"), /^True/);
+    assert.match(await readCondition(simulation, "Applied"), /web-2/);
+    const { healthSummary } = (await getRelease(simulation)).status!;
+    assert.deepEqual([healthSummary!.progressing, healthSummary!.degraded], [0, 0]);
     delayPatches(simulation);
     await simulation.push(files(withBroken("2")));
     await simulation.runUntilIdle(MINUTE);
-    assert.ok(await hasVersion(simulation, "1")());
+    await assert.rejects(hasVersion(simulation, "2"), /not found/);
     assert.doesNotMatch(await readCondition(simulation, "RolloutSucceeded"), /^True/);
   });
 }

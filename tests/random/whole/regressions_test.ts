@@ -109,6 +109,8 @@ const SCRIPTS = {
     "app a; sleep 8; manual a; commit a:own; sleep 8; sync a --no-fetch --wait",
   "a queue continues after the pin of a revision from before an edit of the steps":
     "app a queue; layout a; sleep 3; commit a:extra; wait a-c2 1; commit a:lib; layout a; narrow a; commit a:syntax; pinstep a 1 2 60",
+  "the preview of a mutation shows the plain value that it replaces":
+    "app b secret; sleep 8; mutate b config --wait; preview b config",
   "a canary passes its soak while it is scaled": "app a soak scaled; promote a; autoscale a",
   "a joining cluster gets the override that was written for it":
     "app a late three approval; promote a; override a c2; sleep 3; narrow a; sleep 8",

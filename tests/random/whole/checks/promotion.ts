@@ -95,7 +95,10 @@ export function isHeldBySet(world: World, release: ReleaseModel, version: Versio
   if (app.has("follow") || release.hasRun(version) || release.deploying.length === 0) return false;
   const set = world.getSet(app);
   if (world.isKnown(set.pausedStep)) return true;
-  if (isWindowClosed(world, release) && set.pins.size === 0 && !app.has("rollback")) return true;
+  // A window does not govern the rollback of one Release, or the end of that rollback.
+  const hasStarted = release.snapshots.some(({ objects }) => objects.config === release.render(version).config);
+  const isUnpinned = hasStarted && release.lastHeldStep > lastUpdate.step;
+  if (isWindowClosed(world, release) && !isUnpinned && set.pins.size === 0 && !app.has("rollback")) return true;
   const own = Math.min(...findSteps(world, release, lastUpdate.step).map(({ number }) => number));
   return listSteps(app).slice(0, own - 1).some((step) => {
     const { state, failedRevision } = world.readSet(app)?.status?.steps?.[step.number - 1] ?? {};

@@ -21,7 +21,7 @@ export async function runWait(
   if (result.code !== 0) return result;
   const hasWarned = /Healthy was last reported as|last reported as not healthy/.test(result.err);
   for (const [release, stored] of before) {
-    if (!stored || stored.metadata.resourceVersion !== world.readRelease(release)?.metadata.resourceVersion) continue;
+    if (!stored || stored !== world.readRelease(release)) continue;
     if (findCondition(listConditions(stored), "Healthy")?.status !== "False") continue;
     const isExcused = !isNewest || release.lastHeldStep >= 0 || release.lastObservedStep >= 0 ||
       !world.isSeen(world.step);
