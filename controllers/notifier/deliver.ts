@@ -8,8 +8,16 @@ import {
 } from "../../shared/api/mod.ts";
 import { type HostAllowlist, sendRequest } from "../../shared/base/net/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { getRequestedDelay, GitHostClient, GitHostError, setCommitStatus } from "../common/git_host/mod.ts";
+import {
+  getRequestedDelay,
+  type GitHostClient,
+  GitHostError,
+  GitHubApps,
+  setCommitStatus,
+  withGitHost,
+} from "../common/git_host/mod.ts";
 import { describeRequestError } from "../common/mod.ts";
+import { SourceFailure } from "../common/remote/mod.ts";
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import type { CommitUpdate } from "./commit_state.ts";
 import { type Destination, readDestination } from "./destination.ts";
@@ -22,7 +30,17 @@ const TIMEOUT_MS = 15_000;
 /** Responses that refer to the content, so that sending it again cannot help. */
 const REJECTIONS = [400, 413, 422];
 
-type Context = Pick<RoleContext, "client" | "clock" | "signal">;
+export interface DeliveryContext extends Pick<RoleContext, "client" | "clock" | "signal"> {
+  hosts: HostAllowlist;
+  /** Each kind of post has its own token, so that an app without access to pull requests still sets statuses. */
+  apps: Record<"statuses" | "comments", GitHubApps>;
+}
+
+export function createDeliveryContext({ client, clock, signal }: RoleContext, hosts: HostAllowlist): DeliveryContext {
+  const statuses = new GitHubApps(clock, { statuses: "write" });
+  const comments = new GitHubApps(clock, { pull_requests: "write" });
+  return { client, clock, signal, hosts, apps: { statuses, comments } };
+}
 
 /** At most one field is set. With none, only the Secret and the host are checked. */
 export interface Delivery {
@@ -36,22 +54,28 @@ export interface Delivery {
  * @throws NotificationFailure, or an error of the API server
  */
 export async function deliver(
-  ctx: Context,
-  hosts: HostAllowlist,
+  ctx: DeliveryContext,
   notification: Notification,
   delivery: Delivery,
 ): Promise<Delivery> {
-  const { client, signal } = ctx;
+  const { client, hosts, signal } = ctx;
   const { metadata: { namespace = "" }, spec: { commitStatus, secretRef: { name } } } = notification;
   const secret = await ignoreNotFound(client.get<Secret>(SECRETS, { namespace, name }, { signal }));
-  const destination = readDestination(notification, secret, hosts);
-  if (commitStatus) return await sendToGitHost(ctx, notification, destination, delivery);
-  if (delivery.message) await sendMessage(ctx, notification, destination, delivery.message);
-  return delivery;
+  try {
+    const destination = readDestination(notification, secret, hosts);
+    if (commitStatus) return await sendToGitHost(ctx, notification, { apiURL: destination.url.href, secret }, delivery);
+    if (delivery.message) await sendMessage(ctx, notification, destination, delivery.message);
+    return delivery;
+  } catch (error) {
+    if (!(error instanceof SourceFailure)) throw error;
+    const { reason, message, retryAfterMs } = error;
+    const isSetup = reason === "SecretMissing" || reason === "SecretInvalid";
+    throw new NotificationFailure(isSetup ? reason : "DeliveryFailed", message, retryAfterMs);
+  }
 }
 
 async function sendMessage(
-  { clock, signal }: Context,
+  { clock, signal }: DeliveryContext,
   notification: Notification,
   destination: Destination,
   message: NotificationMessage,
@@ -62,7 +86,7 @@ async function sendMessage(
     method: "POST",
     headers: { "content-type": "application/json", ...request.headers },
     body: request.body,
-    ca: destination.ca,
+    ...destination.tls,
     timeoutMs: TIMEOUT_MS,
     clock,
     signal,
@@ -82,21 +106,20 @@ async function sendMessage(
 }
 
 async function sendToGitHost(
-  { client, clock, signal }: Context,
+  { client, clock, signal, apps }: DeliveryContext,
   notification: Notification,
-  { url, token, ca }: Destination,
+  access: { apiURL: string; secret: Secret | undefined },
   { update, pullRequest }: Delivery,
 ): Promise<Delivery> {
-  const host = new GitHostClient({
+  const options = {
+    ...access,
     type: notification.spec.type as GitHostType,
-    apiURL: url.href,
     repository: notification.spec.commitStatus!.repository,
-    authorization: `Bearer ${token}`,
-    tls: { ca },
+    apps: pullRequest?.post.type === "Comment" ? apps.comments : apps.statuses,
     clock,
     signal,
-  });
-  try {
+  };
+  async function send(host: GitHostClient): Promise<Delivery> {
     if (pullRequest) {
       return { pullRequest: { ...pullRequest, post: await sendPost(client, host, notification, pullRequest) } };
     }
@@ -104,6 +127,9 @@ async function sendToGitHost(
     const { commit, description } = update;
     const pipeline = await setCommitStatus(host, buildCommitStatus(notification, { ...commit, description }));
     return { update: { description, commit: { ...commit, ...(pipeline && { pipeline }) } } };
+  }
+  try {
+    return await withGitHost(options, send);
   } catch (error) {
     if (!(error instanceof GitHostError)) throw error;
     // A commit that a force push removed must not block the statuses of later ones.

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { Notification, Secret } from "../../shared/api/mod.ts";
 import type { HostAllowlist } from "../../shared/base/net/mod.ts";
-import { tryDecodeText } from "../../shared/base/text/mod.ts";
+import { readTls, SecretValues, type TlsSettings } from "../common/remote/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 
 const API_URLS: Partial<Record<string, string>> = {
@@ -15,12 +15,11 @@ const MIN_KEY_BYTES = 24;
 export interface Destination {
   /** The webhook's URL, or the base URL of the API. Even its host can be secret. */
   url: URL;
-  ca: string | undefined;
-  token?: string;
+  tls: TlsSettings;
   signingKey?: Uint8Array;
 }
 
-/** @throws NotificationFailure */
+/** @throws NotificationFailure, or SourceFailure for an invalid key */
 export function readDestination(
   { metadata, spec }: Notification,
   secret: Secret | undefined,
@@ -30,11 +29,8 @@ export function readDestination(
   if (!secret) {
     throw new NotificationFailure("SecretMissing", `${title} not found: create it or correct spec.secretRef`);
   }
-  const read = (key: string): string => {
-    const text = tryDecodeText(Buffer.from(secret.data?.[key] ?? "", "base64"));
-    if (text === undefined) throw invalid(key, "UTF-8 text");
-    return text.trim();
-  };
+  const values = new SecretValues(secret);
+  const read = (key: string): string => values.text(key)?.trim() ?? "";
   const readRequired = (key: string): string => {
     if (read(key)) return read(key);
     throw new NotificationFailure("SecretMissing", `${title} needs the key "${key}" for the type ${spec.type}`);
@@ -42,7 +38,7 @@ export function readDestination(
   const invalid = (key: string, expected: string): NotificationFailure =>
     new NotificationFailure("SecretInvalid", `The key "${key}" of ${title} must be ${expected}`);
   const allow = (url: URL | null, subject: string): Destination => {
-    if (url && hosts.allows(url)) return { url, ca: read("ca.crt") || undefined };
+    if (url && hosts.allows(url)) return { url, tls: readTls(values) };
     throw new NotificationFailure(
       "HostNotAllowed",
       `The host, port or scheme of ${subject} is not allowed: correct it, or ask the operator to add it to --notification-hosts`,
@@ -50,9 +46,10 @@ export function readDestination(
   };
 
   if (spec.commitStatus) {
-    const token = readRequired("token");
-    if (!/^[!-~]+$/.test(token)) throw invalid("token", "one line of ASCII without spaces");
-    return { ...allow(URL.parse(spec.commitStatus.apiURL ?? API_URLS[spec.type]!), "spec.commitStatus.apiURL"), token };
+    const appUrl = read("token") ? "" : read("githubAppBaseURL");
+    if (appUrl) allow(URL.parse(appUrl), `the key "githubAppBaseURL" of ${title}`);
+    const { apiURL = appUrl || API_URLS[spec.type]! } = spec.commitStatus;
+    return allow(URL.parse(apiURL), "spec.commitStatus.apiURL");
   }
   const url = URL.parse(readRequired("url"));
   if (!url || url.username || url.password) throw invalid("url", "a URL without a user name or password");

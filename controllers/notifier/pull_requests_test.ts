@@ -1,5 +1,6 @@
 /** Tests the comments and statuses of pull requests against local servers with the APIs of GitHub and GitLab. */
 import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
 import {
   CLUSTERS,
   formatPullRequestRef,
@@ -11,6 +12,7 @@ import {
   PULL_REQUEST_COMMIT,
   RELEASE_SET,
   RELEASE_SETS,
+  SECRETS,
 } from "../../shared/api/mod.ts";
 import { PLAN_SEQUENCE, type PlannedRelease, type PlanReport } from "../../shared/api/plan/mod.ts";
 import { finishPlan } from "../../tests/support/apiserver/plans.ts";
@@ -33,6 +35,7 @@ const change = (namespace: string, text: string): Partial<PlanReport> => ({
 });
 
 class Fixture {
+  secret: object = {};
   #plans = 0;
 
   constructor(readonly h: NotifierHarness, readonly host: FakeGitHost) {}
@@ -56,7 +59,7 @@ class Fixture {
   async notify(fields: object = { plans: {} }, spec: object = {}): Promise<void> {
     const { type, apiURL, repository, token = "dummy" } = this.host;
     const commitStatus = { source: { name: "apps" }, repository, apiURL, context: "ci", ...fields };
-    await this.h.addNotification("git", { type, commitStatus, ...spec }, { token });
+    await this.h.addNotification("git", { type, commitStatus, ...spec }, { token, ...this.secret });
   }
 
   startPlan(pullRequest: number, digit: string): Promise<Plan> {
@@ -256,4 +259,43 @@ test("GitHub", "a success names its base, and ends with the next Plan and before
   await f.finishPlan(1, "c");
   await f.list({ 1: "c" });
   await f.expectStatuses("c ci/plan success");
+});
+
+test("GitHub", "the Secret of a GitRepository posts, with a password or as a GitHub App", async (f) => {
+  const { host } = f;
+  host.token = "personal";
+  f.secret = { token: "", username: "git", password: "personal\n" };
+  await f.list({ 1: "a" });
+  await f.notify();
+  await f.expectStatuses("a ci/plan pending");
+
+  const granted = ["statuses"];
+  host.token = "ghs_first";
+  host.intercept = async (request, respond) => {
+    if (!request.url.endsWith("/app/installations/2/access_tokens")) return respond();
+    const isGranted = Object.keys((await request.json()).permissions).every((name) => granted.includes(name));
+    return Response.json({ token: host.token }, { status: isGranted ? 201 : 422 });
+  };
+  const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ type: "pkcs1", format: "pem" });
+  const app = { token: "", password: "", githubAppID: "1", githubAppInstallationID: "2", githubAppPrivateKey: key };
+  f.secret = { ...app, githubAppBaseURL: host.apiURL };
+  await f.notify();
+  await f.finishPlan(1, "a");
+  await f.expectStatuses("a ci/plan success");
+  await f.expectReady(/^Cannot post the comment .* give the app the permissions pull_requests: write/);
+  granted.push("pull_requests");
+  await f.expectComment(/No changes/);
+  host.token = "ghs_second";
+  await f.list({ 1: "b" });
+  await f.expectStatuses("b ci/plan pending");
+
+  await using other = new FakeGitHost().listen();
+  f.secret = { ...app, githubAppBaseURL: other.apiURL };
+  await f.notify({});
+  await f.expectReady(/"githubAppBaseURL" .* is not allowed/);
+  await f.h.system.client.delete(SECRETS, { namespace: "default", name: "git" });
+  f.secret = { token: "", identity: "a key", password: "its passphrase" };
+  await f.notify();
+  await f.expectReady(/needs the key "token"/);
+  assert.deepEqual(other.requests, []);
 });

@@ -20,7 +20,7 @@ import { sha256 } from "../../shared/hub/mod.ts";
 import { updateStatus } from "../common/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import { type CommitUpdate, planCommitStatus } from "./commit_state.ts";
-import { deliver, type Delivery } from "./deliver.ts";
+import { createDeliveryContext, deliver, type Delivery, type DeliveryContext } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
 import { IncompleteSetFinder } from "./incomplete_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
@@ -59,8 +59,11 @@ interface CacheEntry {
 export class NotificationReconciler {
   readonly #cache = new Map<string, CacheEntry>();
   readonly #sending = new Set<Promise<void>>();
+  readonly #deliveryContext: DeliveryContext;
 
-  constructor(private readonly ctx: RoleContext, private readonly inputs: NotifierInputs) {}
+  constructor(private readonly ctx: RoleContext, private readonly inputs: NotifierInputs) {
+    this.#deliveryContext = createDeliveryContext(ctx, inputs.hosts);
+  }
 
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
     const cached = this.inputs.notifications.get(key);
@@ -202,7 +205,7 @@ export class NotificationReconciler {
       const failure = new NotificationFailure("DeliveryFailed", "Cannot read the Secret: see the log of the notifier");
       return { ...delivery, failure };
     };
-    const sending = deliver(this.ctx, this.inputs.hosts, notification, delivery).catch(fail).then((result) => {
+    const sending = deliver(this.#deliveryContext, notification, delivery).catch(fail).then((result) => {
       entry.outcome = { ...result, generation: notification.metadata.generation! };
       if (delivery.message || delivery.update || delivery.pullRequest) {
         deliveries.inc({ type: notification.spec.type, result: entry.outcome.failure?.reason ?? "Delivered" });

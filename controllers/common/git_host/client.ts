@@ -47,7 +47,7 @@ export function createResponseCache(): ResponseCache {
   return { pages: new LRUCache({ max: MAX_PAGES }), notBefore: -Infinity };
 }
 
-interface GitHostOptions {
+export interface GitHostOptions {
   type: GitHostType;
   apiURL: string;
   repository: string;

@@ -4,3 +4,5 @@ export { createResponseCache, getRequestedDelay, GitHostClient, GitHostError, ty
 export { putComment } from "./comments.ts";
 export { type CommitStatus, setCommitStatus } from "./commit_status.ts";
 export { getCommitTime, getPullRequest, type HostPullRequest, listOpenPullRequests } from "./pull_requests.ts";
+export { GitHubApps } from "./github_app.ts";
+export { withGitHost } from "./sign_in.ts";

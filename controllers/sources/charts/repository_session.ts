@@ -3,7 +3,6 @@ import { createHash } from "node:crypto";
 import { rm } from "node:fs/promises";
 import type { HelmRegistry } from "../../../shared/api/mod.ts";
 import {
-  basicAuthHeader,
   type Credentials,
   defaultRegistryLimits,
   findContent,
@@ -36,6 +35,7 @@ import { chartUrl, indexUrl } from "./chart_urls.ts";
 import { MAX_PROVENANCE, openKeyring, type ProvenanceCheck } from "./provenance.ts";
 import type { EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import type { ChartIndexes } from "./chart_index.ts";
+import { formatAuthorization } from "../../common/remote/mod.ts";
 
 export interface SessionDeps extends PullDeps {
   events: EventRecorder;
@@ -66,7 +66,7 @@ export async function openRepository(
   const keyring = verify && await openKeyring(deps.client, namespace, verify, signal);
   const http = new HttpClient(url.origin, credentials, deps.limits);
   try {
-    const authorization = buildAuthorization(credentials);
+    const authorization = formatAuthorization(credentials);
     const charts = await deps.indexes.get(`${uid}/${generation}`, requests.map((request) => request.name), {
       http,
       url,
@@ -80,10 +80,6 @@ export async function openRepository(
     http.close();
     throw error;
   }
-}
-
-function buildAuthorization(credentials: Credentials): string | undefined {
-  return credentials.bearerToken ? `Bearer ${credentials.bearerToken}` : basicAuthHeader(credentials);
 }
 
 interface RepositoryConnection {

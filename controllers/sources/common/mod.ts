@@ -1,8 +1,6 @@
 /** Code shared by the source roles: scheduling, Secrets, status writes, pruning and the registry reconciler. @module */
 export { runSourceController, type SourceRole } from "./source_controller.ts";
-export * from "./failure.ts";
-export { getHostLimit, limitHosts, withHostLimit } from "./host_limits.ts";
-export { connectionFailure } from "./connection_failure.ts";
+export * from "../../common/remote/mod.ts";
 export { requestedAt, watchFetchRequests } from "./fetch_requests.ts";
 export type { ArtifactEntry } from "./registry_cache.ts";
 export {
@@ -14,7 +12,6 @@ export {
   toStatusFields,
 } from "./registry_reconciler.ts";
 export { registryRole } from "./registry_role.ts";
-export { readSecret, SecretValues } from "./secret.ts";
 export { type SyncRequest, SyncRequests, withHandledRequests } from "./sync_requests.ts";
 export { nextFetchDelay, withTimeLimit } from "./timing.ts";
 export type { ArtifactRequest } from "./artifact_requests.ts";

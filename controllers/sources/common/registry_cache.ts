@@ -6,7 +6,7 @@ import {
   type RegistryStatus,
 } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
-import type { SourceFailure } from "./failure.ts";
+import type { SourceFailure } from "../../common/remote/mod.ts";
 import type { SyncRequest } from "./sync_requests.ts";
 import { type ArtifactRequest, artifactRequestId } from "./artifact_requests.ts";
 

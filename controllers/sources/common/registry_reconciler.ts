@@ -4,7 +4,7 @@ import { artifactPath, type ArtifactStore } from "../../../shared/render/artifac
 import type { Action, EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { keyOf, type KubeClient, type Resource } from "../../../shared/kube/client/mod.ts";
 import { type Clock, inParallel, rfc3339, trimTrailing } from "../../../shared/base/runtime/mod.ts";
-import { asFailure, SourceFailure, UntrustedSelection } from "./failure.ts";
+import { asFailure, SourceFailure, UntrustedSelection } from "../../common/remote/mod.ts";
 import { requestedAt } from "./fetch_requests.ts";
 import { type ArtifactEntry, type ArtifactState, type Registry, RegistryCache } from "./registry_cache.ts";
 import { restoreArtifact } from "./restore.ts";

@@ -9,7 +9,7 @@ import {
 import type { Resource } from "../../../shared/kube/client/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import { watchFetchRequests } from "./fetch_requests.ts";
-import { limitHosts } from "./host_limits.ts";
+import { limitHosts } from "../../common/remote/mod.ts";
 import type { Registry } from "./registry_cache.ts";
 import { type RegistryDeps, RegistryReconciler } from "./registry_reconciler.ts";
 import { SyncRequests } from "./sync_requests.ts";

@@ -1,6 +1,6 @@
 /** Poll intervals, retry delays and timeouts for source fetches. @module */
 import { backoffDelay, type Clock, PausableTimer } from "../../../shared/base/runtime/mod.ts";
-import { SourceFailure } from "./failure.ts";
+import { SourceFailure } from "../../common/remote/mod.ts";
 
 const RETRY_BACKOFF = { minMs: 10_000, maxMs: 300_000, jitter: 0 };
 const MIN_DELAY_MS = 1000;

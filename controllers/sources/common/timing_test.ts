@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
-import { asFailure, SourceFailure } from "./failure.ts";
+import { asFailure, SourceFailure } from "../../common/remote/mod.ts";
 import { nextFetchDelay, withTimeLimit } from "./timing.ts";
 
 Deno.test("nextFetchDelay() caps the backoff at the interval and adds jitter", () => {

@@ -7,8 +7,9 @@ import { getDownloadPath, isCommit, type MissingDependency } from "../../../shar
 import type { SessionDeps } from "../charts/mod.ts";
 import { type FetchedArtifact, type PreviousArtifact, readSecret, SecretValues, SourceFailure } from "../common/mod.ts";
 import { type Address, fetchSource, type GitHubApps, parseRevision, type SubmoduleCheck } from "../git/mod.ts";
-import { basicAuthHeader, HttpClient, readBody, readCredentials, requireOk } from "../registry/mod.ts";
+import { HttpClient, readBody, readCredentials, requireOk } from "../registry/mod.ts";
 import { tryParseDocuments } from "../../../shared/base/yaml/mod.ts";
+import { formatAuthorization } from "../../common/remote/mod.ts";
 
 const MAX_FILE_BYTES = 32 * 2 ** 20;
 
@@ -87,7 +88,7 @@ export async function fetchFile(
   const secret = await readOwnSecret(deps, owner, owner?.spec.secretRef, "spec.secretRef", signal);
   const data = await deps.githubApps.withLogin(secret, owner?.spec.url ?? repository, signal, async (login) => {
     const credentials = readCredentials(new SecretValues(login), { host: url.host, path: url.pathname.slice(1) });
-    const authorization = credentials.bearerToken ? `Bearer ${credentials.bearerToken}` : basicAuthHeader(credentials);
+    const authorization = formatAuthorization(credentials);
     const http = new HttpClient(url.origin, credentials, { publicOnly: deps.isRestricted && !owner });
     try {
       const response = await http.send(url, { authorization, signal });

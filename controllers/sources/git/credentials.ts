@@ -2,12 +2,11 @@
  * Passes credentials to git through private files, so they never appear in arguments, the environment or messages.
  * @module
  */
-import { Buffer } from "node:buffer";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Secret } from "../../../shared/api/mod.ts";
 import type { Address } from "./address.ts";
-import { SecretValues, SourceFailure } from "../common/mod.ts";
+import { formatAuthorization, readLogin, readTls, SecretValues, SourceFailure } from "../common/mod.ts";
 import { type GitOptions, runSshKeygen } from "./process.ts";
 import { fileRemote, sshRemote } from "./transport.ts";
 import { isGitError } from "./failure.ts";
@@ -95,39 +94,22 @@ async function httpConfig(
 
 /** Returns the git configuration for a client certificate, scoped to the repository's host. */
 async function clientCertificate(folder: string, address: Address, values: SecretValues): Promise<string> {
-  const cert = values.get("tls.crt");
-  const key = values.get("tls.key");
-  if (cert === undefined && key === undefined) return "";
-  if (!cert) throw values.missing("tls.crt");
-  if (!key) throw values.missing("tls.key");
-  if (!cert.includes("-----BEGIN CERTIFICATE-----")) throw values.invalid("tls.crt", "no PEM certificate");
-  if (!/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(key)) throw values.invalid("tls.key", "no private key in PEM form");
-  if (/ENCRYPTED/.test(key)) throw values.invalid("tls.key", "an encrypted private key; remove the passphrase");
+  const { client } = readTls(values);
+  if (!client) return "";
+  const { cert, key } = client;
   return `[http ${quote(`${address.protocol}://${address.host}/`)}]\n` +
     `\tsslCert = ${quote(await writePrivate(folder, "tls.crt", cert))}\n` +
     `\tsslKey = ${quote(await writePrivate(folder, "tls.key", key))}\n`;
 }
 
 function buildAuthorization(values: SecretValues, address: Address): string | undefined {
-  const token = values.line("bearerToken");
-  if (token !== undefined) {
-    if (!/^[\x21-\x7e]+$/.test(token)) throw values.invalid("bearerToken", "a space or non-ASCII character");
-    return `Bearer ${token}`;
-  }
-  const username = values.line("username");
-  const password = values.line("password");
-  if (username === undefined && password === undefined) {
-    if (values.name !== undefined && values.get("ca.crt", "caFile", "tls.crt", "tls.key") === undefined) {
-      throw new SourceFailure(
-        "SecretMissing",
-        `Cannot use Secret ${values.name}: it has neither username and password nor bearerToken, tls.crt or ca.crt; add one`,
-      );
-    }
-    return undefined;
-  }
-  if (password === undefined) throw values.missing("password");
-  if (username?.includes(":")) throw values.invalid("username", "a colon");
-  return `Basic ${Buffer.from(`${username ?? address.username ?? "git"}:${password}`).toString("base64")}`;
+  const login = readLogin(values, address.username ?? "git");
+  const { ca, client } = readTls(values);
+  if (values.name === undefined || login || ca || client) return formatAuthorization(login);
+  throw new SourceFailure(
+    "SecretMissing",
+    `Cannot use Secret ${values.name}: it has neither username and password nor bearerToken, tls.crt or ca.crt; add one`,
+  );
 }
 
 async function sshOptions(git: GitOptions, values: SecretValues): Promise<string[]> {

@@ -10,5 +10,5 @@ export {
 } from "./fetch_source.ts";
 export { type Change, fetchChange, type FetchedChange, newAddressFailure } from "./change/fetch_change.ts";
 export type { SubmoduleCheck } from "./read_files.ts";
-export { GitHubApps } from "./github_app.ts";
+export { GitHubApps } from "../../common/git_host/mod.ts";
 export { parseRevision } from "./remote_refs.ts";

@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { bypassesProxy, type Environment, proxyFromEnvironment, systemRoots } from "../../../shared/base/net/mod.ts";
-import type { SecretValues } from "../common/mod.ts";
+import { readTls, type SecretValues } from "../common/mod.ts";
 import { type GitOptions, runGit } from "./process.ts";
 
 const PROXY_VARIABLES = ["http_proxy", "https_proxy", "all_proxy"].flatMap((name) => [name, name.toUpperCase()]);
@@ -20,8 +20,7 @@ export async function networkEnvironment(
   secret: SecretValues,
   env: Environment,
 ): Promise<Environment> {
-  const ca = secret.get("ca.crt", "caFile");
-  if (ca?.includes("-----BEGIN CERTIFICATE-----") === false) throw secret.invalid("ca.crt", "no PEM certificate");
+  const { ca } = readTls(secret);
   const config = await readHttpConfig(git, url, env);
   const path = (variable: string, key: string) => env[variable] || config.get(key)?.replace(/^~\//, `${env.HOME}/`);
   const roots = systemRoots(env, {

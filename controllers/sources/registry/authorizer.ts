@@ -1,8 +1,9 @@
 /** Authenticates to a registry with basic authentication or tokens from its authorization server. @module */
 import { printable, SourceFailure } from "../common/mod.ts";
 import { type Challenge, parseChallenges } from "./challenge.ts";
-import { basicAuthHeader, type Credentials } from "./credentials.ts";
+import type { Credentials } from "./credentials.ts";
 import { type HttpClient, readBody, statusFailure } from "./http.ts";
+import { formatAuthorization } from "../../common/remote/mod.ts";
 
 const MAX_TOKEN_RESPONSE_BYTES = 1024 * 1024;
 
@@ -64,7 +65,7 @@ export class Authorizer {
 
   #basic(challenges: readonly Challenge[]): Promise<string> | undefined {
     if (!challenges.some((c) => c.scheme === "basic")) return undefined;
-    const header = basicAuthHeader(this.credentials);
+    const header = formatAuthorization(this.credentials);
     return header ? Promise.resolve(header) : undefined;
   }
 
@@ -99,7 +100,7 @@ export class Authorizer {
       for (const name of scopes) realm.searchParams.append("scope", name);
       response = await this.http.send(realm, {
         headers: { accept: "application/json" },
-        authorization: basicAuthHeader(this.credentials),
+        authorization: formatAuthorization(this.credentials),
         signal,
       });
     }

@@ -1,23 +1,15 @@
 /** Reads registry and chart repository credentials from a Secret. @module */
 import { Buffer } from "node:buffer";
-import { type SecretValues, SourceFailure } from "../common/mod.ts";
+import { type Login, readLogin, readTls, type SecretValues, SourceFailure, type TlsSettings } from "../common/mod.ts";
 
 /** The authentication and TLS settings for a host. */
-export interface Credentials {
-  username?: string;
-  password?: string;
+export interface Credentials extends Login, TlsSettings {
   /** An OAuth2 refresh token, which is used instead of a password. */
   identityToken?: string;
-  /** A token that is sent directly, without a token exchange. */
-  bearerToken?: string;
   /** The suffix of the Docker credential helper that provides the login. */
   helper?: string;
   /** Why a configured helper provided no login, and how to find the cause. Reported if access is denied. */
   missingLogin?: string;
-  /** Additional CA certificates in PEM format. */
-  ca?: string;
-  /** The client certificate and private key in PEM format. */
-  client?: { cert: string; key: string };
 }
 
 /**
@@ -28,47 +20,12 @@ export interface Credentials {
  */
 export function readCredentials(values: SecretValues, location: { host: string; path: string }): Credentials {
   if (values.name === undefined) return {};
-  const found: Credentials = { ...readTls(values), ...readLogin(values, location) };
+  const found: Credentials = { ...readTls(values), ...readLogin(values) ?? readDockerConfig(values, location) };
   if (Object.keys(found).length > 0) return found;
   throw new SourceFailure(
     "SecretMissing",
     `Cannot use Secret ${values.name}: it has neither username and password nor .dockerconfigjson nor ca.crt; add one`,
   );
-}
-
-function readTls(values: SecretValues): Credentials {
-  const found: Credentials = {};
-  const ca = values.get("ca.crt", "caFile");
-  if (ca?.trim()) {
-    if (!ca.includes("-----BEGIN CERTIFICATE-----")) throw values.invalid("ca.crt", "no PEM certificate");
-    found.ca = ca;
-  }
-  const cert = values.get("tls.crt", "certFile");
-  const key = values.get("tls.key", "keyFile");
-  if (cert === undefined && key === undefined) return found;
-  if (!cert) throw values.missing("tls.crt");
-  if (!key) throw values.missing("tls.key");
-  if (!cert.includes("-----BEGIN CERTIFICATE-----")) throw values.invalid("tls.crt", "no PEM certificate");
-  if (!/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(key)) throw values.invalid("tls.key", "no PEM private key");
-  return { ...found, client: { cert, key } };
-}
-
-function readLogin(values: SecretValues, location: { host: string; path: string }): Credentials {
-  const bearerToken = values.line("bearerToken");
-  if (bearerToken !== undefined) {
-    if (!/^[\x21-\x7e]+$/.test(bearerToken)) throw values.invalid("bearerToken", "a space or non-ASCII character");
-    return { bearerToken };
-  }
-  const username = values.line("username");
-  const password = values.line("password");
-  if (username !== undefined || password !== undefined) {
-    if (username === undefined) throw values.missing("username");
-    if (password === undefined) throw values.missing("password");
-    if (username.includes(":")) throw values.invalid("username", "a colon");
-    return { username, password };
-  }
-  const config = values.get(CONFIG);
-  return config === undefined ? {} : readDockerConfig(values, config, location);
 }
 
 const CONFIG = ".dockerconfigjson";
@@ -95,7 +52,9 @@ function entryName(key: string): string {
  * Reads the most specific matching entry: `host/team/app`, then `host/team`, then `host`. If that has no login,
  * `credHelpers` or else `credsStore` names a helper.
  */
-function readDockerConfig(values: SecretValues, text: string, location: { host: string; path: string }): Credentials {
+function readDockerConfig(values: SecretValues, location: { host: string; path: string }): Credentials {
+  const text = values.get(CONFIG);
+  if (text === undefined) return {};
   let config: { auths?: unknown; credHelpers?: unknown; credsStore?: unknown };
   try {
     config = { ...JSON.parse(text) };
@@ -147,10 +106,4 @@ function readDockerAuth(values: SecretValues, entry: DockerAuth): Credentials | 
   }
   if (identityToken) return { identityToken, ...(username ? { username } : {}) };
   return username && password ? { username, password } : undefined;
-}
-
-/** Returns the basic `Authorization` header, or undefined if the username or password is missing. */
-export function basicAuthHeader({ username, password }: Credentials): string | undefined {
-  if (username === undefined || password === undefined) return undefined;
-  return `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
 }

@@ -16,8 +16,9 @@ import {
   validCertificates,
 } from "../../../shared/base/net/mod.ts";
 import { connectionFailure, getHostLimit, printable, SourceFailure } from "../common/mod.ts";
-import { basicAuthHeader, type Credentials } from "./credentials.ts";
+import type { Credentials } from "./credentials.ts";
 import { requirePublic } from "./public_host.ts";
+import { formatAuthorization } from "../../common/remote/mod.ts";
 
 const MAX_REDIRECTS = 10;
 
@@ -79,7 +80,7 @@ export class HttpClient {
     for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
       const { username, password } = url;
       if (username || password) {
-        authorization ??= basicAuthHeader({ username: unescape(username), password: unescape(password) });
+        authorization ??= formatAuthorization({ username: unescape(username), password: unescape(password) });
         url = Object.assign(new URL(url), { username: "", password: "" });
       }
       const response = await this.#sendOnce(url, {

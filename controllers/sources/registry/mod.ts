@@ -1,7 +1,7 @@
 /** HTTP and OCI registry clients with authentication, digest checks and signature verification. @module */
 export { parseRegistryAddress, repositoryPath } from "./address.ts";
 export { defaultRegistryLimits, RegistryClient, type RegistryLimits, writeChunks } from "./client.ts";
-export { basicAuthHeader, type Credentials, readCredentials } from "./credentials.ts";
+export { type Credentials, readCredentials } from "./credentials.ts";
 export { getRegistryCredentials } from "./credential_helper.ts";
 export { verifyStream } from "./digest.ts";
 export { HttpClient, readBody, requireOk, statusFailure, streamBody } from "./http.ts";

@@ -36,7 +36,7 @@ export const notificationSpec = withRules(
   z.object({
     type: z.enum(["Slack", "Teams", "Webhook", ...GIT_HOST_TYPES]).describe("The service to notify."),
     secretRef: secretRef.describe(
-      "A Secret with url (Slack, Teams), url and signingKey (Webhook), or token (GitHub, GitLab, Gitea), and optionally ca.crt.",
+      "A Secret with url (Slack, Teams), url and signingKey (Webhook), or token, password or the keys of a GitHub App (GitHub, GitLab, Gitea), and optionally ca.crt.",
     ),
     releases: z.object({
       names: atomicList(objectName(), 1000).optional().describe("Selects Releases by name."),

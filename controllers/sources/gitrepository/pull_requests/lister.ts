@@ -16,7 +16,14 @@ import { HostDeniedError } from "../../../../shared/base/net/mod.ts";
 import { type Condition, keyOf } from "../../../../shared/kube/client/mod.ts";
 import { type Action, findCondition, setCondition } from "../../../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../../../shared/role/mod.ts";
-import { createResponseCache, GitHostClient, GitHostError, type ResponseCache } from "../../../common/git_host/mod.ts";
+import {
+  createResponseCache,
+  type GitHostClient,
+  GitHostError,
+  GitHubApps,
+  type ResponseCache,
+  withGitHost,
+} from "../../../common/git_host/mod.ts";
 import { getAllowedHosts } from "../../../common/mod.ts";
 import {
   connectionFailure,
@@ -28,8 +35,7 @@ import {
   withHostLimit,
   withTimeLimit,
 } from "../../common/mod.ts";
-import { GitHubApps } from "../../git/mod.ts";
-import { readAuthorization, readTls, resolveAddress } from "./access.ts";
+import { resolveAddress } from "./access.ts";
 import { type Listing, listPullRequests } from "./listing.ts";
 import { formatCount } from "../../../../shared/base/format/mod.ts";
 
@@ -174,18 +180,19 @@ export class PullRequestLister {
   ): Promise<T> {
     const { client, clock } = this.ctx;
     const { type, secretRef = spec.secretRef } = spec.pullRequests!;
-    const field = secretRef === spec.secretRef ? "spec.secretRef" : "spec.pullRequests.secretRef";
+    const isShared = secretRef === spec.secretRef;
+    const field = isShared ? "spec.secretRef" : "spec.pullRequests.secretRef";
     const secret = secretRef && await readSecret(client, { namespace, ...secretRef }, field, options.signal);
-    return await this.#githubApps.withLogin(secret, options.apiURL, options.signal, (login) => {
-      const values = new SecretValues(login);
-      const authorization = readAuthorization(spec, values);
-      const connection = { authorization, tls: readTls(values), hosts: getHostLimit() };
-      return use(new GitHostClient({ ...options, ...connection, type, clock })).catch((error) => {
-        if (error instanceof HostDeniedError) throw connectionFailure(error, new URL(options.apiURL).host);
-        if (!(error instanceof GitHostError) || error.status !== 401) throw error;
-        // This failure makes a GitHub App renew its token.
-        throw new SourceFailure("AuthFailed", describeHostError("Cannot list pull requests", error).message);
-      });
+    const hasToken = Boolean(new SecretValues(secret).get("token", "bearerToken"));
+    if (isShared && !/^(https?|file):/.test(spec.url) && !hasToken) {
+      throw new SourceFailure(
+        "SecretMissing",
+        'An SSH key cannot list pull requests: set spec.pullRequests.secretRef to a Secret with the key "token"',
+      );
+    }
+    const login = { secret, apps: this.#githubApps, allowsAnonymous: isShared };
+    return await withGitHost({ ...options, ...login, hosts: getHostLimit(), type, clock }, use).catch((error) => {
+      throw error instanceof HostDeniedError ? connectionFailure(error, new URL(options.apiURL).host) : error;
     });
   }
 }

@@ -8,13 +8,22 @@ import { type HttpResponse, sendRequest } from "../../../shared/base/net/mod.ts"
 import { type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import { connectionFailure, getHostLimit, printable, SecretValues, SourceFailure } from "../common/mod.ts";
+import {
+  connectionFailure,
+  getHostLimit,
+  printable,
+  readTls,
+  SecretValues,
+  SourceFailure,
+  type TlsSettings,
+} from "../remote/mod.ts";
+import { GitHostError } from "./client.ts";
 
 /** GitHub's tokens last one hour. They are renewed early, so that none expires during a fetch. */
 const LIFETIME_MS = 3_600_000;
 const RENEW_BEFORE_MS = 600_000;
 
-type Permissions = Readonly<Record<string, "read">>;
+type Permissions = Readonly<Record<string, "read" | "write">>;
 
 interface App {
   id: string;
@@ -22,10 +31,10 @@ interface App {
   installation: { id: string } | { owner: string };
   /** The base URL of the REST API, ending in a slash. */
   api: string;
-  ca: string | undefined;
+  tls: TlsSettings;
 }
 
-/** Caches installation tokens. GitRepositories with the same key and installation share one. */
+/** Caches installation tokens. Secrets with the same key and installation share one. */
 export class GitHubApps {
   readonly #tokens = new LRUCache<string, { token: Promise<string>; renewAt: number }>(limitEntries(10_000));
 
@@ -57,6 +66,7 @@ export class GitHubApps {
     } catch (error) {
       // The token may have been revoked.
       if (error instanceof SourceFailure && error.reason === "AuthFailed") this.#tokens.delete(key);
+      if (error instanceof GitHostError && error.status === 401) this.#tokens.delete(key);
       throw error;
     }
   }
@@ -109,10 +119,10 @@ function readApp(values: SecretValues, url: string): App | undefined {
     repository.protocol !== api.protocol || ![repository.hostname, `api.${repository.hostname}`].includes(api.hostname)
   ) {
     const detail = `its GitHub App belongs to ${api.origin}, so its tokens are not sent to ${repository.origin}`;
-    const hint = 'correct spec.url, or set the key "githubAppBaseURL" to https://HOST/api/v3';
+    const hint = 'correct that address, or set the key "githubAppBaseURL" to https://HOST/api/v3';
     throw new SourceFailure("SecretInvalid", `Cannot use Secret ${values.name}: ${detail}; ${hint}`);
   }
-  return { id, privateKey, installation, api: api.href, ca: values.get("ca.crt", "caFile") };
+  return { id, privateKey, installation, api: api.href, tls: readTls(values) };
 }
 
 function isRsaKey(pem: string): boolean {
@@ -137,7 +147,7 @@ async function requestToken(
     .setProtectedHeader({ alg: "RS256", typ: "JWT" }).sign(createPrivateKey(app.privateKey));
   const send = (path: string, body?: object) =>
     sendRequest(app.api + path, {
-      ca: app.ca,
+      ...app.tls,
       hosts: getHostLimit(),
       clock,
       headers: {
@@ -160,6 +170,10 @@ async function requestToken(
     id = Number(readResponse(app, response)["id"]);
   }
   const response = await send(`app/installations/${id}/access_tokens`, { permissions });
+  if (response.status === 422) {
+    const needed = Object.entries(permissions).map(([name, access]) => `${name}: ${access}`).join(", ");
+    throw failure(app, "AuthFailed", `HTTP 422; give the app the permissions ${needed}`);
+  }
   const { token, expires_at } = readResponse(app, response);
   if (typeof token !== "string" || !/^[\x21-\x7e]+$/.test(token)) {
     throw failure(app, "FetchFailed", "the response contains no token; check githubAppBaseURL");
@@ -171,14 +185,13 @@ const STATUS_HINTS: Record<number, string> = {
   401: "check githubAppID, githubAppPrivateKey and this machine's clock",
   403: "check that the installation is not suspended or rate limited",
   404: "check githubAppInstallationID or githubAppInstallationOwner, and that the app is installed",
-  422: "give the app read access to repository contents, and to pull requests for spec.pullRequests",
 };
 
 /** Returns the JSON object of a successful response. Errors never quote the body, since the server is user-chosen. */
 function readResponse(app: App, { status, text, retryAfterMs }: HttpResponse): Record<string, unknown> {
   const hint = STATUS_HINTS[status];
   if (hint) throw failure(app, "AuthFailed", `HTTP ${status}; ${hint}`, retryAfterMs);
-  if (status > 201) throw failure(app, "FetchFailed", `HTTP ${status}; the fetch will be retried`, retryAfterMs);
+  if (status > 201) throw failure(app, "FetchFailed", `HTTP ${status}; the request will be retried`, retryAfterMs);
   try {
     return { ...JSON.parse(text) };
   } catch {

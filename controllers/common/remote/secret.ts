@@ -1,4 +1,4 @@
-/** Reads the Secrets of a source. Error messages contain key names but never values. @module */
+/** Reads the Secrets of sources, Notifications and checks. Error messages contain key names but never values. @module */
 import { Buffer } from "node:buffer";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
@@ -46,13 +46,16 @@ export class SecretValues {
     }
     return undefined;
   }
+  /** Like `get`, but rejects a value that is not text. */
+  text(key: string): string | undefined {
+    const bytes = this.bytes(key);
+    const text = bytes && tryDecodeText(bytes);
+    if (bytes && text === undefined) throw this.invalid(key, "an unsupported encoding; save it as UTF-8");
+    return text;
+  }
   /** Returns a single-line value without the trailing newline that `kubectl --from-file` often includes. */
   line(key: string): string | undefined {
-    const bytes = this.bytes(key);
-    if (bytes && tryDecodeText(bytes) === undefined) {
-      throw this.invalid(key, "an unsupported encoding; save it as UTF-8");
-    }
-    const value = this.get(key)?.replace(/\r?\n$/, "");
+    const value = this.text(key)?.replace(/\r?\n$/, "");
     // deno-lint-ignore no-control-regex
     if (value !== undefined && /[\x00-\x1f\x7f]/.test(value)) {
       throw this.invalid(key, "a line break or control character");
