@@ -89,7 +89,7 @@ Deno.test("only the designated files write Releases and ReleaseInventories", asy
 
 Deno.test("only the status and inventory writers use sendOwned", async () => {
   const writers = Object.values(OWNERS).flat().filter((path) => path.startsWith("shared/status/"));
-  const expected = [...writers, "shared/status/release/writer.ts", "shared/status/release/mod.ts"];
+  const expected = [...writers, "shared/status/release/writer.ts"];
   assert.deepEqual(await findFiles(new RegExp(`\\b${sendOwned.name}\\b`)), expected.sort());
 });
 

@@ -49,11 +49,15 @@ async function listRoutes(user: KubeClient, resource: Resource, team: Team, spec
   const read = () => user.get<KubeObject & { spec: object }>(resource, key);
   const merged = { spec: { ...(await read()).spec, ...spec } };
   const operations = Object.entries(spec).map(([field, value]) => ({ op: "add", path: `/spec/${field}`, value }));
+  // A controller may write the object between the read and the update.
+  const update = async (): Promise<unknown> =>
+    user.update(resource, { ...await read(), ...merged })
+      .catch((error) => error.code === 409 ? update() : Promise.reject(error));
   return [
     () => patch(user, resource, team, spec),
     () => user.patch(resource, key, { type: "json", body: operations }),
     () => apply(user, resource, team.name, "web", merged),
-    async () => user.update(resource, { ...await read(), ...merged }),
+    update,
     () => user.create(resource, object(resource, team.name, "new", merged)),
   ];
 }
