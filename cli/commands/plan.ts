@@ -1,7 +1,14 @@
 /** Implements `convoy plan`. @module */
 import { type Command, Option } from "commander";
 import { GIT_REPOSITORIES, PLAN_UNFINISHED, PLANS } from "../../shared/api/mod.ts";
-import { formatPlanMarkdown, formatPlanText, type ServedPlanReport } from "../../shared/api/plan/mod.ts";
+import {
+  formatPlanMarkdown,
+  formatPlanText,
+  type PlanResult,
+  readPlanVerdict,
+  type ServedPlanReport,
+  VERDICT_SIGNALS,
+} from "../../shared/api/plan/mod.ts";
 import { type ApiConnection, withConnection } from "../common/connect.ts";
 import { formatFlag } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
@@ -14,6 +21,7 @@ import { startTimeout } from "../common/timeout.ts";
 import { collectionPath, StatusError } from "../../shared/kube/client/mod.ts";
 
 const FORMATS = ["text", "markdown", "json", "yaml"] as const;
+const EXIT_CODES: Record<PlanResult, 0 | 1 | 2> = { Unchanged: 0, Changed: 1, Failing: 2, Incomplete: 2 };
 const KINDS = [GIT_REPOSITORIES, PLANS];
 const CHANGE_FLAGS = ["ref", "folder", "sourceNamespace"] as const;
 /** GitHub's limit for a comment, without the final line break. */
@@ -22,6 +30,7 @@ const MAX_MARKDOWN_LENGTH = 65_535;
 interface PlanOptions extends ChangeOptions {
   output: typeof FORMATS[number];
   summary?: boolean;
+  check?: boolean;
   timeout: string;
 }
 
@@ -31,6 +40,7 @@ const HELP: CommandHelp = {
   examples: {
     "Plan the current checkout, with its uncommitted changes": "convoy plan",
     "Plan a pushed branch of the GitRepository apps": "convoy plan apps --ref upgrade-db",
+    "Fail a CI job only if the change would fail": "convoy plan --check",
     "Write a comment for a pull request": "convoy plan apps --ref refs/pull/42/head -o markdown",
     "Print an earlier plan without its diffs": "convoy plan plan/apps-x7k2p --summary",
   },
@@ -66,13 +76,18 @@ export function addPlan(program: Command, io: CommandIo): void {
     .option("--source-namespace <name>", "namespace of a GitRepository that a Grant shares (default: the same as -n)")
     .addOption(new Option("-o, --output <format>", "output format").choices(FORMATS).default("text"))
     .option("--summary", "list the changed objects instead of their diffs, in text and Markdown")
+    .option(
+      "--check",
+      "exit with 0 if the change passes the check, 1 if it would fail, and 2 if it could not be checked now",
+    )
     .option("--timeout <seconds>", "time limit, in seconds or as a duration such as 10m", "300")
     .action(async (argument: string | undefined, options: PlanOptions) => {
-      // Exit code 1 means that there are changes, so no failure may have it.
-      const { result } = await printPlan(argument, options, io).catch((error) => {
+      // Exit code 1 is a statement about the change, so no failure of the command may have it.
+      const report = await printPlan(argument, options, io).catch((error) => {
         throw new ExitCodeError(2, error);
       });
-      if (result !== "Unchanged") throw new ExitCodeError(result === "Changed" ? 1 : 2);
+      const code = options.check ? VERDICT_SIGNALS[readPlanVerdict(report)].exitCode : EXIT_CODES[report.result];
+      if (code !== 0) throw new ExitCodeError(code);
     });
 }
 

@@ -4,8 +4,9 @@ import {
   formatHeadline,
   formatPlanMarkdown,
   type PlanReport,
-  readPlanResult,
+  readPlanVerdict,
   restrictReport,
+  VERDICT_SIGNALS,
 } from "../../shared/api/plan/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { getPlanReport } from "../../shared/release/diff/mod.ts";
@@ -87,8 +88,9 @@ async function loadReport(client: KubeClient, { metadata, spec }: Notification, 
   );
 }
 
-function readReportState(report: PlanReport, sha: string): "Success" | "Failure" {
-  return report.headCommit === sha && ["Unchanged", "Changed"].includes(readPlanResult(report)) ? "Success" : "Failure";
+function readReportState(report: PlanReport, sha: string): PullRequestPost["state"] {
+  const { state } = VERDICT_SIGNALS[readPlanVerdict(report)];
+  return state === "Success" && report.headCommit !== sha ? "Failure" : state;
 }
 
 function getPlanUrl({ spec }: Notification, { metadata: { namespace, name } }: Plan): string | undefined {

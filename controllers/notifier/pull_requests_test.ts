@@ -199,10 +199,23 @@ test("GitHub", "a plan goes only to the listed repository, and shows only the na
   assert.deepEqual(f.host.requests, []);
   await f.notify();
   assert.doesNotMatch(await f.expectComment(/also concerns 1 Release/), /private|payments/);
-  await f.expectStatuses("a ci/plan failure");
+  await f.expectStatuses("a ci/plan success");
+  const subject = { kind: "Release", namespace: "payments", name: "web" };
+  const states = [["Limitation", "success"], ["Unavailable", "pending"], ["Failure", "failure"]] as const;
+  for (const [index, [cause, state]] of states.entries()) {
+    const baseCommit = sha(`${index + 1}`);
+    await f.finishPlan(1, "a", {
+      ...change("payments", "+private"),
+      baseCommit,
+      notChecked: [{ subject, cause, message: "m" }],
+    });
+    const status = await f.h.until(() =>
+      f.host.statuses.find(({ description }) => description.includes(baseCommit.slice(0, 7)))
+    );
+    assert.equal(status.state, state);
+  }
   await f.notify({ plans: { namespaces: ["payments"] } });
   await f.expectComment(/private/);
-  await f.expectStatuses("a ci/plan success");
 });
 
 test("GitHub", "an environment reports on its own commit, once all of its Releases run it", async (f) => {

@@ -5,8 +5,8 @@ import type { Action } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
 import { deleteAbandonedReports, putPlanReport } from "../../shared/release/diff/mod.ts";
 import { updateStatus } from "../common/mod.ts";
-import type { PlanOutcome } from "./engine/mod.ts";
 import { finishedStatus, queuedStatus, readReason, startedStatus } from "./status.ts";
+import type { PlanReport } from "../../shared/api/plan/mod.ts";
 
 const LIFETIME_MS = 24 * 3_600_000;
 
@@ -15,14 +15,14 @@ export const CLEANUP_KEY = "/reports";
 const CLEANUP_INTERVAL_MS = 3_600_000;
 
 /** The plan itself may have ended the process, which also runs the rollouts. */
-const INTERRUPTED: PlanOutcome = {
-  report: {
-    examined: 0,
-    releases: [],
-    diffs: [],
-    notChecked: [{ message: "The plan was interrupted twice. Check the log of the plan role, and plan again" }],
-  },
-  isTransient: true,
+const INTERRUPTED: PlanReport = {
+  examined: 0,
+  releases: [],
+  diffs: [],
+  notChecked: [{
+    cause: "Unavailable",
+    message: "The plan was interrupted twice. Check the log of the plan role, and plan again",
+  }],
 };
 
 export class PlanReconciler {
@@ -33,7 +33,7 @@ export class PlanReconciler {
   constructor(
     private readonly ctx: RoleContext,
     private readonly plans: Informer<Plan>,
-    private readonly compute: (plan: Plan, signal: AbortSignal) => Promise<PlanOutcome>,
+    private readonly compute: (plan: Plan, signal: AbortSignal) => Promise<PlanReport>,
   ) {
     this.#systemNamespace = ctx.options.systemNamespace ?? SYSTEM_NAMESPACE;
   }
@@ -86,11 +86,11 @@ export class PlanReconciler {
     const plan = await this.#readUnfinished(cached, signal);
     if (!plan) return;
     await updateStatus(client, PLANS, plan, startedStatus(plan, clock.now()), signal);
-    const outcome = readReason(plan) === "Replanning" ? INTERRUPTED : await this.compute(plan, signal);
+    const report = readReason(plan) === "Replanning" ? INTERRUPTED : await this.compute(plan, signal);
     const current = await this.#readUnfinished(plan, signal);
     if (!current) return;
-    const reportRef = await putPlanReport(client, current, outcome.report, this.#systemNamespace);
-    await updateStatus(client, PLANS, current, finishedStatus(current, outcome, reportRef, clock.now()), signal);
+    const reportRef = await putPlanReport(client, current, report, this.#systemNamespace);
+    await updateStatus(client, PLANS, current, finishedStatus(current, report, reportRef, clock.now()), signal);
   }
 
   async #readUnfinished({ metadata }: Plan, signal: AbortSignal): Promise<Plan | undefined> {

@@ -1,10 +1,9 @@
 /** Computes the status of a Plan. It is the same for every reader, so it says nothing about individual Releases. @module */
 import type { Plan, PlanStatus } from "../../shared/api/mod.ts";
-import { type PlanResult, readPlanResult } from "../../shared/api/plan/mod.ts";
+import { type PlanReport, type PlanResult, readPlanResult, readPlanVerdict } from "../../shared/api/plan/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { Condition } from "../../shared/kube/client/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
-import type { PlanOutcome } from "./engine/mod.ts";
 
 const MESSAGES: Record<PlanResult, string> = {
   Unchanged: "The merge changes no Release",
@@ -30,17 +29,18 @@ export function startedStatus(plan: Plan, now: number): PlanStatus {
 
 export function finishedStatus(
   plan: Plan,
-  { report, isTransient }: PlanOutcome,
+  report: PlanReport,
   reportRef: string,
   now: number,
 ): PlanStatus {
   const { baseCommit, headCommit } = report;
   const result = readPlanResult(report);
   const status = result === "Unchanged" || result === "Changed" ? "True" : "False";
-  const reason = isTransient && status === "False" ? "TransientFailure" : result;
+  const reason = report.notChecked.some(({ cause }) => cause === "Unavailable") ? "TransientFailure" : result;
   return {
     ...withCondition(plan, { status, reason, message: MESSAGES[result] }, now),
     result,
+    verdict: readPlanVerdict(report),
     ...baseCommit && { baseCommit },
     ...headCommit && { headCommit },
     reportRef,

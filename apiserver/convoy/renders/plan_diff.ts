@@ -15,6 +15,7 @@ import {
   listSubjects,
   type PlanReport,
   readPlanResult,
+  readPlanVerdict,
   restrictReport,
   type ServedPlanReport,
 } from "../../../shared/api/plan/mod.ts";
@@ -57,6 +58,7 @@ export function createPlanDiffRead(client: () => KubeClient, authorizer: Authori
         kind: "PlanReport",
         metadata: { name, namespace },
         result: readPlanResult(report),
+        verdict: readPlanVerdict(report),
         ...report,
       };
       return await streamResponse(format, [FORMATTERS[format](served)]);

@@ -49,6 +49,9 @@ export class SourceFailure extends Error {
 /** The image that was selected earlier has no trusted signature either, so it must not stay selected. */
 export class UntrustedSelection extends SourceFailure {}
 
+/** A fetch that a plan does not attempt, although it may succeed after the merge. */
+export class UnplannedFetch extends SourceFailure {}
+
 export function diskFullFailure(cause?: unknown): SourceFailure {
   const message = "Cannot fetch: the disk of Convoy's data directory is full; free up space on it";
   return new SourceFailure("FetchFailed", message, { cause });

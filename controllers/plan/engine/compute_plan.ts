@@ -10,19 +10,13 @@ import { Planner } from "./planner.ts";
 import { ReportBuilder } from "./report.ts";
 import { type EngineDeps, PlanLimitError } from "./types.ts";
 
-export interface PlanOutcome {
-  report: PlanReport;
-  /** Whether another attempt may check more. */
-  isTransient: boolean;
-}
-
 /** @throws only the reason of `canceled` */
 export async function computePlan(
   deps: EngineDeps,
   sources: PlanSources,
   plan: Plan,
   canceled: AbortSignal,
-): Promise<PlanOutcome> {
+): Promise<PlanReport> {
   const { client, clock, limits } = deps;
   const ended = new AbortController();
   const signal = AbortSignal.any([canceled, ended.signal]);
@@ -34,7 +28,7 @@ export async function computePlan(
     const change = await sources.open(plan, signal);
     const { baseCommit, headCommit } = change;
     commits = { ...baseCommit && { baseCommit }, ...headCommit && { headCommit } };
-    if ("notFetched" in change) return builder.addProblem(change.notFetched, change.isTransient);
+    if ("notFetched" in change) return builder.addProblem(change.cause, change.notFetched);
     try {
       const ctx = { ...deps, change, signal };
       await new Planner(ctx, await PlanSides.capture(ctx), createAccessCheck(client, plan, signal), builder).run();
@@ -47,13 +41,13 @@ export async function computePlan(
     await orAbort(run(), signal);
   } catch (error) {
     canceled.throwIfAborted();
-    if (error instanceof PlanLimitError) builder.addProblem(error.message);
+    if (error instanceof PlanLimitError) builder.addProblem("Failure", error.message);
     else if (signal.aborted) {
-      builder.addProblem(`The plan reached its time limit of ${limits.timeoutMs / 1000} s`, true);
-    } else builder.addProblem(reportFailure(deps, error), true);
+      builder.addProblem("Unavailable", `The plan reached its time limit of ${limits.timeoutMs / 1000} s`);
+    } else builder.addProblem("Unavailable", reportFailure(deps, error));
   } finally {
     cancelTimer();
     ended.abort();
   }
-  return { report: { ...commits, ...builder.build() }, isTransient: builder.isTransient };
+  return { ...commits, ...builder.build() };
 }

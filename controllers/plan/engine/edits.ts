@@ -1,6 +1,6 @@
 /** Derives the edits that a Release makes to the inputs of other Releases from its two renders. @module */
 import { CONFIG_MAPS, getClusterAccess, goesToHub, GROUP, type Release, SECRETS } from "../../../shared/api/mod.ts";
-import type { NotChecked, PlanObject } from "../../../shared/api/plan/mod.ts";
+import type { Gap, PlanObject } from "../../../shared/api/plan/mod.ts";
 import { specContains } from "../../../shared/api/releaseset/mod.ts";
 import { followsSource, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
@@ -31,7 +31,7 @@ export interface EditSource {
 
 export interface FoundEdits {
   edits: Edit[];
-  notChecked: Omit<NotChecked, "subject">[];
+  notChecked: Gap[];
 }
 
 export class EditFinder {
@@ -48,7 +48,10 @@ export class EditFinder {
     if (checkHubObjects(rendered.after ?? [], release, grant !== undefined)) {
       return {
         edits: [],
-        notChecked: [{ message: "Its children are not planned, because spec.hub does not allow them" }],
+        notChecked: [{
+          cause: "Failure",
+          message: "Its children are not planned, because spec.hub does not allow them",
+        }],
       };
     }
     const found: FoundEdits = { edits: [], notChecked: [] };
@@ -59,10 +62,11 @@ export class EditFinder {
       const live = view.objects<Unstructured>("live", object.kind).get(edit.key);
       if (!isEdited(change) && (!isBehind || await this.#isApplied(object, after!))) return;
       const result = object.group === GROUP ? await this.#admit(release, edit, live) : edit;
-      if (typeof result !== "string") found.edits.push(result);
+      if (!("cause" in result)) found.edits.push(result);
       else if (isEdited(change) || !live) {
         // Even if the manifest of a missing child is unchanged, the change may edit the files that it will deploy.
-        found.notChecked.push({ object, message: `Its effect on Releases is unknown: ${result}` });
+        const cause = isEdited(change) ? result.cause : "Limitation";
+        found.notChecked.push({ cause, object, message: `Its effect on Releases is unknown: ${result.message}` });
       }
     });
     return found;
@@ -83,7 +87,7 @@ export class EditFinder {
         object.group === GROUP && (edit.location === view.location || await this.#ownsInHub(source.release, object))
       ) {
         const message = "Its effect on Releases is unknown, because it is applied through a Cluster. Set spec.hub";
-        found.notChecked.push({ object, message });
+        found.notChecked.push({ cause: "Limitation", object, message });
       }
     }
     return found;
@@ -115,15 +119,21 @@ export class EditFinder {
   }
 
   /** Replaces the manifests of an edit with the objects that the API server would store, or explains why it cannot. */
-  async #admit(parent: Release, edit: Edit, live: Unstructured | undefined): Promise<Edit | string> {
+  async #admit(parent: Release, edit: Edit, live: Unstructured | undefined): Promise<Edit | Gap> {
     if (!edit.merged) return { ...edit, base: undefined };
     const owner = live && getOwner(live);
-    if (live && !owner) return "it exists in the hub, and this Release did not create it";
+    if (live && !owner) {
+      return { cause: "Failure", message: "it exists in the hub, and this Release did not create it" };
+    }
     if (hasPlaceholder(canonicalJson([edit.merged, edit.base ?? null]))) {
-      return "it contains Secret data, which a plan does not use";
+      return { cause: "Limitation", message: "it contains Secret data, which a plan does not use" };
     }
     const merged = await this.#dryRun(parent, edit.merged, live);
-    if (typeof merged === "number") return `the hub rejected its dry run with status ${merged}`;
+    if (typeof merged === "number") {
+      // The parent's prediction decides whether the change provides a missing namespace or permission.
+      const cause = merged === 403 || merged === 404 ? "Limitation" : "Failure";
+      return { cause, message: `the hub rejected its dry run with status ${merged}` };
+    }
     const base = edit.base && await this.#dryRun(parent, edit.base, live);
     const isForeign = owner && owner.release !== edit.owner && owner.uid !== parent.metadata.uid;
     return {

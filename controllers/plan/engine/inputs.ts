@@ -16,6 +16,7 @@ import type { OpenChange, PlanSide } from "../../sources/plan/mod.ts";
 import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import type { Edit } from "./types.ts";
+import type { Gap } from "../../../shared/api/plan/mod.ts";
 
 /** Whether the merge may change files of the GitRepository with this key. */
 export function changesRepository({ repositories }: OpenChange, key: string): boolean {
@@ -55,9 +56,9 @@ export function listInputEdits(view: PlanSides, release: Release): Edit[] {
 }
 
 /** Explains how the change alters where or with which permissions the Release deploys. A plan uses only the current ones. */
-export function findChangedAccess(view: PlanSides, release: Release): string | undefined {
+export function findChangedAccess(view: PlanSides, release: Release): Gap | undefined {
   if (view.findEdit("Namespace", `/${release.metadata.namespace}`)?.merged === null) {
-    return "The change deletes its namespace in the hub, which deletes the Release";
+    return { cause: "Failure", message: "The change deletes its namespace in the hub, which deletes the Release" };
   }
   const changedCluster = isHubOnly(release) ? undefined : findChangedCluster(view, release);
   if (changedCluster) return changedCluster;
@@ -65,22 +66,31 @@ export function findChangedAccess(view: PlanSides, release: Release): string | u
   const merged = readGrantedAccess(view, "merged", release);
   if (equalJson(live, merged)) return undefined;
   return merged.denied
-    ? `After the change, the Release cannot be updated: ${merged.denied}`
-    : "The change edits what a Grant allows it, and a plan uses only the current Grants. Merge the Grant first";
+    ? { cause: "Failure", message: `After the change, the Release cannot be updated: ${merged.denied}` }
+    : {
+      cause: "Limitation",
+      message:
+        "The change edits what a Grant allows it, and a plan uses only the current Grants. Merge the Grant first",
+    };
 }
 
-function findChangedCluster(view: PlanSides, release: Release): string | undefined {
+function findChangedCluster(view: PlanSides, release: Release): Gap | undefined {
   const live = view.cluster("live", release);
   const merged = view.cluster("merged", release);
   const title = `Cluster ${clusterKey(release)}`;
-  if (!merged) return live && `The change deletes ${title}, which the Release still uses`;
-  if (!live) return `${title} is new, and a plan does not connect to a new cluster`;
+  if (!merged) {
+    return live && { cause: "Failure", message: `The change deletes ${title}, which the Release still uses` };
+  }
+  if (!live) return { cause: "Limitation", message: `${title} is new, and a plan does not connect to a new cluster` };
   const secret = live.spec.kubeconfigSecretRef;
   const edit = secret && view.findEdit("Secret", `${live.metadata.namespace}/${secret.name}`);
   return equalJson(secret, merged.spec.kubeconfigSecretRef) &&
       (edit?.merged === undefined || equalJson(edit.base, edit.merged))
     ? undefined
-    : `The change edits the kubeconfig of ${title}, and a plan does not connect to a new address`;
+    : {
+      cause: "Limitation",
+      message: `The change edits the kubeconfig of ${title}, and a plan does not connect to a new address`,
+    };
 }
 
 function readGrantedAccess(

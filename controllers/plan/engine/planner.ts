@@ -7,7 +7,7 @@ import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../..
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
-import type { ChangedRead, ClusterEdits, PlannedFleet, PlannedPeer, RenderedChange } from "../predict/types.ts";
+import type { ClusterEdits, PlannedFleet, PlannedPeer, RenderedChange } from "../predict/types.ts";
 import type { MayDiff } from "./access.ts";
 import { type Candidate, loadCandidate, planFleet } from "./candidates.ts";
 import { EditFinder, type FoundEdits } from "./edits.ts";
@@ -23,12 +23,14 @@ import { isParent, SubjectSelector } from "./subjects.ts";
 import { type Edit, getRelease, type PlanContext, PlanLimitError, type Subject } from "./types.ts";
 import { summarizeEdits } from "../predict/cluster_reads.ts";
 import { listPeerChanges } from "../predict/planned_peers.ts";
+import type { Gap } from "../../../shared/api/plan/mod.ts";
 
 /** The Releases that are in progress at the same time. The predictor limits how many of them use the processor. */
 const CONCURRENCY = 32;
 const MAX_PER_CLUSTER = 8;
 /** Only Releases that keep changing each other's inputs reach this. */
 const MAX_ROUNDS = 100;
+const UNFINISHED: Gap = { cause: "Unavailable", message: "The plan ended before this Release was checked" };
 const FORBIDDEN = "The change affects Releases whose diffs the requester may not read. They were not planned";
 
 interface FollowedParent extends FoundEdits {
@@ -102,7 +104,8 @@ export class Planner {
     const rendered = await this.#render(candidate);
     const prediction = await rendered.predict([], this.ctx.signal);
     const source = { release: getRelease(subject), rendered, prediction, inheritedHolds, isBehind };
-    return { subject, rendered, isTransient: prediction.isTransient, ...await this.#finder.findInHub(source) };
+    const isTransient = prediction.notChecked.some(({ cause }) => cause === "Unavailable");
+    return { subject, rendered, isTransient, ...await this.#finder.findInHub(source) };
   }
 
   async #predictAll(): Promise<Edit[]> {
@@ -111,13 +114,13 @@ export class Planner {
     report.clear();
     if (this.#parents.values().some(({ isTransient }) => isTransient)) {
       report.addProblem(
+        "Unavailable",
         "The children of a parent Release may be missing, because an outage kept it from being checked",
-        true,
       );
     }
-    for (const [key, { notFetched, isTransient }] of unresolved) {
-      if (await this.mayDiff("releasesets", key)) report.addSetProblem(key, notFetched, isTransient);
-      else report.addProblem(FORBIDDEN);
+    for (const [key, problem] of unresolved) {
+      if (await this.mayDiff("releasesets", key)) report.addSetProblem(key, problem);
+      else report.addProblem("Failure", FORBIDDEN);
     }
     const affected = await this.#selectAffected(subjects);
     if (affected.length > limits.releases) {
@@ -126,8 +129,8 @@ export class Planner {
     }
     // This entry remains if the plan ends early.
     for (const { subject, exists, change, holds } of affected) {
-      const message = change ? "The plan ended before this Release was checked" : subject.obstacle;
-      report.addRelease(subject, exists, { holds: [...new Set(holds)], notChecked: message ? [{ message }] : [] });
+      const gap = change ? UNFINISHED : subject.obstacle;
+      report.addRelease(subject, exists, { holds: [...new Set(holds)], notChecked: gap ? [gap] : [] });
     }
     this.#reportMissingChildren(affected);
     const referenced = listReferenced(view, subjects);
@@ -147,7 +150,7 @@ export class Planner {
     const installs = affected.filter(({ subject, exists }) => !exists && subject.merged).map(({ subject }) => subject);
     const findParent = (key: string): Subject | undefined => this.#parents.get(key)?.subject;
     for (const { subject, message } of findQuotaRisks(this.ctx.options.namespaceLimits, view, installs, findParent)) {
-      report.addChangedRead(subject, { message, isTransient: false });
+      report.addGap(subject, { cause: "Failure", message });
     }
     const planned = new Set(renderable.map(({ subject }) => subject.key));
     this.#readers = selectReaders(view, subjects, planned, located);
@@ -160,7 +163,7 @@ export class Planner {
     for (const [key, { subject, notChecked }] of this.#parents) {
       for (const { object, message: cause } of predicted.has(key) ? [] : notChecked) {
         const message = object ? `It has yet to create ${object.kind} ${object.name}. ${cause}` : cause;
-        this.report.addChangedRead(subject, { message, isTransient: false });
+        this.report.addGap(subject, { cause: "Limitation", message });
       }
     }
   }
@@ -171,17 +174,17 @@ export class Planner {
     const mayDiff = () => this.mayDiff("releases", subject.key);
     // An affected Release that was not rendered is already reported as not checked.
     if (!change || (isAffected && !(this.#readsCluster.get(subject.key) && await mayDiff()))) return;
-    let read: ChangedRead | undefined;
+    let read: Gap | undefined;
     try {
       read = isAffected
         ? await (await predictor.render(change, signal)).checkReads(edits, signal)
         : await predictor.checkReader(change.before!, edits, signal);
     } catch (error) {
       if (signal.aborted) throw error;
-      read = { message: reportFailure(this.ctx, error), isTransient: true };
+      read = { message: reportFailure(this.ctx, error), cause: "Unavailable" };
     }
-    if (read && await mayDiff()) report.addChangedRead(subject, read);
-    else if (read) report.addProblem(FORBIDDEN);
+    if (read && await mayDiff()) report.addGap(subject, read);
+    else if (read) report.addProblem("Failure", FORBIDDEN);
   }
 
   async #selectAffected(subjects: readonly Subject[]): Promise<Candidate[]> {
@@ -192,7 +195,7 @@ export class Planner {
       if (await this.mayDiff("releases", subject.key)) {
         if (candidate.exists) this.report.examined++;
         if (candidate.isAffected) affected.push(candidate);
-      } else if (candidate.isAffected) this.report.addProblem(FORBIDDEN);
+      } else if (candidate.isAffected) this.report.addProblem("Failure", FORBIDDEN);
     });
     return affected.sort((a, b) => a.subject.key < b.subject.key ? -1 : 1);
   }
@@ -275,7 +278,7 @@ export class Planner {
     } catch (error) {
       if (this.ctx.signal.aborted || error instanceof PlanLimitError) throw error;
       const message = reportFailure(this.ctx, error);
-      this.report.addRelease(subject, exists, { notChecked: [{ message }], isTransient: true });
+      this.report.addRelease(subject, exists, { notChecked: [{ cause: "Unavailable", message }] });
     }
   }
 

@@ -1,15 +1,15 @@
 /** Collects the results of a plan, and groups equal diffs. @module */
 import { RELEASE_SET } from "../../../shared/api/mod.ts";
-import type { NotChecked, PlanDiff, PlannedRelease, PlanReport } from "../../../shared/api/plan/mod.ts";
+import type { Gap, GapCause, NotChecked, PlanDiff, PlannedRelease, PlanReport } from "../../../shared/api/plan/mod.ts";
 import { sha256, sortByKey } from "../../../shared/hub/mod.ts";
-import type { ChangedRead, Prediction } from "../predict/types.ts";
+import type { Prediction } from "../predict/types.ts";
 import { getRelease, PlanLimitError, type PlanLimits, type Subject } from "./types.ts";
+import type { NotFetched } from "../../sources/plan/mod.ts";
 
 interface Entry {
   release?: PlannedRelease | undefined;
   diff?: PlanDiff | undefined;
   notChecked: NotChecked[];
-  isTransient?: boolean | undefined;
 }
 
 export class ReportBuilder {
@@ -22,11 +22,6 @@ export class ReportBuilder {
 
   constructor(private readonly limits: PlanLimits) {}
 
-  /** Whether another attempt may check more. */
-  get isTransient(): boolean {
-    return this.#entries.values().some(({ isTransient }) => isTransient);
-  }
-
   /** Discards the results of an earlier round. */
   clear(): void {
     this.#entries.clear();
@@ -35,20 +30,20 @@ export class ReportBuilder {
     this.#size = 0;
   }
 
-  addProblem(message: string, isTransient = false): void {
-    this.#entries.set(message, { notChecked: [{ message }], isTransient });
+  addProblem(cause: GapCause, message: string): void {
+    this.#entries.set(message, { notChecked: [{ cause, message }] });
   }
 
-  addSetProblem(key: string, message: string, isTransient = false): void {
+  addSetProblem(key: string, { cause, notFetched: message }: NotFetched): void {
     const [namespace = "", name = ""] = key.split("/");
     const subject = { kind: "ReleaseSet", namespace, name };
-    this.#entries.set(`ReleaseSet ${key}`, { notChecked: [{ subject, message }], isTransient });
+    this.#entries.set(`ReleaseSet ${key}`, { notChecked: [{ subject, cause, message }] });
   }
 
   /** Adds or replaces the result for a Release. @throws PlanLimitError */
   addRelease(subject: Subject, exists: boolean, prediction: Partial<Prediction>): void {
     const { metadata: { namespace = "", name, labels }, spec } = getRelease(subject);
-    const { holds = [], notChecked = [], renderRef, isTransient } = prediction;
+    const { holds = [], notChecked = [], renderRef } = prediction;
     const consequences = [subject.consequence ?? [], prediction.consequences ?? []].flat();
     const action = !subject.merged ? "Uninstall" : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;
@@ -68,18 +63,16 @@ export class ReportBuilder {
       release: isListed ? release : undefined,
       diff: isListed && prediction.diff ? this.#share(namespace, prediction.diff) : undefined,
       notChecked: notChecked.map((entry) => ({ ...entry, subject: { kind: "Release", namespace, name } })),
-      isTransient,
     });
   }
 
   /** Adds to the result for a Release, if it has one. @throws PlanLimitError */
-  addChangedRead(subject: Subject, { message, isTransient }: ChangedRead): void {
+  addGap(subject: Subject, { cause, message }: Gap): void {
     const { namespace = "", name } = getRelease(subject).metadata;
     const entry = this.#entries.get(`Release ${subject.key}`) ?? { notChecked: [] };
     if (entry.notChecked.some((known) => known.message === message)) return;
     this.#count(1);
-    entry.notChecked.push({ subject: { kind: "Release", namespace, name }, message });
-    entry.isTransient ||= isTransient;
+    entry.notChecked.push({ subject: { kind: "Release", namespace, name }, cause, message });
     this.#entries.set(`Release ${subject.key}`, entry);
   }
 

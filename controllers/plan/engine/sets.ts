@@ -56,6 +56,7 @@ export async function expandSet(
   const isTouched = edits.length > 0 || touchesInputs(ctx, view, set, releases);
   if (changesPullRequests(view, set)) {
     return {
+      cause: "Limitation",
       notFetched: "The change edits which pull requests its GitRepository lists, which can add or delete environments",
     };
   }
@@ -117,8 +118,11 @@ async function previewSide(
   if (repository && "notFetched" in repository) return repository;
   const hub = { ...view.viewSide(ctx, side), ...git && { repositories: { get: () => repository } } };
   const result = await resolveSet(hub, set, { signal: ctx.signal });
-  // The listing of pull requests can recover without a commit.
-  if ("error" in result) return { notFetched: result.error, isTransient: set.spec.items?.pullRequests !== undefined };
+  if ("error" in result) {
+    // The listing of pull requests and the first fetch of a repository need no commit to succeed.
+    const isAwaited = repository ? !repository.status?.artifact : set.spec.items?.pullRequests !== undefined;
+    return { cause: isAwaited ? "Unavailable" : "Failure", notFetched: result.error };
+  }
   const preview = await previewSet(ctx, {
     ...result,
     pullRequests: result.listing.pullRequests,
@@ -129,7 +133,7 @@ async function previewSide(
   });
   const changed = ctx.change.repositories.get(itemsKey);
   const itemHolds = changed && "holds" in changed ? changed.holds : [];
-  return typeof preview === "string" ? { notFetched: preview } : { ...preview, set, itemHolds };
+  return typeof preview === "string" ? { cause: "Failure", notFetched: preview } : { ...preview, set, itemHolds };
 }
 
 function listEdits(view: PlanSides, { edits }: SetChange, release: Release): Edit[] {
@@ -178,8 +182,8 @@ async function describeMember(
   if (
     listSourceUses(estimate).some((use) => use.spec.source.git && sourceObjectKey(use) === content.head?.repository)
   ) {
-    const obstacle = "It deploys the commit of another pull request, which the ReleaseSet has not fetched yet";
-    return isEdited ? { ...subject, obstacle } : undefined;
+    const message = "It deploys the commit of another pull request, which the ReleaseSet has not fetched yet";
+    return isEdited ? { ...subject, obstacle: { cause: "Unavailable", message } } : undefined;
   }
   // Another field manager may have added a reference to the live Release.
   const readers = live ? [estimate, unpinInputs(live)] : [estimate];

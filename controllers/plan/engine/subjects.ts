@@ -7,6 +7,13 @@ import { findChangedAccess, listInputEdits, readsChangedRepository } from "./inp
 import { Memo } from "./memo.ts";
 import { expandSet } from "./sets.ts";
 import type { PlanContext, Subject } from "./types.ts";
+import type { Gap } from "../../../shared/api/plan/mod.ts";
+
+const TWO_WRITERS: Gap = {
+  cause: "Failure",
+  message: "A ReleaseSet and a parent Release both change it, so the result depends on their order. Remove it from one",
+};
+const BEING_DELETED: Gap = { cause: "Unavailable", message: "It is being deleted. Plan again once that has finished" };
 
 export interface Selection {
   subjects: Subject[];
@@ -42,8 +49,10 @@ export class SubjectSelector {
       if ("notFetched" in members) unresolved.set(key, members);
       else {
         for (const member of members) {
-          const obstacle = "A ReleaseSet and a parent Release both change it, so the result depends on their order";
-          subjects.set(member.key, view.findEdit("Release", member.key) ? { ...member, obstacle } : member);
+          subjects.set(
+            member.key,
+            view.findEdit("Release", member.key) ? { ...member, obstacle: TWO_WRITERS } : member,
+          );
         }
       }
     }
@@ -57,7 +66,7 @@ export class SubjectSelector {
     if (!live && !merged) return undefined;
     if (live?.metadata.deletionTimestamp) {
       const isWritten = merged && merged !== base;
-      return isWritten ? { ...subject, obstacle: "It is being deleted. Plan again once that has finished" } : undefined;
+      return isWritten ? { ...subject, obstacle: BEING_DELETED } : undefined;
     }
     const sides = [base, merged].filter((release) => release !== undefined);
     const edits = [...new Set([...subject.edits, ...sides.flatMap((release) => listInputEdits(view, release))])];
@@ -65,7 +74,7 @@ export class SubjectSelector {
     const isTouched = base !== merged || edits.length > 0 || obstacle || consequence ||
       readsChangedRepository(this.ctx.change, merged!);
     if (!isTouched) return undefined;
-    const inputs = [base, merged, obstacle, consequence?.message, ...subject.holds, ...edits];
+    const inputs = [base, merged, obstacle?.message, consequence?.message, ...subject.holds, ...edits];
     return this.#subjects.get(key, inputs, () => ({ ...subject, edits, obstacle }));
   }
 }

@@ -1,6 +1,6 @@
 /** The types and limits that the parts of one plan share. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import type { Consequence } from "../../../shared/api/plan/mod.ts";
+import type { Consequence, Gap } from "../../../shared/api/plan/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import type { ParentDeps } from "../../../shared/hub/parent/mod.ts";
@@ -74,7 +74,7 @@ export interface Subject extends Record<PlanSide, Release | undefined> {
   /** What is known without a render, such as a ReleaseSet that cannot build it. */
   consequence?: Consequence | undefined;
   /** Why it must not be rendered. */
-  obstacle?: string | undefined;
+  obstacle?: Gap | undefined;
 }
 
 export function getRelease({ base, merged }: Subject): Release {

@@ -1,7 +1,7 @@
 /** Finds the edits on a cluster that a chart reads. Its objects then depend on which Release is applied first. @module */
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import type { ChangedRead, ClusterEdits, PlanContext, ReleaseChange, ReleaseSide } from "./types.ts";
+import type { ClusterEdits, PlanContext, ReleaseChange, ReleaseSide } from "./types.ts";
 import { hasPlaceholder } from "./placeholders/placeholder.ts";
 import { findCustomKinds } from "../../../shared/release/desired/mod.ts";
 import { type Edit, listEdits } from "./diff.ts";
@@ -12,9 +12,13 @@ import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
 import type { HelmJob } from "../../../shared/render/pipeline/mod.ts";
 import { isDeletedOrRetired, isPassive } from "../../../shared/release/common/mod.ts";
 import { Placeholders } from "./placeholders/placeholders.ts";
+import type { Gap } from "../../../shared/api/plan/mod.ts";
 
-export const CHANGED_CAPABILITIES =
-  "the chart's .Capabilities depend on a CustomResourceDefinition or APIService that the change adds or removes";
+const CHANGED_CAPABILITIES: Gap = {
+  cause: "Limitation",
+  message:
+    "the chart's .Capabilities depend on a CustomResourceDefinition or APIService that the change adds or removes",
+};
 
 export function summarizeEdits(edits: readonly Edit[]): ClusterEdits {
   const before = listServed(edits.flatMap(({ from }) => from ?? []));
@@ -34,7 +38,7 @@ export async function explainChangedRead(
   change: ReleaseChange,
   sides: RenderedSides,
   getOtherEdits: () => ClusterEdits,
-): Promise<string | undefined> {
+): Promise<Gap | undefined> {
   if (sides.lookups.length === 0 && !sides.readsCapabilities) return undefined;
   const others = getOtherEdits();
   const lookup = explainChangedLookup(sides, others);
@@ -47,10 +51,10 @@ export async function explainChangedRead(
   if (!changesCapabilities(edits)) return undefined;
   const later = await renderChange(ctx, change, { editApiVersions: (current) => replaceKinds(current, edits) });
   const summarize = ({ merged }: RenderedSides) => merged instanceof RenderFailure ? merged.message : merged?.shown;
-  return equalJson(summarize(sides), summarize(later)) ? undefined : CHANGED_CAPABILITIES;
+  return equalJson(summarize(sides), summarize(later)) ? undefined : explainCapabilities(later.merged);
 }
 
-export function explainChangedLookup({ lookups }: RenderedSides, edits: ClusterEdits): string | undefined {
+export function explainChangedLookup({ lookups }: RenderedSides, edits: ClusterEdits): Gap | undefined {
   const mayEqual = (a: string, b: string) => !a || !b || a === b || hasPlaceholder(a + b);
   const lookup = lookups.find(({ apiVersion, kind, namespace, name }) =>
     [...edits.added, ...edits.removed].some((entry) => [`${apiVersion}/${kind}`, `${apiVersion}/*`].includes(entry)) ||
@@ -59,7 +63,11 @@ export function explainChangedLookup({ lookups }: RenderedSides, edits: ClusterE
       mayEqual(object.name, name) && mayEqual(object.namespace, namespace)
     )
   );
-  return lookup && `the chart looks up a ${lookup.kind} that another Release adds, edits or removes in this change`;
+  return lookup &&
+    {
+      cause: "Limitation",
+      message: `the chart looks up a ${lookup.kind} that another Release adds, edits or removes in this change`,
+    };
 }
 
 export function changesCapabilities({ added, removed }: ClusterEdits): boolean {
@@ -104,19 +112,19 @@ export async function checkReader(
   ctx: PlanContext,
   side: ReleaseSide,
   edits: ClusterEdits,
-): Promise<ChangedRead | undefined> {
+): Promise<Gap | undefined> {
   const job = await useRenderer(ctx, side, (renderer) => renderer.prepareReal());
   if (job instanceof RenderFailure) return changesCapabilities(edits) ? explainFailure(job) : undefined;
   if (job.type !== "Helm") return undefined;
   if (repeatsLookups(side.release) && mayLookUp(job.job)) {
     const sides = await renderChange(ctx, { before: side, after: { ...side } });
-    const message = sides.hidesTemplates
-      ? "Secret data has a template that may look up an object"
+    const gap: Gap | undefined = sides.hidesTemplates
+      ? { cause: "Limitation", message: "Secret data has a template that may look up an object" }
       : explainChangedLookup(sides, edits);
-    if (message) return { message };
+    if (gap) return gap;
   }
   if (!job.job.apiVersions || !changesCapabilities(edits)) return undefined;
-  if (hasUnknownKinds(edits)) return { message: CHANGED_CAPABILITIES };
+  if (hasUnknownKinds(edits)) return CHANGED_CAPABILITIES;
   const loader: PlanContext["loader"] = {
     async capabilities(...args) {
       const found = await ctx.loader.capabilities(...args);
@@ -129,7 +137,13 @@ export async function checkReader(
   const results = [await useRenderer(ctx, side, resolve), await useRenderer({ ...ctx, loader }, side, resolve)];
   const failure = results.filter((result) => result instanceof RenderFailure).map(explainFailure).find(Boolean);
   const [now, later] = results.map((result) => result instanceof RenderFailure ? result.message : result);
-  return failure ?? (equalJson(now, later) ? undefined : { message: CHANGED_CAPABILITIES });
+  return failure ?? (equalJson(now, later) ? undefined : explainCapabilities(results[1]));
+}
+
+/** @param later the render with the capabilities that the cluster has after the merge */
+function explainCapabilities(later: unknown): Gap {
+  if (!(later instanceof RenderFailure)) return CHANGED_CAPABILITIES;
+  return { cause: later.cause, message: `${CHANGED_CAPABILITIES.message}, and it cannot be rendered afterwards` };
 }
 
 function isPending({ status }: Release): boolean {
@@ -147,9 +161,9 @@ function mayLookUp({ files, values = [] }: HelmJob): boolean {
 }
 
 /** Omits the failure's message, which may quote Secret data. */
-function explainFailure({ kind }: RenderFailure): ChangedRead | undefined {
+function explainFailure({ kind }: RenderFailure): Gap | undefined {
   const message = "the change adds or removes an API, and the Release cannot be rendered to see whether it reads that";
-  return kind === "Invalid" ? undefined : { message, isTransient: kind === "Transient" };
+  return kind === "Invalid" ? undefined : { message, cause: kind === "Unavailable" ? kind : "Limitation" };
 }
 
 async function useRenderer<T>(
@@ -165,5 +179,5 @@ async function useRenderer<T>(
   const shared = { placeholders: new Placeholders(""), meter, values: new ValuesReader(ctx.client, ctx.clock) };
   const renderer = new SideRenderer(ctx, shared, side, source);
   const result = await catchFailures(side.release, () => run(renderer));
-  return result instanceof RenderFailure && renderer.reader.hadOutage ? new RenderFailure("Transient", "") : result;
+  return result instanceof RenderFailure && renderer.reader.hadOutage ? new RenderFailure("Unavailable", "") : result;
 }

@@ -1,4 +1,4 @@
-import type { Consequence, PlanObject } from "../../../shared/api/plan/mod.ts";
+import type { Consequence, GapCause, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Prediction } from "./types.ts";
 import { entryKey } from "../../../shared/status/inventory/mod.ts";
 
@@ -15,16 +15,20 @@ export class Findings {
     consequences: [],
     holds: [],
     notChecked: [],
-    isTransient: false,
   };
 
   /** Set if the objects may not be the real ones. A destructive consequence or a rejection is then only a possibility. */
   isDoubtful = false;
+  /** Set if the render lacked an input, which may be the only reason for a rejection. */
+  lacksInputs = false;
 
   add(type: Consequence["type"], object: PlanObject | undefined, message?: string): void {
     this.prediction.isChanged = true;
     const possible = this.isDoubtful && POSSIBILITIES[type];
-    if (possible) return this.addNotChecked(object, message ? `${possible}: ${message}` : possible);
+    if (possible) {
+      const cause = type === "Reject" && !this.lacksInputs ? "Failure" : "Limitation";
+      return this.addGap(cause, object, message ? `${possible}: ${message}` : possible);
+    }
     this.prediction.consequences.push({
       type,
       ...object && { object: entryKey(object) },
@@ -38,8 +42,7 @@ export class Findings {
     this.prediction.isRolloutHeld = true;
   }
 
-  addNotChecked(object: PlanObject | undefined, message: string, isTransient = false): void {
-    this.prediction.notChecked.push({ ...object && { object: entryKey(object) }, message });
-    this.prediction.isTransient ||= isTransient;
+  addGap(cause: GapCause, object: PlanObject | undefined, message: string): void {
+    this.prediction.notChecked.push({ cause, ...object && { object: entryKey(object) }, message });
   }
 }

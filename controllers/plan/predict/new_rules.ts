@@ -66,11 +66,13 @@ export async function reportNewRules(
       }
       const isRbac = /^(Cluster)?Role(Binding)?$/.test(kind);
       if (mayRestrict(edit, request, policies) || (isRbac && await mayRevoke(ctx, edit, request))) {
-        findings.addNotChecked(key, `the dry run succeeds, but the change also affects ${kind} ${name}`);
+        findings.addGap("Limitation", key, `the dry run succeeds, but the change also affects ${kind} ${name}`);
         break;
       }
       // An object of any kind can be a parameter.
-      if (typeof live === "string") return findings.addNotChecked(undefined, UNKNOWN_POLICIES, live === "Unavailable");
+      if (typeof live === "string") {
+        return findings.addGap(live === "Denied" ? "Limitation" : live, undefined, UNKNOWN_POLICIES);
+      }
     }
   }
 }

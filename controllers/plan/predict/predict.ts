@@ -58,18 +58,24 @@ export async function predict(
   if (!sides.merged || isRetiring) await predictRemoval(ctx, sides, after ? "Retire" : "Delete");
   else {
     const read = await explainChangedRead(base, change, sides, () => summarizeEdits(ctx.peers.listChanges()));
-    const { merged, doubts } = sides;
+    const { merged } = sides;
     if (merged instanceof RenderFailure) {
       const isOpen = read && merged.kind === "Invalid";
       const failure = isOpen
-        ? new RenderFailure("Unknown", `the render fails, but ${read}: ${merged.message}`)
+        ? new RenderFailure(read.cause, `the render fails, but ${read.message}: ${merged.message}`)
         : merged;
       addFailure(ctx.findings, failure, sides.base);
-    } else await predictUpdate(ctx, change, { ...sides, doubts: doubts.concat(read ?? []) }, merged);
+    } else {
+      if (read) ctx.findings.addGap(read.cause, undefined, read.message);
+      ctx.findings.isDoubtful = read !== undefined || sides.doubts.length > 0;
+      ctx.findings.lacksInputs = read !== undefined || sides.lacksInputs;
+      await predictUpdate(ctx, change, sides, merged);
+    }
   }
   if (sides.encryptedFiles.has("Unverified")) {
     const cause = "a plan uses no cloud or Vault key, and verifies no file with new unencrypted values";
-    ctx.findings.addNotChecked(
+    ctx.findings.addGap(
+      "Limitation",
       undefined,
       `it is unknown whether a new or changed SOPS file can be decrypted: ${cause}`,
     );
@@ -79,9 +85,9 @@ export async function predict(
 }
 
 function addFailure(findings: Findings, { kind, message }: RenderFailure, base: RenderedSides["base"]): void {
-  if (kind !== "Invalid") findings.addNotChecked(undefined, message, kind === "Transient");
+  if (kind !== "Invalid") findings.addGap(kind, undefined, message);
   else if (base instanceof RenderFailure && base.message === message) {
-    findings.addNotChecked(undefined, `the render fails with and without the change: ${message}`);
+    findings.addGap("Failure", undefined, `the render fails with and without the change: ${message}`);
   } else findings.add("Reject", undefined, message);
 }
 
@@ -108,7 +114,7 @@ async function predictUpdate(
   const { release, findings, deployed } = ctx;
   const { prediction } = findings;
   const { namespace = "", name } = release.metadata;
-  for (const doubt of sides.doubts) findings.addNotChecked(undefined, doubt);
+  for (const doubt of sides.doubts) findings.addGap("Limitation", undefined, doubt);
   prediction.isChanged ||= merged.isChanged;
   if (!prediction.isChanged) return;
   if (sides.encryptedFiles.size > 0 && deployed) {
@@ -118,7 +124,7 @@ async function predictUpdate(
   const from = base ? toFacts(base) : replaceBase(ctx, sides, merged);
   const content = from && compareSides(release, from, toFacts(merged));
   prediction.diff = content && toDiff(content);
-  if (merged.isExact && sides.doubts.length === 0) {
+  if (merged.isExact && !findings.isDoubtful) {
     prediction.renderRef = computeRenderRef({ namespace, name }, merged.applied);
   }
 
@@ -137,7 +143,7 @@ async function predictUpdate(
     );
   }
   if (!from) return;
-  findings.isDoubtful = sides.doubts.length > 0;
+
   const probe = async () => {
     const { merged } = await renderChange(ctx, change, { isProbe: true });
     return !merged || merged instanceof RenderFailure ? [] : merged.applied;
@@ -162,10 +168,10 @@ function replaceBase(
   merged: MergedRender,
 ): RenderFacts | undefined {
   if (!activeRender(release.status)) return NO_OBJECTS;
-  const isOutage = base instanceof RenderFailure && base.kind === "Transient";
+  const isOutage = base instanceof RenderFailure && base.kind === "Unavailable";
   if (!deployed || isOutage || !merged.isExact || hasSecretInputs(release, [deployed])) {
     const cause = isOutage ? `: ${base.message}` : ", and the deployed Render may have Secret data";
-    findings.addNotChecked(undefined, `the base cannot be rendered${cause}`, isOutage);
+    findings.addGap(isOutage ? "Unavailable" : "Limitation", undefined, `the base cannot be rendered${cause}`);
     return undefined;
   }
   findings.add("Note", undefined, "The base cannot be rendered, so the diff starts at the deployed Render");
@@ -180,20 +186,24 @@ function toFacts({ shown, hiddenSpans }: BaseRender | MergedRender): RenderFacts
 async function useCluster(ctx: PredictContext, run: (ctx: ClusterContext) => Promise<void>): Promise<void> {
   const { release, findings } = ctx;
   if (getRestoreState(release)) {
-    findings.addNotChecked(
+    findings.addGap(
+      "Unavailable",
       undefined,
       "the Release was restored from a backup, so its cluster may run another revision",
-      true,
     );
   } else if (activeRender(release.status) && !ctx.inventory()) {
-    findings.addNotChecked(undefined, "the Release has no inventory, so its deletions are unknown", true);
+    findings.addGap("Unavailable", undefined, "the Release has no inventory, so its deletions are unknown");
   }
   try {
     const failure = await catchFailures(release, async () => await run({ ...ctx, target: await getTarget(ctx) }));
-    if (failure) findings.addNotChecked(undefined, failure.message, failure.kind === "Transient");
+    if (failure) findings.addGap(failure.cause, undefined, failure.message);
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     // The message may quote Secret data.
-    findings.addNotChecked(undefined, `a request failed with status ${error.code}`, isTransient(error));
+    findings.addGap(
+      isTransient(error) || error.code === 401 ? "Unavailable" : "Failure",
+      undefined,
+      `a request failed with status ${error.code}`,
+    );
   }
 }

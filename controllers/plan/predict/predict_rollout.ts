@@ -43,7 +43,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   const { release, target, findings, peers } = ctx;
   const { base, merged, deployed } = rollout;
   if (listHiddenRenders(ctx, rollout).length > 0 && hasNewOverrides(rollout.before, release)) {
-    return findings.addNotChecked(
+    return findings.addGap(
+      "Limitation",
       undefined,
       "a plan does not apply new mutations or ignore rules to objects with Secret data or generated values",
     );
@@ -54,7 +55,7 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     findings.add("Reject", undefined, error.message);
   });
   if (!preview) return;
-  if (preview.warning) findings.addNotChecked(undefined, preview.warning);
+  if (preview.warning) findings.addGap("Limitation", undefined, preview.warning);
   findings.prediction.holds.push(...preview.holds);
   findings.addHold(await findFleetHold(ctx, input, preview.items));
 

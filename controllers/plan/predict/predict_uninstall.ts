@@ -47,7 +47,11 @@ function reportNamespace(ctx: ClusterContext, { name, denial }: NonNullable<Unin
   const user = ctx.peers.findNamespaceUser(name);
   if (denial?.kind === "keep") ctx.findings.add("Keep", key, denial.reason);
   else if (user) {
-    ctx.findings.addNotChecked(key, `it is deleted with its contents unless Release ${keyOf(user)} uses it first`);
+    ctx.findings.addGap(
+      "Limitation",
+      key,
+      `it is deleted with its contents unless Release ${keyOf(user)} uses it first`,
+    );
   } else {
     ctx.findings.add("Delete", key, "with all its contents");
     if (denial?.kind === "hold") ctx.findings.addHold(`Namespace ${name} cannot be deleted yet: ${denial.reason}`);

@@ -5,7 +5,7 @@ import { createBackgroundTargets, createTargets } from "../../../shared/cluster/
 import { createEngines, MissingDependencyCache, RenderGate } from "../../../shared/render/pipeline/mod.ts";
 import { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
-import type { ChangedRead, ClusterEdits, PlanContext, ReleaseChange, ReleaseSide, RenderedChange } from "./types.ts";
+import type { ClusterEdits, PlanContext, ReleaseChange, ReleaseSide, RenderedChange } from "./types.ts";
 import { addIndexes, getReleaseInformers, listInformers } from "../../../shared/release/common/mod.ts";
 import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
 import { checkReader, explainChangedRead } from "./cluster_reads.ts";
@@ -16,6 +16,7 @@ import { predict } from "./predict.ts";
 import { renderChange } from "./render_change.ts";
 import { findSideSource, RenderFailure } from "./side_renderer.ts";
 import { SetOrder } from "../../../shared/releaseset/order/mod.ts";
+import type { Gap } from "../../../shared/api/plan/mod.ts";
 
 /** The owner label of a dry run needs a UID, also for a Release that does not exist yet. */
 const PLANNED_UID = "00000000-0000-0000-0000-000000000000";
@@ -46,15 +47,12 @@ export class Predictor {
       after: to,
       readsCluster: sides.lookups.length > 0 || sides.readsCapabilities,
       predict: (peers, signal, fleet) => predict({ ...ctx, fleet, signal }, change, sides, peers),
-      async checkReads(edits, signal) {
-        const message = await explainChangedRead({ ...ctx, signal }, change, sides, () => edits);
-        return message ? { message } : undefined;
-      },
+      checkReads: (edits, signal) => explainChangedRead({ ...ctx, signal }, change, sides, () => edits),
     };
   }
 
   /** Explains how the edits alter the objects of a Release whose own inputs do not change, if they do. */
-  async checkReader(base: ReleaseSide, edits: ClusterEdits, signal: AbortSignal): Promise<ChangedRead | undefined> {
+  async checkReader(base: ReleaseSide, edits: ClusterEdits, signal: AbortSignal): Promise<Gap | undefined> {
     return await checkReader({ ...await this.#start(), signal }, normalize(base), edits);
   }
 

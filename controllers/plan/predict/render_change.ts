@@ -21,7 +21,7 @@ import { Placeholders } from "./placeholders/placeholders.ts";
 import { isKnownPure } from "./placeholders/purity.ts";
 import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
 import { haveSameTemplateInputs } from "./placeholders/template_inputs.ts";
-import { countActions, explainHiddenEffect, hasMatchingPatch } from "./placeholders/uses.ts";
+import { countActions, explainHiddenEffect, explainsFailure, hasMatchingPatch } from "./placeholders/uses.ts";
 import { catchFailures, findSideSource, RenderFailure, type SharedInputs, SideRenderer } from "./side_renderer.ts";
 import { isTemplateSyntaxError } from "../../../shared/render/pipeline/engine/mod.ts";
 import { loadStoredObjects } from "../../../shared/hub/mod.ts";
@@ -64,6 +64,7 @@ export interface RenderedSides {
   lookups: SideRenderer["lookups"];
   readsCapabilities: boolean;
   hidesTemplates: boolean;
+  lacksInputs: boolean;
 }
 
 interface RenderOptions {
@@ -114,7 +115,7 @@ export async function renderChange(
     if (!(result instanceof RenderFailure)) return result;
     // Without the revision, the same failure has the same message on both sides.
     const message = result.message.replaceAll(source.artifact.revision, "the source");
-    return new RenderFailure(renderer.reader.hadOutage ? "Transient" : result.kind, message);
+    return new RenderFailure(renderer.reader.hadOutage ? "Unavailable" : result.kind, message);
   }
   let baseHasCharts = false;
   const base = before && await run(before, async (renderer) => {
@@ -133,6 +134,7 @@ export async function renderChange(
     ...reads,
     doubts: [...placeholders.doubts],
     hidesTemplates: placeholders.hidesTemplates,
+    lacksInputs: placeholders.lacksInputs,
     encryptedFiles: placeholders.encryptedFiles,
   };
 }
@@ -149,7 +151,12 @@ async function renderBase(renderer: SideRenderer, job: RenderJob, placeholders: 
   const { rollout } = real;
   // With a revision, the lookups are repeated, as in any rollout.
   const repeat = async () => (await renderer.render(realJob, "Real", { rollout })).objects;
-  const resolved = hasSecrets || !isKnownPure(job) ? await renderer.render(job, "Fixed", { rollout }) : real;
+  const renderFixed = () =>
+    renderer.render(job, "Fixed", { rollout }).catch((error) => {
+      placeholders.breaksBase = true;
+      throw error;
+    });
+  const resolved = hasSecrets || !isKnownPure(job) ? await renderFixed() : real;
   const current = renderer.reader.hasRead && resolved !== real ? await repeat() : real.objects;
   const isRepeatable = async () => equalJson(await repeat(), real.objects);
   const prepared = { job, resolved, hasSecrets, current, real: real.objects, isRepeatable };
@@ -182,8 +189,11 @@ async function renderMerged(
       (placeholders.isUsed && (hasCharts(job) || !base || hasMatchingPatch(job, placeholders)) &&
         !isTemplateSyntaxError(result.message));
     if (result.kind !== "Invalid" || !mayBeCaused) return result;
+    if (!explainsFailure(placeholders, job, base?.job, result.message)) {
+      return new RenderFailure("Failure", result.message);
+    }
     return new RenderFailure(
-      "Unknown",
+      "Limitation",
       `the render fails, possibly because Secret data is replaced: ${result.message}`,
     );
   }
@@ -196,7 +206,9 @@ async function renderMerged(
     await addDoubts(placeholders, job, shown, base, isChanged);
   }
   if (empty) {
-    return placeholders.doubts.size > 0 ? new RenderFailure("Unknown", empty.message) : RenderFailure.from(empty);
+    return placeholders.doubts.size > 0
+      ? new RenderFailure(placeholders.lacksInputs ? "Limitation" : "Failure", empty.message)
+      : RenderFailure.from(empty);
   }
   const isHidden = base !== undefined && base.real !== base.shown;
   const candidate = isHidden

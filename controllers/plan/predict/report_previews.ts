@@ -55,19 +55,25 @@ export async function reportPreviews(ctx: ReportContext, previews: readonly Obje
     if (preview.error || preview.cause) await reportFailure(ctx, preview, deleted);
     else if (effect === "Delete") findings.add("Delete", key);
     else if (effect === "HandOver" && release.spec.pruneHandover !== "Wait" && peers.findRival(key)) {
-      findings.addNotChecked(
+      findings.addGap(
+        "Limitation",
         key,
         "it moves to another Release, and may be deleted first because spec.pruneHandover is None",
       );
     } else if (effect === "Keep" || effect === "HandOver") findings.add("Keep", key, preview.reason);
     else if (effect === "Recreate" && await ctx.isApproximate(key)) {
-      findings.addNotChecked(key, "it may be deleted and recreated, depending on Secret data or generated values");
+      findings.addGap(
+        "Limitation",
+        key,
+        "it may be deleted and recreated, depending on Secret data or generated values",
+      );
     } else if (effect === "Recreate") findings.add("Recreate", key, "an immutable field changes");
     else if (note) findings.add("Note", key, note);
   }
   const unknown = deleted.length > 0 ? peers.listUnknown() : [];
   if (unknown.length > 0) {
-    findings.addNotChecked(
+    findings.addGap(
+      "Limitation",
       undefined,
       `Release ${formatList(unknown)} cannot be rendered, and may take over deleted objects`,
     );
@@ -79,15 +85,15 @@ async function reportFailure(ctx: ReportContext, preview: ObjectPreview, deleted
   const { key, cause } = preview;
   const around = { ...ctx, deleted };
   const missing = explainMissingDryRun(preview, around);
-  if (missing) return findings.addNotChecked(key, missing);
+  if (missing) return findings.addGap("Limitation", key, missing);
   const message = await redactFailure(ctx, preview);
-  if (isOutage(preview)) return findings.addNotChecked(key, message, true);
+  if (isOutage(preview)) return findings.addGap("Unavailable", key, message);
   const dependsOnContent = cause !== "Conflict" && cause !== "Unserved";
   const doubt = findRemedy(preview, around) ?? await findEditedParameter(ctx, preview, ctx.listEdits()) ??
     (dependsOnContent && await ctx.isApproximate(key)
       ? "it has placeholders for Secret data or generated values"
       : undefined);
-  if (doubt) findings.addNotChecked(key, `the dry run fails, but ${doubt}: ${message}`);
+  if (doubt) findings.addGap("Limitation", key, `the dry run fails, but ${doubt}: ${message}`);
   else findings.add("Reject", key, message);
 }
 

@@ -1,7 +1,12 @@
 /** Runs the steps of the render pipeline for one side of a change. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { ArtifactError, ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
-import { type ReplaceData, ValuesError, type ValuesReader } from "../../../shared/render/inputs/mod.ts";
+import {
+  type ReplaceData,
+  ValuesError,
+  ValuesPendingError,
+  type ValuesReader,
+} from "../../../shared/render/inputs/mod.ts";
 import {
   EngineFailure,
   type Engines,
@@ -22,17 +27,24 @@ import { loadSource, prepareJob, renderRelease } from "../../../shared/release/r
 import { type GeneratedValues, withPlaceholders } from "./placeholders/engines.ts";
 import type { Placeholders } from "./placeholders/placeholders.ts";
 import { readRealData, readWithPlaceholders } from "./placeholders/references.ts";
+import type { GapCause } from "../../../shared/api/plan/mod.ts";
+import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { isTransient } from "../../../shared/release/changes/live.ts";
 
-/** Why a side has no objects. Only `Invalid` shows that the Release controller would fail too. */
+/** Why a side has no objects. `Invalid` is a rejection by the render itself. */
 export class RenderFailure {
-  constructor(readonly kind: "Invalid" | "Unknown" | "Transient", readonly message: string) {}
+  constructor(readonly kind: "Invalid" | GapCause, readonly message: string) {}
 
-  static from({ reason, message }: Blocked): RenderFailure {
+  get cause(): GapCause {
+    return this.kind === "Invalid" ? "Failure" : this.kind;
+  }
+
+  static from({ reason, message, requeueAfter }: Blocked): RenderFailure {
     if (reason === "RenderFailed" || reason === "EmptyRender") return new RenderFailure("Invalid", message);
-    return new RenderFailure(
-      ["ClusterUnreachable", "Progressing", "ApplyFailed"].includes(reason) ? "Transient" : "Unknown",
-      message,
-    );
+    const isTemporary = reason === "SourceFailed"
+      ? requeueAfter !== undefined
+      : ["ClusterUnreachable", "Suspended", "Progressing", "ApplyFailed"].includes(reason);
+    return new RenderFailure(isTemporary ? "Unavailable" : "Failure", message);
   }
 }
 
@@ -42,7 +54,7 @@ export async function findSideSource(
   { release, sources }: ReleaseSide,
 ): Promise<Source | RenderFailure> {
   if ("notFetched" in sources) {
-    return new RenderFailure(sources.isTransient ? "Transient" : "Unknown", sources.notFetched);
+    return new RenderFailure(sources.cause, sources.notFetched);
   }
   return await catchFailures(release, () => loadSource({ ...ctx, ...sources, release }));
 }
@@ -53,17 +65,26 @@ export async function catchFailures<T>(release: Release, run: () => Promise<T | 
     const result = await catchTargetErrors(release, run);
     return result instanceof Blocked ? RenderFailure.from(result) : result;
   } catch (error) {
-    if (error instanceof ArtifactPendingError) return new RenderFailure("Transient", error.message);
-    // A missing ConfigMap or Secret may still be created, for example by an operator that the change installs.
-    if (error instanceof ValuesError) return new RenderFailure("Unknown", error.message);
+    if (error instanceof ArtifactPendingError) return new RenderFailure("Unavailable", error.message);
+    if (error instanceof ValuesError) {
+      const isOutage = error.cause instanceof StatusError && isTransient(error.cause);
+      return new RenderFailure(
+        isOutage || error instanceof ValuesPendingError ? "Unavailable" : "Failure",
+        error.message,
+      );
+    }
     if (error instanceof ArtifactError) {
       return new RenderFailure(
-        ["FetchFailed", "Corrupt"].includes(error.problem) ? "Transient" : "Invalid",
+        ["FetchFailed", "Corrupt"].includes(error.problem) ? "Unavailable" : "Invalid",
         error.message,
       );
     }
     if (!(error instanceof RenderError)) throw error;
-    return new RenderFailure(error.cause instanceof EngineFailure ? "Unknown" : "Invalid", error.message);
+    if (!(error.cause instanceof EngineFailure)) return new RenderFailure("Invalid", error.message);
+    return new RenderFailure(
+      ["Closed", "Crashed"].includes(error.cause.kind) ? "Unavailable" : "Failure",
+      error.message,
+    );
   }
 }
 

@@ -1,6 +1,6 @@
 /** The input, the context and the result of the prediction for one Release. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import type { Consequence, NotChecked, PlanDiff, PlanObject } from "../../../shared/api/plan/mod.ts";
+import type { Consequence, Gap, PlanDiff, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Informer, Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
@@ -43,7 +43,7 @@ export interface RenderedChange {
   /** Reads the cluster and sends dry runs. It also reports why a side could not be rendered. */
   predict(peers: readonly PlannedPeer[], signal: AbortSignal, fleet?: PlannedFleet): Promise<Prediction>;
   /** Explains how the merged side reads the edits of Releases that were not among its peers, if it does. */
-  checkReads(edits: ClusterEdits, signal: AbortSignal): Promise<ChangedRead | undefined>;
+  checkReads(edits: ClusterEdits, signal: AbortSignal): Promise<Gap | undefined>;
 }
 
 /** What a chart can see of the change on its cluster. */
@@ -53,12 +53,6 @@ export interface ClusterEdits {
   /** Entries of `.Capabilities.APIVersions`, in the form `GROUP/VERSION/KIND`. The kind of an APIService is `*`. */
   added: readonly string[];
   removed: readonly string[];
-}
-
-/** Why a chart is not checked. */
-export interface ChangedRead {
-  message: string;
-  isTransient?: boolean;
 }
 
 /** Another Release of the plan on the same cluster. It can take over or give up objects, and create namespaces and CRDs. */
@@ -88,9 +82,7 @@ export interface Prediction {
   /** Equal keys mean equal diffs. */
   diff?: PlanDiff & { key: string } | undefined;
   renderRef?: string | undefined;
-  notChecked: Omit<NotChecked, "subject">[];
-  /** Whether something was not checked because of an outage, so that a later plan may be complete. */
-  isTransient: boolean;
+  notChecked: Gap[];
 }
 
 /** `targets` are read-only, and no rollout uses the engines. */

@@ -89,7 +89,7 @@ export async function withholdGuesses(
       : "the change edits a field whose live value may be secret, so it may be rejected, recreated or restarted";
   });
   return results.filter((result, i): result is ObjectPreview => {
-    if (typeof result === "string") findings.addNotChecked(previews[i]!.key, result);
+    if (typeof result === "string") findings.addGap("Limitation", previews[i]!.key, result);
     return typeof result !== "string";
   });
 }

@@ -2,6 +2,7 @@
 import type { GitRepository, HelmRegistry, OCIRegistry, Plan, Release } from "../../../shared/api/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
+import type { GapCause } from "../../../shared/api/plan/mod.ts";
 
 export interface PlanSources {
   /**
@@ -15,8 +16,7 @@ export interface PlanSources {
 /** Why files are not available, such as a merge conflict or a new address. It makes the plan incomplete. */
 export interface NotFetched {
   notFetched: string;
-  /** Whether another attempt may succeed, as after a timeout. */
-  isTransient?: boolean;
+  cause: GapCause;
 }
 
 export interface ChangeCommits {

@@ -16,6 +16,7 @@ import { findOrigin, type NamespaceSources, toDependency } from "../dependencies
 import { newAddressFailure } from "../git/mod.ts";
 import { getSourceId, isRepository, type SourceCatalog } from "./catalog.ts";
 import type { PlanFetcher } from "./fetcher.ts";
+import { UnplannedFetch } from "../../common/remote/mod.ts";
 
 export interface DependencyContext {
   catalog: SourceCatalog;
@@ -93,7 +94,7 @@ async function fetchDependency(
     if (!used && (origin.id === "" || isFile)) throw newAddressFailure(dependency.repository);
     if (!used && origin.id !== findOriginId(sources.filter(mayUse))) {
       const problem = `No Grant allows namespace ${release.metadata.namespace} to use the source that provides it`;
-      throw new SourceFailure("HostNotAllowed", problem);
+      throw new UnplannedFetch("HostNotAllowed", problem);
     }
     return {
       ...toDependency(dependency),

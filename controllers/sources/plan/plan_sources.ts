@@ -90,10 +90,10 @@ async function openChange(ctx: DependencyContext, plan: Plan): Promise<Omit<Open
   const { catalog, fetcher } = ctx;
   const { name, namespace = plan.metadata.namespace ?? "" } = plan.spec.source;
   const denied = catalog.checkGrant(plan.metadata.namespace ?? "", GIT_REPOSITORIES.kind, { namespace, name });
-  if (denied) return { notFetched: denied };
+  if (denied) return { cause: "Failure", notFetched: denied };
   const id = `${GIT_REPOSITORIES.kind} ${namespace}/${name}`;
   const planned = catalog.get(id) as GitRepository | undefined;
-  if (!planned) return { notFetched: `${id} not found: create it or correct spec.source.name` };
+  if (!planned) return { cause: "Failure", notFetched: `${id} not found: create it or correct spec.source.name` };
   const change = await fetcher.fetchChange(planned).catch((error) => toNotFetched(id, error));
   if (isNotFetched(change)) return change;
 

@@ -22,6 +22,7 @@ import { isRepository } from "./catalog.ts";
 import { type DependencyContext, fetchDependencies } from "./dependencies.ts";
 import { type MergedRepositories, toArtifactRef } from "./merged_repositories.ts";
 import { isNotFetched, toNotFetched } from "./not_fetched.ts";
+import { UnplannedFetch } from "../../common/remote/mod.ts";
 
 interface ResolverContext extends DependencyContext, Pick<OpenChange, "repositories"> {
   merge: MergedRepositories;
@@ -54,7 +55,7 @@ export class SideResolver {
       const ref = { namespace: getSourceRef(release).namespace, name: request.registry };
       const id = `OCIRegistry ${ref.namespace}/${ref.name}`;
       const denied = this.ctx.catalog.checkGrant(release.metadata.namespace ?? "", "OCIRegistry", ref);
-      if (denied) return { notFetched: denied };
+      if (denied) return { cause: "Failure", notFetched: denied };
       const original = this.#get(id) as OCIRegistry | undefined;
       if (!original) continue;
       const entry = await this.#resolveImage(original, request).catch((error) => toNotFetched(id, error));
@@ -90,7 +91,7 @@ export class SideResolver {
   async #resolveUse(release: Release, isRendered: boolean): Promise<ResolvedSource | NotFetched | undefined> {
     const ref = getSourceRef(release);
     const denied = this.ctx.catalog.checkGrant(release.metadata.namespace ?? "", ref.resource.kind, ref);
-    if (denied) return { notFetched: denied };
+    if (denied) return { cause: "Failure", notFetched: denied };
     const source = this.#get(sourceKey(release));
     if (!source) return undefined;
     const found = isRepository(source)
@@ -107,7 +108,7 @@ export class SideResolver {
     for (const entry of dependencies) {
       if (!this.ctx.merge.isMergedBranch(entry)) continue;
       const problem = `The ${describeDependency(entry)} follows the branch that the change is merged into`;
-      throw new SourceFailure("Unsupported", `${problem}; reference it by a relative path or a commit`);
+      throw new UnplannedFetch("Unsupported", `${problem}; reference it by a relative path or a commit`);
     }
   }
 
@@ -161,7 +162,7 @@ export class SideResolver {
     const existing = this.ctx.catalog.findSameAccess(source);
     if (existing) return existing;
     const cause = `no existing ${source.kind} in its namespace has the same URL, credentials and verification`;
-    throw new SourceFailure(
+    throw new UnplannedFetch(
       "HostNotAllowed",
       `A plan does not fetch it, because ${cause}; merge that part of the change first`,
     );
@@ -169,7 +170,7 @@ export class SideResolver {
 }
 
 function suspendedFailure(): SourceFailure {
-  return new SourceFailure("Unsupported", "Cannot fetch: it is suspended; set its spec.suspend to false");
+  return new UnplannedFetch("Unsupported", "Cannot fetch: it is suspended; set its spec.suspend to false");
 }
 
 /** Returns the source as its controller reports it after a successful fetch. */

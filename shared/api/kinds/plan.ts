@@ -51,6 +51,10 @@ export const planStatus = z.object({
   result: z.enum(["Unchanged", "Changed", "Failing", "Incomplete"]).optional().describe(
     "The outcome. It is set when the plan has finished.",
   ),
+  verdict: z.enum(["Passed", "PassedWithNotes", "Failed", "Unavailable"]).optional().describe(
+    "Whether the change can be merged. PassedWithNotes means that no plan can check a part of it before the merge, " +
+      "and Unavailable that Convoy could not check it now.",
+  ),
   baseCommit: z.string().optional().describe("The commit into which the change was merged."),
   headCommit: z.string().optional().describe("The commit that spec.ref named."),
   reportRef: z.string().optional().describe("Name of the Render that stores the report. Read it from plans/diff."),

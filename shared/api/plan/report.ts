@@ -4,6 +4,8 @@ import type { LiveKey } from "../live/mod.ts";
 
 export type PlanResult = NonNullable<PlanStatus["result"]>;
 
+export type PlanVerdict = NonNullable<PlanStatus["verdict"]>;
+
 export type PlanObject = LiveKey;
 
 /** The types of consequences, in the order in which they are shown. `Keep` is a removed object that is not deleted. */
@@ -41,12 +43,27 @@ export interface PlanDiff {
   truncated?: boolean;
 }
 
-/** A part of the change whose effect is unknown. */
-export interface NotChecked {
-  /** The object in the hub. Unset if it concerns the whole plan, such as a merge conflict. */
-  subject?: { kind: string; namespace: string; name: string };
+/**
+ * Why a part of a change is not checked.
+ * - `Failure`: the author must act, as for a merge conflict or a chart version that does not exist.
+ * - `Unavailable`: Convoy cannot check it now, as during an outage. A pull request is planned again.
+ * - `Limitation`: no plan can check it before the merge. It does not fail the check.
+ */
+export type GapCause = "Failure" | "Unavailable" | "Limitation";
+
+/** An unchecked part, as the code that finds it reports it. */
+export interface Gap {
+  cause: GapCause;
   object?: PlanObject;
   message: string;
+}
+
+/** A part of the change whose effect is unknown. */
+export interface NotChecked extends Omit<Gap, "cause"> {
+  /** The object in the hub. Unset if it concerns the whole plan, such as a merge conflict. */
+  subject?: { kind: string; namespace: string; name: string };
+  /** Unset in the reports of earlier versions. Read it with {@link readGapCause}. */
+  cause?: GapCause;
 }
 
 export interface PlanReport {
@@ -66,3 +83,23 @@ export function readPlanResult({ releases, notChecked }: PlanReport): PlanResult
   if (notChecked.length > 0) return "Incomplete";
   return releases.length > 0 ? "Changed" : "Unchanged";
 }
+
+export function readGapCause({ cause = "Failure" }: NotChecked): GapCause {
+  return cause;
+}
+
+/** Decides the check, which commit statuses and `convoy plan --check` report. */
+export function readPlanVerdict(report: PlanReport): PlanVerdict {
+  const causes = new Set(report.notChecked.map(readGapCause));
+  if (readPlanResult(report) === "Failing" || causes.has("Failure")) return "Failed";
+  if (causes.has("Unavailable")) return "Unavailable";
+  return causes.size > 0 ? "PassedWithNotes" : "Passed";
+}
+
+/** How each verdict is reported as a commit status, and as the exit code of `convoy plan --check`. */
+export const VERDICT_SIGNALS = {
+  Passed: { state: "Success", exitCode: 0 },
+  PassedWithNotes: { state: "Success", exitCode: 0 },
+  Failed: { state: "Failure", exitCode: 1 },
+  Unavailable: { state: "Pending", exitCode: 2 },
+} as const satisfies Record<PlanVerdict, unknown>;

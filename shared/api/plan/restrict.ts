@@ -1,6 +1,14 @@
 /** Limits a report to the objects that its reader may see. @module */
 import { formatCount } from "../../base/format/mod.ts";
-import type { NotChecked, PlannedRelease, PlanReport, PlanResult } from "./report.ts";
+import {
+  type GapCause,
+  type NotChecked,
+  type PlannedRelease,
+  type PlanReport,
+  type PlanResult,
+  type PlanVerdict,
+  readPlanVerdict,
+} from "./report.ts";
 
 export type PlanSubject = NonNullable<NotChecked["subject"]>;
 
@@ -10,7 +18,15 @@ export interface ServedPlanReport extends PlanReport {
   kind: "PlanReport";
   metadata: { name: string; namespace: string };
   result: PlanResult;
+  verdict: PlanVerdict;
 }
+
+const WITHHELD_CAUSES: Record<PlanVerdict, GapCause> = {
+  Passed: "Limitation",
+  PassedWithNotes: "Limitation",
+  Failed: "Failure",
+  Unavailable: "Unavailable",
+};
 
 function toSubject({ namespace, name }: PlannedRelease): PlanSubject {
   return { kind: "Release", namespace, name };
@@ -27,7 +43,8 @@ export function listSubjects({ releases, notChecked }: PlanReport): PlanSubject[
 }
 
 /**
- * Removes everything about the objects that `mayRead` rejects. Only their number remains, as a part that is not checked.
+ * Removes everything about the objects that `mayRead` rejects. Only their number and their verdict remain, as a part
+ * that is not checked.
  * @param why ends the message for that part
  */
 export function restrictReport(
@@ -43,6 +60,11 @@ export function restrictReport(
   // The context lines of a shared diff can come from any of its Releases.
   const hidden = new Set(report.releases.filter((release) => !mayRead(toSubject(release))).map(({ diff }) => diff));
   const counts = [...Map.groupBy(withheld, ({ kind }) => kind)].map(([kind, { length }]) => formatCount(length, kind));
+  const verdict = readPlanVerdict({
+    ...report,
+    releases: report.releases.filter((release) => !mayRead(toSubject(release))),
+    notChecked: report.notChecked.filter(({ subject }) => subject && !mayRead(subject)),
+  });
   return {
     ...report,
     releases: releases.map((release) =>
@@ -51,7 +73,7 @@ export function restrictReport(
     diffs: used.map((index) => ({ ...report.diffs[index]!, ...hidden.has(index) && { text: "", truncated: true } })),
     notChecked: [
       ...report.notChecked.filter(({ subject }) => !subject || mayRead(subject)),
-      { message: `The change also concerns ${counts.join(" and ")} ${why}` },
+      { cause: WITHHELD_CAUSES[verdict], message: `The change also concerns ${counts.join(" and ")} ${why}` },
     ],
   };
 }

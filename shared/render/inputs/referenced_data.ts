@@ -108,7 +108,9 @@ export class ReferencedData {
         refresh,
         () =>
           read(target!.client, object, impersonation(release)).catch((error) => {
-            throw error instanceof StatusError ? new ValuesError(`Cannot read ${title}: ${error.message}`) : error;
+            throw error instanceof StatusError
+              ? new ValuesError(`Cannot read ${title}: ${error.message}`, { cause: error })
+              : error;
           }),
       );
     };

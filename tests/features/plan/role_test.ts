@@ -17,7 +17,7 @@ import { createPlan, startPlanRole, untilPlanned } from "../../harness/fixtures/
 import { NS, startSystem } from "../../harness/system.ts";
 
 const WAIT = { timeout: 60_000, every: 10 };
-const CONFLICT: NotFetched = { notFetched: "conflict" };
+const CONFLICT: NotFetched = { cause: "Failure", notFetched: "conflict" };
 
 async function start() {
   const clock = new FakeClock(Date.now());
@@ -71,7 +71,10 @@ Deno.test("a namespace runs one plan at a time, which ends when it is deleted or
   assert.ok(signal.aborted);
   await clock.advance(600_000);
   const { result, notChecked } = await untilPlanned(client, second);
-  assert.deepEqual([result, notChecked], ["Incomplete", [{ message: "The plan reached its time limit of 600 s" }]]);
+  assert.deepEqual([result, notChecked], ["Incomplete", [{
+    cause: "Unavailable",
+    message: "The plan reached its time limit of 600 s",
+  }]]);
   await role.untilReasons("TransientFailure,TransientFailure");
 
   await eventually(() => clock.advance(3_600_000).then(async () => (await role.list()).length === 0), WAIT);
@@ -85,7 +88,7 @@ Deno.test("an interrupted plan starts again once, and a finished one never does"
   await role.untilFetch(0);
   await role.restart();
   (await role.untilFetch(1)).finish(CONFLICT);
-  assert.deepEqual((await untilPlanned(role.client, plan)).notChecked, [{ message: "conflict" }]);
+  assert.deepEqual((await untilPlanned(role.client, plan)).notChecked, [{ cause: "Failure", message: "conflict" }]);
 
   const unlucky = await createPlan(role.client);
   for (const index of [2, 3]) {
@@ -137,7 +140,7 @@ Deno.test("a pull request gets a new Plan for a new head, base or Release, and a
   const renewed = await role.untilFetch(3, 1_000);
   assert.ok(role.clock.now() - Date.parse(status!.completionTime!) >= 20_000);
   await role.untilReasons("Incomplete,Planning");
-  renewed.finish({ notFetched: "outage", isTransient: true });
+  renewed.finish({ notFetched: "outage", cause: "Unavailable" });
   await role.untilReasons("TransientFailure");
   role.clock.shiftWallClock(-7 * 86_400_000);
   await role.restart();

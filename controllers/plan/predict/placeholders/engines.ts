@@ -45,7 +45,7 @@ function replaceLookup(response: LookupResponse, placeholders: Placeholders): Lo
   const { items } = response.object;
   const found = name ? [response.object] : Array.isArray(items) ? items.filter(isObject) : [];
   if (!isReviewed && found.length > 0) {
-    placeholders.doubts.add(
+    placeholders.omitInput(
       `the chart has a new lookup of ${kind}${name && ` "${name}"`}, whose result a plan does not read`,
     );
   }

@@ -22,6 +22,10 @@ export class Placeholders {
   readonly snippets = { base: new Set<string>(), merged: new Set<string>() };
   /** Whether a replaced text has a template, which `tpl` would run. */
   hidesTemplates = false;
+  /** Whether the change reads data that gets no placeholders, and is empty instead. */
+  lacksInputs = false;
+  /** Whether the base can be rendered only with its real values. */
+  breaksBase = false;
   #isBase = true;
   readonly #readByBase = new Set<string>();
   readonly #numbers = new Map<number, string>();
@@ -41,6 +45,11 @@ export class Placeholders {
   /** Everything that is rendered from now on is unreviewed. */
   endBase(): void {
     this.#isBase = false;
+  }
+
+  omitInput(doubt: string): void {
+    this.doubts.add(doubt);
+    this.lacksInputs = true;
   }
 
   addSnippets(texts: readonly string[]): void {

@@ -61,7 +61,7 @@ export function readWithPlaceholders(side: ReleaseSide, placeholders: Placeholde
       if (!isDocument) return placeholders.replaceText(text, seed, targetPath?.match(/[a-z_][\w-]*/gi)?.at(-1) ?? name);
       // The keys of a document are shown, so the change must not choose which text is parsed as one.
       const document = isReviewed && !edited ? replaceDocuments(text, seed, placeholders) : undefined;
-      if (document === undefined) placeholders.doubts.add(`a plan does not read new or changed values from ${title}`);
+      if (document === undefined) placeholders.omitInput(`a plan does not read new or changed values from ${title}`);
       return document ?? "{}";
     };
     const replaceAll = (entries: ReadonlyMap<string, Uint8Array>) =>

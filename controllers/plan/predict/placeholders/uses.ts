@@ -13,6 +13,8 @@ import { type Trace, traceValues } from "./branches.ts";
 import type { ReplacedNames } from "./flow.ts";
 import type { Placeholders } from "./placeholders.ts";
 import { tryParseDocuments } from "../../../../shared/base/yaml/mod.ts";
+import { isTemplateSyntaxError } from "../../../../shared/render/pipeline/engine/mod.ts";
+import { listConstraints } from "./constraints.ts";
 
 /** A substitution that cuts, replaces or converts its variable. Defaults depend only on emptiness. */
 const EXPRESSION = /\$\{(\w+)(?:[#%/^,]|:[ \d])[^}\n]{0,200}\}/g;
@@ -35,20 +37,45 @@ export function explainHiddenEffect(
   ) {
     return "the change edits how a value from Secret data or a lookup is converted";
   }
-  const oldSchemas = base ? listSchemas(base) : [];
-  if (
-    listValues(job).some((text) => placeholders.occursIn(text)) &&
-    listSchemas(job).some((text) => !oldSchemas.includes(text))
-  ) {
+  if (hasNewConstraint(placeholders, job, base)) {
     return "the chart has a new values schema, which was not checked against the values from Secret data";
   }
   const patches = listPatches(job, placeholders);
   const oldPatches = base ? listPatches(base, placeholders) : [];
   const edited = new Set(patches).symmetricDifference(new Set(oldPatches));
-  const listMatchers = (texts: string[]) => texts.flatMap((text) => text.match(MATCHER) ?? []);
+
   const mayMatch = !equalJson(listMatchers(patches), listMatchers(oldPatches)) ||
     (edited.size > 0 && stringifyJson(objects).match(IDENTIFIER)?.some(hasPlaceholder));
   return mayMatch ? "a Kustomize patch may match a value that comes from Secret data or a lookup" : undefined;
+}
+
+/** Whether a render fails at a step that reads a placeholder, and that has not accepted it in the base. */
+export function explainsFailure(
+  placeholders: Placeholders,
+  job: RenderJob,
+  base: RenderJob | undefined,
+  error: string,
+): boolean {
+  if (isTemplateSyntaxError(error)) return false;
+  if (placeholders.lacksInputs || placeholders.breaksBase || hasNewConstraint(placeholders, job, base)) return true;
+  const matchers = listMatchers(listPatches(job, placeholders));
+  if (!equalJson(matchers, base ? listMatchers(listPatches(base, placeholders)) : [])) return true;
+  const { inspected } = traceJob(job, placeholders, placeholders.snippets.merged);
+  if (!inspected) return false;
+  return !base || error.includes(inspected) ||
+    inspected !== traceJob(base, placeholders, placeholders.snippets.base).inspected;
+}
+
+function hasNewConstraint(placeholders: Placeholders, job: RenderJob, base: RenderJob | undefined): boolean {
+  const list = (side: RenderJob): string[] => {
+    const values = listValues(side).flatMap((text) => tryParseDocuments(text) ?? []);
+    return listConstraints(listSchemas(side), values, (text) => placeholders.occursIn(text));
+  };
+  return !new Set(list(job)).isSubsetOf(new Set(base && list(base)));
+}
+
+function listMatchers(texts: readonly string[]): string[] {
+  return texts.flatMap((text) => text.match(MATCHER) ?? []);
 }
 
 /** Whether Kustomize may fail only because it tests a placeholder. */

@@ -8,6 +8,7 @@ import { formatRevision, isInvalidName, pickRef, type RefSpec, type ResolvedRef 
 import type { FetchedCommit, RemoteRepository } from "../repository.ts";
 import { commitFiles } from "./commit_files.ts";
 import { fetchMergeHistory, type History, merge } from "./merge.ts";
+import { UnplannedFetch } from "../../../common/remote/mod.ts";
 
 export type Change = Pick<Plan["spec"], "ref" | "files">;
 
@@ -75,7 +76,7 @@ export async function fetchChange(
 
 export function newAddressFailure(url: string): SourceFailure {
   const message = `A plan does not contact ${printable(url)}, because the address is not in use yet`;
-  return new SourceFailure("HostNotAllowed", message);
+  return new UnplannedFetch("HostNotAllowed", message);
 }
 
 /** Fetches both commits without history. The base counts as an ancestor, so the merge is a fast-forward. */
