@@ -184,6 +184,15 @@ export class Checkout implements SourceFiles {
   }
 }
 
+/** Whether a build has succeeded, is complete and has no objects. */
+export function isEmptyBuild(result: BuiltFolder | RenderError): boolean {
+  return !(result instanceof RenderError) && result.objects.length + result.skipped.length === 0;
+}
+
+export function isWithin(path: string, folder: string): boolean {
+  return path === folder || path.startsWith(folder.endsWith("/") ? folder : `${folder}/`);
+}
+
 /** Returns a path relative to the working directory if it is inside it. */
 export function describePath(absolute: string): string {
   const path = relative(Deno.cwd(), absolute) || ".";

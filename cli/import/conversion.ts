@@ -60,6 +60,14 @@ export class Conversion {
     this.notes.push({ reason: message, impact });
   }
 
+  /** Reports a source without objects. The import does not set `allowEmpty`, because that removes a protection. */
+  noteEmpty(subject = "it"): void {
+    this.note(
+      `${subject} renders no objects, so its Release fails with EmptyRender: remove it, or set allowEmpty: true in the ` +
+        "Release's spec, which also lets a later empty render prune everything",
+    );
+  }
+
   /** Adds information that is printed once, however many objects add it. */
   remind(message: string, impact: Impact = "Deployment"): void {
     this.reminders.push({ reason: message, impact });

@@ -13,7 +13,7 @@ import { convertApplicationSet } from "./application_set/mod.ts";
 import { Clusters } from "./clusters.ts";
 import type { ArgoContext, Settings } from "./context.ts";
 import { Discovery, type Entry } from "./discovery.ts";
-import { applyStatus } from "./live_status.ts";
+import { applyStatus, isSyncedAndEmpty } from "./live_status.ts";
 import { getConfigurationType } from "./kinds.ts";
 import { LocalFolders } from "./local_folders.ts";
 import { convertProject, type UsedSource } from "./project.ts";
@@ -102,15 +102,16 @@ export class Converter {
     for (const [index, [, wave]] of waves.entries()) {
       const pending = wave.filter((child) => !this.#results.has(child));
       for (const child of pending) await this.#convertTree(child, previous);
-      // A Release that waits for a manual sync would block the next wave in every rollout.
+      // A Release that is paused or waits for a manual sync would block the next wave in every rollout.
       const converted = pending.flatMap((child) => this.#results.get(child) ?? [])
-        .filter(({ spec }) => (spec as JsonObject).syncPolicy !== "Manual");
+        .filter(({ spec }) => (spec as JsonObject).syncPolicy !== "Manual")
+        .filter(({ spec }) => entry.omission || !(spec as JsonObject).suspend);
       releases.push(...converted);
       for (const child of index < waves.length - 1 ? pending : []) {
         if (this.#results.get(child)?.some((release) => converted.includes(release))) continue;
         this.importer.report.addNote(
           child,
-          "later sync waves do not wait for it, because dependsOn lists no ReleaseSet and no manual or missing Release",
+          "later sync waves do not wait for it, because dependsOn lists no ReleaseSet and no manual, paused or missing Release",
         );
       }
       if (converted.length > 0) previous = converted;
@@ -119,7 +120,11 @@ export class Converter {
       const context = this.#createContext(entry, conversion);
       if (entry.object.kind === "Application") return this.#convertApplication(entry, conversion, context, earlier);
       if (earlier.length > 0) conversion.fields.report(WAVE_ANNOTATION, "the Releases do not wait for earlier waves");
-      await convertApplicationSet(conversion, context);
+      await convertApplicationSet(
+        conversion,
+        context,
+        (folder, render) => this.#discovery.buildGenerated(entry, folder, render),
+      );
     });
     this.#results.set(entry, outputs && [...releases, ...outputs.filter(({ kind }) => kind === "Release")]);
   }
@@ -143,6 +148,7 @@ export class Converter {
             conversion.fields.at("metadata.annotations").key(key).ignore("");
           }
           await convert(conversion);
+          if (entry.omission) pauseOutputs(conversion, entry.omission);
           reportUpdateComments(conversion.fields, this.#markers);
           reportAssumptions(conversion, this.importer.input.isLive);
           outputs = conversion.outputs;
@@ -156,12 +162,12 @@ export class Converter {
     }
   }
 
-  #convertApplication(
+  async #convertApplication(
     entry: Entry,
     conversion: Conversion,
     context: ArgoContext,
     earlier: readonly OutputObject[],
-  ): void {
+  ): Promise<void> {
     const { fields, outputs } = conversion;
     const owner = findApplicationSet(entry.object);
     const sets = owner
@@ -171,6 +177,7 @@ export class Converter {
       fields.ignore("");
       reportDeleteHooks(conversion, [], this.#folders);
       applyStatus(fields, []);
+      if (isSyncedAndEmpty(fields) && !fields.peek("spec.syncPolicy.automated.allowEmpty")) conversion.noteEmpty();
       return conversion.note(`replaced by the ReleaseSet for ApplicationSet ${owner}`, "Minor");
     }
     const application = convertApplication(fields, context);
@@ -201,8 +208,12 @@ export class Converter {
         );
         continue;
       }
+      const isEmpty = isSyncedAndEmpty(fields) || await this.#discovery.isEmpty(entry, suffix);
+      if (isEmpty && !spec.allowEmpty) {
+        conversion.noteEmpty(releases.length > 1 ? `the source of "${context.name}${suffix}"` : "it");
+      }
       reportRenderAssumptions(conversion, spec, [folder], this.#folders);
-      if (replaced.length > 0) removeChildren(spec, replaced);
+      if (replaced.length > 0) removeChildren(spec, replaced, "Renamed");
       if (contents && replaced.length < contents.children.length) {
         conversion.note("its Release still deploys the Applications that were not converted, which need Argo CD");
       }
@@ -265,6 +276,13 @@ const IGNORED_ANNOTATIONS = [
   "argocd.argoproj.io/installation-id",
   "notified.notifications.argoproj.io",
 ];
+
+function pauseOutputs(conversion: Conversion, cause: string): void {
+  for (const { kind, spec } of conversion.outputs.filter(({ kind }) => kind.startsWith("Release"))) {
+    (spec as JsonObject).suspend = true;
+    conversion.note(`${cause}, so its ${kind} is suspended: remove spec.suspend if Argo CD deploys it`);
+  }
+}
 
 function getIdentity({ object }: Entry): string {
   const { namespace, name } = getKey(object);

@@ -1,17 +1,25 @@
 /** Finds the objects to convert as Argo CD receives them: built by their overlays, charts and parents. @module */
 import { resolve } from "node:path";
 import { asArray, getField } from "../../../shared/base/json_fields/mod.ts";
-import { canonicalJson, equalJson, isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { canonicalJson, equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { RenderError, type RenderSettings } from "../../../shared/render/pipeline/mod.ts";
-import { type BuiltFolder, describePath, type InputObject } from "../checkout.ts";
-import { Fields } from "../fields.ts";
+import { type BuiltFolder, describePath, type InputObject, isEmptyBuild, isWithin } from "../checkout.ts";
+import { ConversionError, Fields } from "../fields.ts";
 import type { Importer } from "../importer.ts";
 import { getKey } from "../input.ts";
 import { isRemote } from "../local_kustomization.ts";
 import { previewApplication } from "./application.ts";
 import { getConfigurationType, isReplaced } from "./kinds.ts";
 import { findKustomization, isFile, readYamlMap } from "./local_files.ts";
-import { isWithin, type LocalFolders } from "./local_folders.ts";
+import type { LocalFolders } from "./local_folders.ts";
+import type { ConvertedSource } from "./context.ts";
+import { Clusters } from "./clusters.ts";
+import { unlessThrown } from "../../../shared/base/errors/mod.ts";
+import { Conversion } from "../conversion.ts";
+import { Names } from "../names.ts";
+import { Listings } from "../listings.ts";
+import { hasPlaceholder } from "./placeholders.ts";
+import { previewApplicationSet } from "./application_set/preview.ts";
 
 interface FoundObject extends InputObject {
   /** Why the object may differ from what Argo CD receives. */
@@ -22,6 +30,8 @@ interface FoundObject extends InputObject {
 export interface Entry extends FoundObject {
   /** For an app of apps, what its sources render, by the suffix of their Release. */
   contents: Map<string, Contents>;
+  /** Why Argo CD probably does not receive it. */
+  omission?: string | undefined;
 }
 
 export interface Contents {
@@ -37,10 +47,16 @@ interface Root {
   path: string;
   objects: FoundObject[];
   isChart?: boolean;
+  /** Whether it is inside the folder of a kustomization. */
+  isStray?: boolean;
 }
 
 /** The result of building one source of an app of apps. */
 interface Build {
+  /** The Application, which a set may have generated. */
+  application: JsonObject;
+  /** A root that is applied by hand, and has led to this build. The build does not replace it. */
+  origin?: Root | undefined;
   suffix: string;
   folder: string;
   result: BuiltFolder | RenderError;
@@ -54,26 +70,39 @@ export class Discovery {
   /** The entries by kind and name. */
   readonly #index = new Map<string, Entry[]>();
   readonly #builds = new Map<string, BuiltFolder | RenderError>();
+  readonly #sources = new Map<JsonObject, (ConvertedSource & { application: JsonObject })[]>();
+  readonly #clusters = new Clusters(undefined);
 
   constructor(private readonly importer: Importer, private readonly folders: LocalFolders) {}
 
   async run(): Promise<void> {
     const { objects } = this.importer.input;
-    const written = objects.filter(({ object }) => getConfigurationType(object));
     const roots = await this.#findRoots();
     const all = roots.flatMap((root) => root.objects.map((item) => ({ root, item })));
     this.folders.identify([...all.map(({ item }) => item), ...objects].map(({ object }) => object).filter(isReplaced));
+    for (const { object } of this.#listConfiguration()) {
+      if (getConfigurationType(object) !== "cluster") continue;
+      unlessThrown(ConversionError, () => this.#clusters.convert(new Conversion(object, undefined, new Names())));
+    }
+    const isApplication = (object: JsonObject): boolean => isReplaced(object) && object.kind !== "AppProject";
+    const listings = new Listings(objects, isApplication, this.importer.options.filename);
 
     // What a parent renders replaces the files and the default values that it is rendered from.
     const builds: (Build & { parent: InputObject })[] = [];
     for (const { item } of all) builds.push(...(await this.#buildSources(item)).map((b) => ({ ...b, parent: item })));
-    const isRenderedBy = ({ root, item }: typeof all[number], { folder, result }: Build): boolean =>
+    const isRenderedBy = ({ root, item }: typeof all[number], { folder, result, origin }: Build): boolean =>
       !(result instanceof RenderError) && isWithin(root.path, folder) &&
-      (root.path === folder || result.objects.some(({ object }) => hasSameName(object, item.object)));
+      ((root.path === folder && root !== origin) ||
+        result.objects.some(({ object }) => hasSameName(object, item.object)));
     const hasParent = (candidate: typeof all[number]): boolean =>
       builds.some((build) => build.parent !== candidate.item && isRenderedBy(candidate, build));
     const visited: Build[] = [];
-    for (const candidate of [...all.filter((c) => !hasParent(c)), ...all.filter(hasParent)]) {
+    // An object that both a listed and an unlisted parent render stays active.
+    const { listed = [], unlisted = [], nested = [] } = Object.groupBy(all, (candidate) => {
+      if (hasParent(candidate)) return "nested";
+      return listings.explainOmission(candidate.root.path) ? "unlisted" : "listed";
+    });
+    for (const candidate of [...listed, ...unlisted, ...nested]) {
       if (visited.some((build) => isRenderedBy(candidate, build))) continue;
       // An Application that manages itself is taken from its own render.
       const own = builds.find((build) => build.parent === candidate.item && isRenderedBy(candidate, build))?.result;
@@ -81,12 +110,53 @@ export class Discovery {
         hasSameName(o.object, candidate.item.object)
       );
       const item = rendered ? withNamespace(rendered, candidate.item.object) : candidate.item;
+      const reached: Build[] = [];
+      const known = this.entries.length;
       if (!getKey(item.object).name) this.importer.report.addFailure(item, "metadata.name is not set");
-      else await this.#add(item, visited);
+      else await this.#add(item, reached);
+      visited.push(...reached.map((build) => ({ ...build, origin: rendered ? undefined : candidate.root })));
+      const omission = listings.explainOmission(candidate.root.path, reached.map(({ folder }) => folder));
+      for (const entry of this.entries.slice(known)) entry.omission = omission;
+      if (candidate.root.isStray && !omission) {
+        this.importer.report.addNote(item, "no kustomization lists it: check that it is meant to be deployed");
+      }
       if (candidate.root.isChart && !rendered) {
         this.importer.report.addNote(item, "rendered with the chart's default values, because no Application sets any");
       }
     }
+    this.configuration = this.#listConfiguration();
+    for (const entry of this.entries.filter(({ contents }) => contents.size === 0)) this.#readLiveContents(entry);
+  }
+
+  /** Whether one source of an Application is local and renders no objects. */
+  async isEmpty({ object }: Entry, suffix: string): Promise<boolean> {
+    const source = this.#listSources(object).find((source) => source.suffix === suffix);
+    if (!source?.folder) return false;
+    return isEmptyBuild(await this.#build(source.folder, this.#withLocalValues(source.folder, source.spec.render)));
+  }
+
+  /** The `SourceBuilder` of an ApplicationSet. */
+  async buildGenerated({ object }: Entry, folder: string, render: JsonObject): Promise<(BuiltFolder | RenderError)[]> {
+    const generated = this.#listSources(object).filter((source) => source.folder === folder);
+    const holdsApplications = this.folders.mayHoldApplications(folder);
+    let renders = generated.map(({ spec }) => spec.render as JsonObject);
+    if (!holdsApplications) {
+      // Only emptiness matters here. Names do not affect it, and unknown values leave it open.
+      const byValues = new Map(renders.map((one) => [canonicalJson(listValues(one)), one]));
+      renders = [...byValues.values()].filter((one) => !hasPlaceholder(listValues(one)));
+    } else if (renders.length === 0) renders = [render];
+    const exact = renders.filter((one) => equalJson(listValues(one), listValues(render)));
+    const results: (BuiltFolder | RenderError)[] = [];
+    for (const one of exact.length > 0 ? exact : renders) {
+      // The patches that remove children run before the overlay, so they need the names without it.
+      const { kustomize: _, ...settings } = one;
+      results.push(await this.#build(folder, this.#withLocalValues(folder, settings)));
+    }
+    return results;
+  }
+
+  #listConfiguration(): InputObject[] {
+    const written = this.importer.input.objects.filter(({ object }) => getConfigurationType(object));
     const built = [...this.#builds.values()].flatMap((result) => result instanceof RenderError ? [] : result.objects)
       .filter(({ object }) => getConfigurationType(object));
     const unbuilt = written.filter(({ object }) => !built.some((item) => hasSameName(item.object, object)));
@@ -94,8 +164,7 @@ export class Discovery {
       const { data, stringData, spec } = item.object;
       return [canonicalJson([getKey(item.object).name, data, stringData, spec]), item] as const;
     });
-    this.configuration = [...new Map(byContent).values()];
-    for (const entry of this.entries.filter(({ contents }) => contents.size === 0)) this.#readLiveContents(entry);
+    return [...new Map(byContent).values()];
   }
 
   /** Returns the definitions of an object. A missing namespace matches any, because a parent or kubectl supplies it. */
@@ -116,13 +185,20 @@ export class Discovery {
     }));
     const written = input.objects.filter(({ object }) => isReplaced(object));
     const roots: Root[] = [];
+    const isStray = (path: string): boolean =>
+      buildable.some((folder) => folder !== path && isWithin(path, folder) && findKustomization(folder));
     for (const path of buildable) {
       const file = findKustomization(path);
       const isComponent = file && readYamlMap(file)?.kind === "Component";
       if (referenced.has(path) || !this.folders.mayHoldApplications(path)) continue;
       const result = await this.#build(path, { type: file ? "Kustomize" : "Helm" });
       if (!(result instanceof RenderError)) {
-        roots.push({ path, objects: result.objects.filter(({ object }) => isReplaced(object)), isChart: !file });
+        roots.push({
+          path,
+          objects: result.objects.filter(({ object }) => isReplaced(object)),
+          isChart: !file,
+          isStray: isStray(path),
+        });
       } else if (!isComponent) {
         report.addUnreadable(`Cannot build ${describePath(path)}: ${result.message}`);
         for (const item of await this.#readUnbuilt(path)) roots.push({ path: item.file!, objects: [item] });
@@ -130,19 +206,9 @@ export class Discovery {
     }
     for (const item of written.filter(({ file }) => !referenced.has(file!))) {
       const { file = "", object } = item;
-      if (buildable.some((folder) => isWithin(file, folder) && findKustomization(folder))) {
-        const action = isFragment(object)
-          ? "it is skipped as an unused patch"
-          : "check that it is meant to be deployed";
-        report.addNote(
-          item,
-          `no kustomization lists this file: ${action}`,
-          undefined,
-          isFragment(object) ? "Minor" : "Deployment",
-        );
-        if (isFragment(object)) continue;
-      }
-      roots.push({ path: file, objects: [item] });
+      if (isStray(file) && isFragment(object)) {
+        report.addNote(item, "no kustomization lists this file: it is skipped as an unused patch", undefined, "Minor");
+      } else roots.push({ path: file, objects: [item], isStray: isStray(file) });
     }
     return roots;
   }
@@ -159,7 +225,7 @@ export class Discovery {
     if (!isVariant) this.#noteUnseenSources(entry);
     // A variant is not converted. Skipping it also ends a chart that renders itself with ever new values.
     for (const build of isVariant ? [] : await this.#buildSources(item)) {
-      const { suffix, result } = build;
+      const { suffix, result, application } = build;
       visited.push(build);
       if (result instanceof RenderError) {
         entry.contents.set(suffix, { children: [], hasOthers: true, error: result.message });
@@ -167,10 +233,12 @@ export class Discovery {
       }
       const children: Entry[] = [];
       for (const child of result.objects.filter(({ object }) => isReplaced(object))) {
-        children.push(await this.#add(withNamespace(child, item.object), visited));
+        // The conversion of the set reports a child that depends on unknown values.
+        if (hasPlaceholder([child.object.spec, getKey(child.object).name])) continue;
+        children.push(await this.#add(withNamespace(child, application), visited));
       }
       const hasOthers = result.skipped.length > 0 || result.objects.length > children.length;
-      if (children.length > 0) entry.contents.set(suffix, { children, hasOthers });
+      if (children.length > 0 && application === item.object) entry.contents.set(suffix, { children, hasOthers });
     }
     return entry;
   }
@@ -196,12 +264,30 @@ export class Discovery {
     }
   }
 
-  /** Builds the local sources of an Application that may hold further ones. */
+  /** Returns the sources of an Application, or those of the Applications that a set generates. */
+  #listSources(object: JsonObject): (ConvertedSource & { application: JsonObject })[] {
+    const { importer, folders } = this;
+    return this.#sources.getOrInsertComputed(object, () => {
+      const applications = object.kind === "ApplicationSet"
+        ? previewApplicationSet(object, { importer, folders, clusters: this.#clusters })
+        : [object];
+      return applications.flatMap((application) =>
+        previewApplication(application, folders).map((source) => ({ ...source, application }))
+      );
+    });
+  }
+
+  /** Builds the local sources of an Application or a set that may hold further ones. */
   async #buildSources({ object }: InputObject): Promise<Build[]> {
     const builds: Build[] = [];
-    for (const { suffix, spec, folder } of previewApplication(object, this.folders)) {
+    for (const { suffix, spec, folder, application } of this.#listSources(object)) {
       if (!folder || !this.folders.mayHoldApplications(folder)) continue;
-      builds.push({ suffix, folder, result: await this.#build(folder, this.#withLocalValues(folder, spec.render)) });
+      builds.push({
+        application,
+        suffix,
+        folder,
+        result: await this.#build(folder, this.#withLocalValues(folder, spec.render)),
+      });
     }
     return builds;
   }
@@ -266,6 +352,10 @@ export class Discovery {
   }
 }
 
+function listValues(render: JsonObject): JsonValue {
+  return ["values", "valuesFiles"].map((key) => getField(render, "helm", key) ?? null);
+}
+
 function isFragment({ kind, spec }: JsonObject): boolean {
   const keys = kind === "AppProject" ? ["destinations"] : ["source", "sources", "sourceHydrator", "generators"];
   return !isObject(spec) || !keys.some((key) => key in spec);
@@ -278,6 +368,9 @@ function hasSameName(a: JsonObject, b: JsonObject): boolean {
 /** Puts a child without a namespace in its parent's destination namespace. */
 function withNamespace(child: InputObject, parent: JsonObject): InputObject {
   const namespace = getKey(child.object).namespace || new Fields(parent).string("spec.destination.namespace");
-  const metadata = { ...child.object.metadata as JsonObject, ...(namespace && { namespace }) };
+  const metadata = {
+    ...child.object.metadata as JsonObject,
+    ...(namespace && !hasPlaceholder(namespace) && { namespace }),
+  };
   return { ...child, object: { ...child.object, metadata } };
 }

@@ -15,6 +15,13 @@ export function readSourceStatus(application: Fields, index: number): SourceStat
   return { type: read("sourceType"), revision: read("sync.revision") };
 }
 
+/** Whether Argo CD has found no objects. Only the result of the last sync lists hooks. */
+export function isSyncedAndEmpty(application: Fields): boolean {
+  const status = application.at("status");
+  if (status.string("sync.status") !== "Synced" || status.items("resources").length > 0) return false;
+  return !status.items("operationState.syncResult.resources").some((resource) => resource.has("hookType"));
+}
+
 /** Removes the objects that Argo CD excludes from the Releases' renders, and reports what a takeover would change. */
 export function applyStatus(application: Fields, specs: readonly JsonObject[]): void {
   const status = application.at("status");

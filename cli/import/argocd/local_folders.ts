@@ -2,17 +2,13 @@
 import { existsSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { type Checkout, normalizeGitUrl } from "../checkout.ts";
+import { type Checkout, isWithin, normalizeGitUrl } from "../checkout.ts";
 import { findKustomization, isFile, listEntries, listFiles, readText, readYamlMap } from "./local_files.ts";
 
 /** Matches block and flow YAML, JSON, and templates, but not a reference such as a patch's target alone. */
 const DECLARES_KIND = /\bkind"?:\s*["']?(Application|ApplicationSet|AppProject)\b/;
 const MANIFEST = /\.(ya?ml|json|jsonnet|libsonnet|tpl)$/;
 const DECLARES_VERSION = /argoproj\.io\/v1alpha1/;
-
-export function isWithin(path: string, folder: string): boolean {
-  return path === folder || path.startsWith(`${folder}/`);
-}
 
 /** The files and folders that a kustomization reads, directly or through others. All paths are absolute. */
 export interface References {

@@ -3,7 +3,7 @@ import { type Conversion, type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, Fields } from "../fields.ts";
 import type { Importer } from "../importer.ts";
 import { hasStrictSubstitutions, reportFlags } from "./controllers.ts";
-import { convertDependencies } from "./dependencies.ts";
+import { convertDependencies, type FindRelease } from "./dependencies.ts";
 import { discover } from "./discover.ts";
 import { followGeneratedNames } from "./generated_names.ts";
 import { convertHelmRelease, readHookPolicy } from "./helm_release.ts";
@@ -16,6 +16,9 @@ import { DEFAULT_CLUSTER, type ReleaseContext } from "./release.ts";
 import { type ConvertedSource, convertSource } from "./sources.ts";
 import { applyStatus } from "./status.ts";
 import { Tracer } from "./trace.ts";
+import { ReleaseFolders } from "../release_folders.ts";
+import { isEmptyBuild } from "../checkout.ts";
+import { RenderError } from "../../../shared/render/pipeline/mod.ts";
 
 /** These kinds only select files of another source. They become part of the Releases that use them. */
 const INDIRECT_SOURCES = ["HelmChart", "ArtifactGenerator", "ExternalArtifact"];
@@ -93,7 +96,7 @@ class Converter {
     return this.#sources.set(node, isConverted ? source : undefined).get(node);
   }
 
-  /** Returns the name of the Release if there is one that is not suspended. */
+  /** Returns the name of the Release, unless there is none or it must stay suspended. */
   async convertRelease(node: FluxNode): Promise<string | undefined> {
     if (this.#releases.has(node) || (node.isImplied && isOmitted(node))) return this.#releases.get(node);
     const { cluster, namespace, kind } = node;
@@ -106,9 +109,9 @@ class Converter {
     );
     // An object in a dependency cycle refers to this name while the conversion is in progress.
     this.#releases.set(node, name);
-    let isActive = false;
+    let canRollOut = false;
     const isConverted = await this.#convert(node, async (conversion) => {
-      if (!isOmitted(node)) isActive = await this.#addRelease(node, name, conversion);
+      if (!isOmitted(node)) canRollOut = await this.#addRelease(node, name, conversion);
       else {
         conversion.copyMetadata();
         readOmitted(node, conversion.fields.at("spec"));
@@ -116,10 +119,10 @@ class Converter {
       }
     });
     if (!isConverted) this.#outputs.delete(node);
-    return this.#releases.set(node, isConverted && isActive ? name : undefined).get(node);
+    return this.#releases.set(node, isConverted && canRollOut ? name : undefined).get(node);
   }
 
-  /** Returns false if the Release is suspended. */
+  /** Returns false if the Release must stay suspended, because it installs Flux. */
   async #addRelease(node: FluxNode, name: string, conversion: Conversion): Promise<boolean> {
     const spec = conversion.fields.at("spec");
     const isChart = node.kind === "HelmRelease";
@@ -135,13 +138,13 @@ class Converter {
     const substitute = (release.render as Spec | undefined)?.substitute as Spec | undefined;
     if (substitute && hasStrictSubstitutions(node.cluster)) substitute.strict = undefined;
     const images = this.#images.get(node.cluster)?.listImages(node, conversion);
-    await followGeneratedNames(context, release, (other) => this.convertRelease(other));
-    const dependsOn = await convertDependencies(node, spec, (other) => this.convertRelease(other));
-    const above = node.suspendedAncestor;
-    const suspend = Boolean(spec.boolean("suspend") || release.suspend || node.cluster.isUnreached || above) ||
-      undefined;
-    if (above) conversion.note(`it is below the suspended ${above.key}, so its Release is suspended`);
-    if (node.cluster.isUnreached) conversion.note("no cluster's entry point reaches it, so its Release is suspended");
+    // An active Release would wait forever for a suspended one. Suspended ones need their order when they are resumed.
+    const findRelease: FindRelease = async (other) =>
+      other.isInactive && !node.isInactive ? undefined : await this.convertRelease(other);
+    await followGeneratedNames(context, release, findRelease);
+    const dependsOn = await convertDependencies(node, spec, findRelease);
+    const suspend = Boolean(spec.boolean("suspend") || release.suspend || node.absence) || undefined;
+    if (node.absence) conversion.note(`${node.absence}, so its Release is suspended`);
     if (!node.cluster.target && !spec.has("kubeConfig")) {
       conversion.remind(`the Releases deploy to the Cluster "${DEFAULT_CLUSTER}"; select another with --cluster`);
     }
@@ -169,7 +172,20 @@ class Converter {
         ...(isProtected(node) && { "convoy.kumodo.io/prune": "Disabled" }),
       }),
     });
-    return !suspend;
+    if (await this.#isEmpty(node, conversion)) conversion.noteEmpty();
+    return !release.suspend;
+  }
+
+  /** Whether the Release, which is the last output, is known to render no objects. */
+  async #isEmpty({ content, kind, spec, substitute }: FluxNode, { outputs }: Conversion): Promise<boolean> {
+    if (content) return content.isComplete && content.objects.length === 0;
+    if (kind !== "HelmRelease" || substitute || spec.has("valuesFrom")) return false;
+    const [chart] = new ReleaseFolders(this.importer.input.checkouts, outputs).list(outputs.at(-1)!);
+    if (!chart) return false;
+    return await chart.checkout.build(chart.folder, chart.settings).then(isEmptyBuild, (error) => {
+      if (error instanceof RenderError) return false;
+      throw error;
+    });
   }
 
   async #getSource(user: FluxNode, key: string): Promise<ConvertedSource> {

@@ -4,7 +4,7 @@ import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { UsageError } from "../../common/output.ts";
-import type { Checkout, InputObject } from "../checkout.ts";
+import { type Checkout, type InputObject, isWithin } from "../checkout.ts";
 import type { Importer } from "../importer.ts";
 import { getGroupKind, getKey, type Input } from "../input.ts";
 import { linkAppliedObjects } from "./applied.ts";
@@ -16,6 +16,7 @@ import { toSourcePath } from "./locate.ts";
 import { deploys, FLUX_NAMESPACE, FluxCluster, FluxNode, isFluxObject, OTHER_KINDS } from "./objects.ts";
 import { addConfig } from "./variables.ts";
 import { findProblem, Walker } from "./walker.ts";
+import { Listings } from "../listings.ts";
 
 /** @throws UsageError if --cluster does not select one of several clusters */
 export async function discover(
@@ -57,7 +58,7 @@ export async function discover(
     const installs = cluster.flags
       ? []
       : input.objects.filter(({ file }) =>
-        entries.length === 1 || isWithin(resolve(entry.checkout.root, entry.path), file ?? "") ||
+        entries.length === 1 || isWithin(file ?? "", resolve(entry.checkout.root, entry.path)) ||
         !file?.startsWith(`${entry.checkout.root}/`)
       );
     for (const { object } of installs) readController(cluster, object);
@@ -90,6 +91,12 @@ export async function discover(
     if (!rest.isUnreached || !isFragment(object.object)) left.push(await withNamespace(object, input.checkouts));
     else report.addNote(object, "it was skipped, because it has no source and no cluster's entry point reaches it");
   }
+  // A folder that a Kustomization names is deployed, even if it could not be built here.
+  const targets = written.flatMap(({ object }) => input.checkouts.flatMap((one) => resolveFolder(one, object) ?? []));
+  const listings = new Listings(input.objects, (object) => isFluxObject(object) && deploys(object), [
+    ...paths,
+    ...targets,
+  ]);
   const add = (object: InputObject): FluxNode[] => {
     const node = new FluxNode(object, rest);
     const existing = rest.nodes.get(node.key);
@@ -101,7 +108,10 @@ export async function discover(
       node.notes.push("no Kustomization in the input applies it, so ${…} was not substituted");
     }
     rest.nodes.set(node.key, node);
-    if (object.file && !object.object.status) files.set(node, object.file);
+    if (!object.file || object.object.status) return [node];
+    files.set(node, object.file);
+    const deployed = input.checkouts.flatMap((checkout) => resolveFolder(checkout, node.object) ?? []);
+    node.omission = listings.explainOmission(object.file, deployed);
     return [node];
   };
   const kustomizations = left.filter(({ object }) => object.kind === "Kustomization");
@@ -133,13 +143,9 @@ async function listIgnored({ objects, checkouts }: Input, paths: readonly string
   for (const path of paths) if (await isIgnored(resolve(path))) requested.push(resolve(path));
   for (const object of objects) {
     const { file } = object;
-    if (file && !requested.some((path) => isWithin(path, file)) && await isIgnored(file)) ignored.add(object);
+    if (file && !requested.some((path) => isWithin(file, path)) && await isIgnored(file)) ignored.add(object);
   }
   return ignored;
-}
-
-function isWithin(folder: string, path: string): boolean {
-  return `${path}/`.startsWith(`${folder}/`);
 }
 
 /** Returns the absolute folder that a Kustomization's path has in a checkout. */
@@ -160,8 +166,8 @@ async function dropNestedEntries(
     const folder = resolve(entry.checkout.root, entry.path);
     // With kubeConfig, the folder goes to another cluster, which has its own Flux.
     const users = written.filter(({ object, file }) =>
-      file && !isWithin(folder, file) && !getField(object, "spec", "kubeConfig") &&
-      isWithin(folder, resolveFolder(entry.checkout, object) ?? "")
+      file && !isWithin(file, folder) && !getField(object, "spec", "kubeConfig") &&
+      isWithin(resolveFolder(entry.checkout, object) ?? "", folder)
     );
     if (users.length === 0) continue;
     const walker = new Walker(checkouts);
@@ -173,7 +179,7 @@ async function dropNestedEntries(
     }
     const isReached = ({ file }: InputObject): boolean => walker.reachedFiles.has(file!);
     const isPath = users.some((user) => isReached(user) && resolveFolder(entry.checkout, user.object) === folder);
-    if (isPath || written.filter(({ file }) => isWithin(folder, file ?? "")).every(isReached)) entries = others;
+    if (isPath || written.filter(({ file }) => isWithin(file ?? "", folder)).every(isReached)) entries = others;
   }
   return entries;
 }
@@ -187,7 +193,7 @@ function linkUnbuiltFolders(cluster: FluxCluster, files: Map<FluxNode, string>, 
     .filter(({ checkout, folder }) => folder && folder !== checkout.root)
     .sort((a, b) => b.folder!.length - a.folder!.length);
   for (const [child, file] of files) {
-    child.creator = unbuilt.find(({ node, folder }) => isWithin(folder!, file) && !isAtOrBelow(node, child))?.node;
+    child.creator = unbuilt.find(({ node, folder }) => isWithin(file, folder!) && !isAtOrBelow(node, child))?.node;
   }
 }
 

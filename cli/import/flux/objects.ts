@@ -97,6 +97,8 @@ export class FluxNode implements InputObject {
   content: Content | undefined;
   /** Whether the object stands for one that Flux's installation creates outside the repository. */
   isImplied = false;
+  /** Why a kustomization probably keeps the object from Flux. */
+  omission: string | undefined;
 
   constructor({ object, location, file }: InputObject, readonly cluster: FluxCluster) {
     const { namespace, name } = getKey(object);
@@ -115,6 +117,18 @@ export class FluxNode implements InputObject {
   /** The closest suspended Kustomization above the object. Flux does not create the object until that is resumed. */
   get suspendedAncestor(): FluxNode | undefined {
     return this.creator?.isSuspended ? this.creator : this.creator?.suspendedAncestor;
+  }
+
+  /** Why Flux does not create the object. */
+  get absence(): string | undefined {
+    if (this.suspendedAncestor) return `it is below the suspended ${this.suspendedAncestor.key}`;
+    if (this.cluster.isUnreached) return "no cluster's entry point reaches it";
+    return this.omission ?? this.creator?.absence;
+  }
+
+  /** Whether Flux does not reconcile the object. */
+  get isInactive(): boolean {
+    return this.isSuspended || this.absence !== undefined;
   }
 
   get labels(): Record<string, string> {

@@ -28,7 +28,9 @@ export class Walker {
     while (queue.length > 0) {
       // A source or ConfigMap may be in a folder that is later in the queue.
       // Suspended folders come last, so that an object which is also in an active folder stays active.
-      const active = queue.findIndex((node) => !node.isSuspended && !node.suspendedAncestor && hasInputs(node));
+      const active = queue.findIndex((node) =>
+        !node.isSuspended && !node.suspendedAncestor && !node.omission && hasInputs(node)
+      );
       const [node] = queue.splice(active < 0 ? Math.max(0, queue.findIndex(hasInputs)) : active, 1) as [FluxNode];
       node.problem ??= await findProblem(() => this.#expand(node));
       queue.push(...node.children.filter(({ kind }) => kind === "Kustomization"));

@@ -15,6 +15,7 @@ import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { Match, matchPattern } from "../patterns.ts";
 import { hasPlaceholder, NeedsExpansion, select } from "../placeholders.ts";
 import { addListingRepository, HEAD_REF } from "./pull_request_sources.ts";
+import { findGenerator } from "./generators.ts";
 
 /** A Release or ReleaseSet whose strings still have placeholders. */
 export interface Draft {
@@ -152,7 +153,20 @@ export function toVariableName(name: string, { values, layers = [] }: Parameters
   return [values, ...layers.map((layer) => layer.values)].some((map) => map.has(short)) ? name : short;
 }
 
-function renderApplication(
+/** Returns the set's template with that of one top-level generator. */
+export function readTemplate(set: Fields, entry: Fields): JsonObject {
+  const own = withoutEmpty(findGenerator(entry).object("template") ?? {}) ?? {};
+  return mergePatch(set.object("template") ?? set.fail("template", "is required"), own) as JsonObject;
+}
+
+/** A stored generator has a template of empty fields, which override nothing. */
+function withoutEmpty(value: JsonValue): JsonValue | undefined {
+  if (!isObject(value)) return value === "" || value === null ? undefined : value;
+  const entries = Object.entries(value).map(([key, item]) => [key, withoutEmpty(item)]);
+  return Object.fromEntries(entries.filter(([, item]) => item !== undefined));
+}
+
+export function renderApplication(
   set: Fields,
   template: JsonObject,
   lookup: (name: string) => JsonValue | undefined,

@@ -1,16 +1,15 @@
 /** Converts an ApplicationSet to a ReleaseSet, or to several objects if one cannot express its generators. @module */
 import { cloneJson, isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
 import type { Conversion } from "../../conversion.ts";
 import { ConversionError, Fields } from "../../fields.ts";
 import type { ArgoContext } from "../context.ts";
 import { SECRET_TYPE_LABEL } from "../secret_data.ts";
 import { addRelease, convertWindows } from "../sync_windows/mod.ts";
 import { compact, dropIfSet } from "../values.ts";
-import { createDrafts, type Draft, toVariableName } from "./draft.ts";
-import { findGenerator, generate, toItems } from "./generators.ts";
+import { createDrafts, type Draft, readTemplate, toVariableName } from "./draft.ts";
+import { generate, toItems } from "./generators.ts";
 import { findIdentity, namesCluster } from "./identity.ts";
-import { adjustToLocalPaths } from "./git_generator.ts";
+import { adjustToLocalPaths, type SourceBuilder } from "./local_paths.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { hasPlaceholder, NeedsExpansion, Placeholders } from "../placeholders.ts";
 import { reportPullRequests } from "./pull_request_sources.ts";
@@ -21,7 +20,11 @@ import { TemplateRenderer } from "./template.ts";
 const EXPANSIONS: SetContext["expand"][] = [[], ["git"], ["clusters"], ["git", "clusters"]];
 
 /** @throws ConversionError, PluginError */
-export async function convertApplicationSet(conversion: Conversion, argo: ArgoContext): Promise<void> {
+export async function convertApplicationSet(
+  conversion: Conversion,
+  argo: ArgoContext,
+  builder: SourceBuilder,
+): Promise<void> {
   const set = conversion.fields.at("spec");
   const placeholders = new Placeholders();
   const isGo = set.boolean("goTemplate") ?? false;
@@ -53,7 +56,7 @@ export async function convertApplicationSet(conversion: Conversion, argo: ArgoCo
     );
   }
   for (const draft of generated) {
-    if (await adjustToLocalPaths(conversion, draft, context)) drafts.push(draft);
+    if (await adjustToLocalPaths(conversion, draft, context, builder)) drafts.push(draft);
     limitReleaseName(draft, placeholders);
   }
   const { setPolicy, allowsPolicyOverride = !setPolicy } = argo.settings;
@@ -147,8 +150,7 @@ function convertGenerator(set: Fields, index: number, base: SetContext): Draft[]
   const attempt = (set: Fields, context: SetContext, useItems: boolean): Draft[] => {
     const entry = set.items("generators")[index]!;
     const all = generate(entry, context);
-    const own = withoutEmpty(findGenerator(entry).object("template") ?? {}) ?? {};
-    const template = mergePatch(set.object("template") ?? set.fail("template", "is required"), own) as JsonObject;
+    const template = readTemplate(set, entry);
     const combined = useItems && !set.has("strategy.rollingSync") ? toItems(all, context) : undefined;
     const drafts = (combined ? [combined] : all).flatMap((parameters) =>
       createDrafts(set, template, parameters, context)
@@ -179,13 +181,6 @@ function convertGenerator(set: Fields, index: number, base: SetContext): Draft[]
     }
   }
   throw new ConversionError(`spec.generators[${index}]: ${[...causes].join(", and ")}`);
-}
-
-/** A stored generator has a template of empty fields, which override nothing. */
-function withoutEmpty(value: JsonValue): JsonValue | undefined {
-  if (!isObject(value)) return value === "" || value === null ? undefined : value;
-  const entries = Object.entries(value).map(([key, item]) => [key, withoutEmpty(item)]);
-  return Object.fromEntries(entries.filter(([, item]) => item !== undefined));
 }
 
 function buildSet(

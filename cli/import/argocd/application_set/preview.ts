@@ -1,0 +1,41 @@
+/** Lists the Applications that an ApplicationSet generates now, so that their sources can be built. @module */
+import { unlessThrown } from "../../../../shared/base/errors/mod.ts";
+import { cloneJson, type JsonObject } from "../../../../shared/base/json/mod.ts";
+import { ConversionError, Fields } from "../../fields.ts";
+import type { ArgoContext } from "../context.ts";
+import { Placeholders } from "../placeholders.ts";
+import { readTemplate, renderApplication } from "./draft.ts";
+import { generate } from "./generators.ts";
+import { lookUp, type SetContext } from "./parameters.ts";
+import { TemplateRenderer } from "./template.ts";
+
+/** The values of pull requests and of unknown clusters are placeholders. Errors are left to the conversion. */
+export function previewApplicationSet(
+  object: JsonObject,
+  known: Pick<ArgoContext, "importer" | "clusters" | "folders">,
+): JsonObject[] {
+  const set = new Fields(cloneJson(object)).at("spec");
+  const placeholders = new Placeholders();
+  const isGo = set.peek("goTemplate") === true;
+  const context: SetContext = {
+    ...known,
+    name: "",
+    namespace: "",
+    projects: [],
+    settings: { ignore: [] },
+    placeholders,
+    isGo,
+    renderer: new TemplateRenderer(placeholders, isGo),
+    expand: known.clusters.list.length > 0 ? ["git", "clusters"] : ["git"],
+    addSource: (_kind, { url }) => url,
+    copySecret: (name) => name,
+    findFolder: (url, path) => known.folders.find(url, path),
+  };
+  const render = (entry: Fields): JsonObject[] =>
+    generate(entry, context).map((parameters) => ({
+      ...renderApplication(set, readTemplate(set, entry), (name) => lookUp(parameters, name), context),
+      kind: "Application",
+    }));
+  const entries = unlessThrown(ConversionError, () => set.items("generators")) ?? [];
+  return entries.flatMap((entry) => unlessThrown(ConversionError, () => render(entry)) ?? []);
+}
