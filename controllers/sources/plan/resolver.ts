@@ -17,7 +17,7 @@ import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import { describeDependency } from "../../../shared/render/pipeline/mod.ts";
 import type { EditedSources, NotFetched, OpenChange, PlanSide, ResolvedPlanSources, SourceObject } from "./contract.ts";
 import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
-import { type ArtifactEntry, type ArtifactRequest, SourceFailure } from "../common/mod.ts";
+import type { ArtifactEntry, ArtifactRequest, SourceFailure } from "../common/mod.ts";
 import { isRepository } from "./catalog.ts";
 import { type DependencyContext, fetchDependencies } from "./dependencies.ts";
 import { type MergedRepositories, toArtifactRef } from "./merged_repositories.ts";
