@@ -171,7 +171,7 @@ async function start(
   cleanups.push(async () => monitoring.abort());
   const reads = {
     Release: withLiveReads({
-      ...releaseReads(() => api, (release) => staleness?.describeStale("drift", release)),
+      ...releaseReads(() => api, authorizer, (release) => staleness?.describeStale("drift", release)),
       source: releaseSourceRead(() => api),
     }, {
       api: () => loopback,
@@ -181,7 +181,7 @@ async function start(
       isAggregated: aggregation !== undefined,
       clock,
     }),
-    ReleaseSet: releaseSetReads(() => api),
+    ReleaseSet: releaseSetReads(() => api, authorizer),
     Plan: planReads(() => api, authorizer),
   };
   const kinds = [

@@ -23,7 +23,7 @@ const MESSAGE_READERS: Record<string, string[]> = {
   // These modules reproduce the messages of kube-apiserver, whose wording is fixed.
   "The API server": ["apiserver/generic/", "shared/kube/ssa/errors.ts"],
   // Each of these modules also formats the text that it parses.
-  Convoy: ["shared/api/state/stored_text.ts", "apiserver/storage/value_codec.ts", "shared/api/preview/set_diff.ts"],
+  Convoy: ["shared/api/state/stored_text.ts", "apiserver/storage/value_codec.ts", "shared/api/preview/set_previews.ts"],
 };
 const PRODUCT_SOURCE = /^(apiserver|cli|controllers|observer|shared)\/(?!.*_test\.tsx?$)/;
 /** An expression that holds a message. Callbacks and string literals are removed before this is applied. */

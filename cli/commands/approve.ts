@@ -16,7 +16,7 @@ import {
   selectApproval,
   type StepRevision,
 } from "../../shared/api/state/mod.ts";
-import { describeUnshownRevision, listApprovedSteps } from "../../shared/api/preview/mod.ts";
+import { describeUnshownRevision, reportApproval, selectApproved } from "../../shared/api/preview/mod.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatError } from "../common/format_error.ts";
 import { formatRows, UsageError } from "../common/output.ts";
@@ -33,10 +33,11 @@ import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../
 import { waitForUnmatchedDeletion } from "../set/unmatched.ts";
 import { waitForSet } from "../set/wait.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
-import { formatSetDiff, readSetDiff } from "./preview/set_diff.ts";
 import { addChangeOptions, sendAction } from "./change.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 import { ignoreForbidden } from "../../shared/kube/client/mod.ts";
+import { awaitSetPreviews, createDiffReader } from "./preview/await_previews.ts";
+import { formatPlanText } from "../../shared/api/plan/mod.ts";
 
 interface ApproveOptions extends SetOptions, SelectOptions {
   revision?: string;
@@ -63,7 +64,7 @@ export function addApprove(program: Command, io: CommandIo): void {
   const command = addTargetArguments(addConnectOptions(addCommand(program, "approve", HELP)), [RELEASE_SETS]);
   addChangeOptions(command, {
     wait: "wait until the revision has passed the step, or the Releases are deleted; exit with code 1 if that fails",
-    dryRun: "show what would be approved, with its images and changed objects, without approving it",
+    dryRun: "show what would be approved, with its commits, versions, consequences and diffs, without approving it",
   });
   addStepOption(command, "to approve, together with the steps before it", "the step that is waiting")
     .description("Approve one revision for a step of a ReleaseSet, skip a step, waive a check, or approve deletions.")
@@ -173,7 +174,7 @@ async function approveStep(
   };
 }
 
-/** Summarizes the images and objects that change. An approval does not depend on that, so a failure is a warning. */
+/** Reports the changes as a plan does. An approval does not depend on that, so a failure is a warning. */
 async function describeChanges(
   set: ReleaseSet,
   { step, revision }: StepRevision,
@@ -185,12 +186,12 @@ async function describeChanges(
   const { total = 0 } = set.status?.releases ?? set.status?.clusters ?? {};
   if (!isRequested && total > MAX_SUMMARIZED_RELEASES) return [];
   try {
-    const diff = await readSetDiff(api, set, { steps: listApprovedSteps(set, step), revisions: [revision] });
-    const summary = formatSetDiff(set, diff, { withDiffs: false });
-    return [
-      ...summary ? ["", summary, ""] : [],
-      ...[...diff.warnings, ...diff.problems].map((text) => `warning: ${text}`),
-    ];
+    const target = { step, revision };
+    const current = isRequested
+      ? await awaitSetPreviews(api, set.metadata, (set) => selectApproved(set, target))
+      : { set, releases: await listMembers(api.client, set) };
+    const report = await reportApproval(current.set, current.releases, createDiffReader(api, set.metadata), target);
+    return ["", formatPlanText(report, { withDiffs: isRequested }), ""];
   } catch (error) {
     return [`warning: the changes are not shown: ${formatError(error)}`];
   }

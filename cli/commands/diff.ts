@@ -8,7 +8,12 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { describeMissingPreview, readAwaitedRevision, type SetPreview } from "../../shared/api/preview/mod.ts";
+import {
+  describeMissingPreview,
+  formatSetting,
+  readAwaitedRevision,
+  type SetPreview,
+} from "../../shared/api/preview/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -33,7 +38,7 @@ import {
   type Side,
   toDiffResult,
 } from "./preview/compare.ts";
-import { diffSet, formatSetting } from "./preview/set_diff.ts";
+import { diffSet } from "./preview/set_diff.ts";
 import { describeUnrendered } from "./preview/unrendered.ts";
 import { renderFolder } from "../local/folder_render.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
@@ -43,6 +48,7 @@ import { ExitCodeError, UsageError } from "../common/output.ts";
 import { completeNames, parseName } from "../common/targets.ts";
 import { addConnectOptions, type CommandIo, type Print, releasePath } from "./shared.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
+import { awaitReleasePreview } from "./preview/await_previews.ts";
 
 interface DiffOptions extends ConnectOptions {
   from?: string;
@@ -70,6 +76,8 @@ interface Selection {
   preview?: SetPreview;
 }
 
+/** The references that never select a pending Render. */
+const DEPLOYED_SIDES = ["live", "applied", "previous"];
 const KINDS = [RELEASES, RELEASE_SETS];
 
 const HELP: CommandHelp = {
@@ -162,6 +170,7 @@ async function diff(
     throw new UsageError("Cannot use --values-dir without --folder: stored Renders already contain their values");
   }
   if (options.from === "" || options.to === "") throw new UsageError("Cannot compare: --from or --revision is empty");
+  if (!DEPLOYED_SIDES.includes(options.to ?? "live")) await awaitReleasePreview(convoy, name);
   const sides = await selectPreview(convoy, name, await selectSides(convoy, name, options));
   const result = await diffSides(convoy, name, sides, options, printError);
   if (sides.preview) return addPreviewDetails(result, name, sides.preview);
@@ -176,7 +185,7 @@ async function diff(
  */
 async function selectPreview({ client, namespace }: ApiConnection, name: string, sides: Selection): Promise<Selection> {
   const { from, to } = sides;
-  if (["live", "applied", "previous"].includes(to)) return sides;
+  if (DEPLOYED_SIDES.includes(to)) return sides;
   const release = await ignoreForbidden(client.get<Release>(RELEASES, { namespace, name }));
   const preview = release && readAwaitedRevision(release)?.preview;
   if (!preview?.renderRef || !["applied", "live"].includes(from)) return sides;

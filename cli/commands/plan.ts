@@ -31,6 +31,7 @@ interface PlanOptions extends ChangeOptions {
   output: typeof FORMATS[number];
   summary?: boolean;
   check?: boolean;
+  full?: boolean;
   timeout: string;
 }
 
@@ -56,7 +57,7 @@ export function addPlan(program: Command, io: CommandIo): void {
     .description(
       "Show what merging a change into a GitRepository's branch would do to every cluster. " +
         "The server renders the affected Releases and sends dry runs to their clusters. It deploys nothing. " +
-        "Deletions, rejections, restarts, hooks and images come first, followed by the diffs. " +
+        "The commit, rejections, chart and image versions, deletions, restarts and hooks come first, followed by the diffs. " +
         "The command exits with 0 if nothing changes, 1 if something does, " +
         "and 2 if the change is rejected, the plan is incomplete or the command fails.",
     )
@@ -76,6 +77,9 @@ export function addPlan(program: Command, io: CommandIo): void {
     .option("--source-namespace <name>", "namespace of a GitRepository that a Grant shares (default: the same as -n)")
     .addOption(new Option("-o, --output <format>", "output format").choices(FORMATS).default("text"))
     .option("--summary", "list the changed objects instead of their diffs, in text and Markdown")
+    .addOption(
+      new Option("--full", "print each change of a version label, and diffs beyond 256 KiB").conflicts("summary"),
+    )
     .option(
       "--check",
       "exit with 0 if the change passes the check, 1 if it would fail, and 2 if it could not be checked now",
@@ -127,10 +131,10 @@ function checkFlags(options: PlanOptions, existing: string | undefined): void {
   if (options.ref === "HEAD") throw new UsageError("Cannot use --ref HEAD: omit --ref to plan the current checkout");
 }
 
-function formatReport(report: ServedPlanReport, { output, summary }: PlanOptions): string {
+function formatReport(report: ServedPlanReport, { output, summary, full: isFull }: PlanOptions): string {
   const withDiffs = !summary;
-  if (output === "text") return formatPlanText(report, { withDiffs });
-  if (output === "markdown") return formatPlanMarkdown(report, { withDiffs, maxLength: MAX_MARKDOWN_LENGTH });
+  if (output === "text") return formatPlanText(report, { withDiffs, isFull });
+  if (output === "markdown") return formatPlanMarkdown(report, { withDiffs, isFull, maxLength: MAX_MARKDOWN_LENGTH });
   return serialize(report, output);
 }
 

@@ -1,5 +1,5 @@
 /** Stores the Render that a held Release would apply, for `status.next`, and deletes expired Renders. @module */
-import { activeRender, type ReleaseStatus } from "../../shared/api/mod.ts";
+import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../shared/api/mod.ts";
 import { activePin, pickRevisions, reasonHas } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
@@ -100,19 +100,23 @@ export async function renderForApproval(ctx: NextContext, outcome: Outcome): Pro
  * @param onStored runs while both Renders exist
  */
 export async function replaceNext(
-  { release, status, now, client }: NextContext,
+  { release, status, now, client, repositories }: NextContext,
   rendered: Rendered | undefined,
   onStored?: () => Promise<unknown>,
 ): Promise<ReleaseStatus["next"]> {
   const previous = status.next;
   let next: ReleaseStatus["next"];
   if (rendered) {
-    const { renderRef, revision, images, action } = rendered;
+    const { renderRef, revision, images, action, chart } = rendered;
+    const artifact = repositories.get(sourceObjectKey(release))?.status?.artifact;
+    const commit = [artifact, previous].find((known) => known?.revision === revision)?.commit;
     // A commit that changes no object produces the same Render, so only the revisions are updated.
     const { size, objects, time } = previous?.renderRef === renderRef
       ? previous
       : { ...await storeRender(client, release, rendered), time: rfc3339(now) };
     next = { renderRef, size, objects, time, revision, ...images && { images }, ...action && { action } };
+    if (commit) next.commit = commit;
+    if (chart) next.chart = chart;
   }
   await onStored?.();
   await deleteUnreferenced({ release, status, client }, { next });

@@ -53,13 +53,14 @@ export async function reconcileSetPreview(ctx: PreviewContext): Promise<SetPrevi
   if ("error" in result) {
     return await replacePreview(ctx, { ...basis, error: result.error.slice(0, MAX_ERROR_LENGTH), complete: false });
   }
-  const { release: next, warning, action } = result;
+  const { release: next, warning, action, chart } = result;
   const settings = listChangedSettings(release, next);
   const { renderRef, size } = await storeRender(client, { ...release, spec: next.spec }, result);
   const preview = await replacePreview(ctx, {
     ...basis,
     renderRef,
     ...pickRevisions(result),
+    ...chart && { chart },
     ...action && { action },
     size,
     complete: !warning,

@@ -12,7 +12,6 @@ import {
 } from "../../shared/cluster/apply/mod.ts";
 import {
   describeRender,
-  type DiffContent,
   type DiffSide,
   formatChanges,
   formatDiff,
@@ -30,7 +29,7 @@ import {
 } from "../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../shared/render/pipeline/mod.ts";
 import { compareLive } from "../../shared/release/preview/compare_live.ts";
-import { findRender, readRender } from "../../shared/release/diff/mod.ts";
+import { type ComparedRenders, findRender, readRender, reviewRollout } from "../../shared/release/diff/mod.ts";
 import { entryId, toEntryKey, toRenderName } from "../../shared/status/inventory/mod.ts";
 import type { Inspection } from "./access.ts";
 import type { DIFF_QUERY } from "./query.ts";
@@ -63,6 +62,8 @@ export async function inspectDiff(
   return formatDiff(release, { ...content, total: content.total + settled.size }, query.output, {
     values: true,
     ...hasForeign && { valuesHidden: true },
+    ...query.review && !isDrift &&
+      { review: reviewRollout(release, content, { comparedWith: "Cluster", renderRef, now: inspection.clock.now() }) },
     ...query.unified && { text: [...formatChanges({ ...content, withheld })].join("") },
   });
 }
@@ -73,7 +74,7 @@ export async function compareOwned(
   side: DiffSide & RenderFacts,
   mask: Mask,
   options = { isDrift: true, isInventoryOnly: true },
-): Promise<DiffContent & { hasForeign: boolean }> {
+): Promise<ComparedRenders & { hasForeign: boolean }> {
   const { client, release, inventory, clock, signal } = inspection;
   const foreign = new Map<string, Unstructured>();
   const shared = inspection.target;

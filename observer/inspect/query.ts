@@ -27,6 +27,7 @@ export const DIFF_QUERY = z.object({
   output: z.enum(["json", "yaml", "text"], "must be json, yaml or text").default("json"),
   values: z.string().optional(),
   unified: flag,
+  review: flag,
   inventoryOnly: flag,
 }).refine(({ from, to }) => (from === "live") !== (to === "live"), {
   path: ["values"],

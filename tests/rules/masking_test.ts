@@ -187,6 +187,8 @@ const OUTPUTS: Record<Exclude<Subresource | CommandName, Unmasked | Relaying | W
   "plans/diff": [pending(({ plan }) => Promise.resolve(formatPlanMarkdown(plan)))],
   "releases/diff": [
     pending(({ reads }) => reads.text("diff", DIALOG)),
+    pending(({ reads }) => reads.text("diff", { from: "applied", to: "next", review: "true" })),
+    pending(({ reads }) => reads.text("diff", { from: "live", to: "next", values: "true", review: "true" })),
     pending(({ reads }) => reads.text("diff", { from: "none", to: "next", output: "text" })),
     pending(({ reads }) => reads.text("diff", { from: "live", to: "next", values: "true" })),
   ],

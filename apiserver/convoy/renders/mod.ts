@@ -10,7 +10,7 @@ import { assessBase, findRender, isDeployedRender, readRender } from "../../../s
 import { createKubeClient, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { type ApiHandler, type Authorizer, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
-import { checkMask, explainRollout, NO_RENDER, respondWithDiff } from "./diff.ts";
+import { checkMask, explainRollout, NO_RENDER, respondWithDiff, withAwaitedSettings } from "./diff.ts";
 import { negotiateFormat, respondWithRender } from "./output_format.ts";
 import { respondWithLiveDiff } from "./live_diff.ts";
 import { createPlanDiffRead } from "./plan_diff.ts";
@@ -19,8 +19,8 @@ import { createSetDiffRead } from "./set_diff.ts";
 export { findRender } from "../../../shared/release/diff/mod.ts";
 
 /** Like {@link releaseReads}, for a ReleaseSet. */
-export function releaseSetReads(api: () => ApiHandler): Record<"diff", ReadHandler> {
-  return { diff: createSetDiffRead(connectLazily(api)) };
+export function releaseSetReads(api: () => ApiHandler, authorizer: Authorizer): Record<"diff", ReadHandler> {
+  return { diff: createSetDiffRead(connectLazily(api), authorizer) };
 }
 
 /** Like {@link releaseReads}, for a Plan. */
@@ -36,6 +36,7 @@ function connectLazily(api: () => ApiHandler): () => KubeClient {
 /** Returns the read handlers by subresource name. `api` is not called until the first request. */
 export function releaseReads(
   api: () => ApiHandler,
+  authorizer: Authorizer,
   describeStaleDrift?: (release: Release) => string | undefined,
 ): Record<"render" | "diff", ReadHandler> {
   const client = connectLazily(api);
@@ -78,11 +79,13 @@ export function releaseReads(
         })));
         const isPreview = (isFirst || isDeployedRender(release, from.renderRef)) && from.renderRef !== after!.renderRef;
         const isPinned = ctx.query.get("pin") === "true" || undefined;
+        const planned = withAwaitedSettings(release, after!.renderRef);
         const remarks = isPreview
-          ? await explainRollout(client(), release, await getInventory(client(), release), before!, after!, isPinned)
+          ? await explainRollout(client(), planned, await getInventory(client(), release), before!, after!, isPinned)
           : {};
         const base = assessBase(release, from.renderRef, after!.renderRef);
-        return respondWithDiff(release, before!, after!, format, { ...remarks, ...base });
+        const options = { client: client(), authorizer, format, remarks: { ...remarks, ...base }, isPreview };
+        return respondWithDiff(ctx, planned, [before!, after!], options);
       },
     },
   };

@@ -22,11 +22,12 @@ import {
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { toYaml } from "../../../shared/base/yaml/mod.ts";
-import { failure, hasReason, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
+import { failure, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
 import { RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
 import { getPlanReport } from "../../../shared/release/diff/mod.ts";
-import { authorize, type Authorizer, type ReadHandler, type UserInfo } from "../../generic/mod.ts";
+import type { Authorizer, ReadHandler, UserInfo } from "../../generic/mod.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
+import { createDiffCheck } from "./diff.ts";
 
 interface Cause {
   reason: string;
@@ -68,24 +69,7 @@ export function createPlanDiffRead(client: () => KubeClient, authorizer: Authori
 
 /** An object without a diff of its own, such as a source, needs the permission for all Releases of its namespace. */
 async function restrictToUser(report: PlanReport, authorizer: Authorizer, user: UserInfo): Promise<PlanReport> {
-  const request = {
-    isResourceRequest: true,
-    path: "",
-    verb: "get",
-    group: GROUP,
-    version: VERSION,
-    subresource: "diff",
-  };
-  const decisions = new Map<string, Promise<boolean>>();
-  function mayDiff(resource: string, namespace = "", name = ""): Promise<boolean> {
-    const key = `${resource}/${namespace}/${name}`;
-    return decisions.getOrInsertComputed(
-      key,
-      () =>
-        authorize(authorizer, user, { ...request, resource, namespace, name })
-          .then(() => true, (error) => hasReason(error, "Forbidden") ? false : Promise.reject(error)),
-    );
-  }
+  const mayDiff = createDiffCheck(authorizer, user);
   const readable = new Set<string>();
   await forEachLimit(listSubjects(report), async (subject) => {
     const { namespace, name } = subject;

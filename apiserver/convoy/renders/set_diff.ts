@@ -5,23 +5,29 @@ import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { failure, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
 import { RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
 import { getInstallPreviews, getInstallRender } from "../../../shared/release/diff/mod.ts";
-import { badRequest, type ReadContext, type ReadHandler, type ServerResponse } from "../../generic/mod.ts";
+import {
+  type Authorizer,
+  badRequest,
+  type ReadContext,
+  type ReadHandler,
+  type ServerResponse,
+} from "../../generic/mod.ts";
 import { checkMask, explainRollout, NO_RENDER, respondWithDiff } from "./diff.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
 
 /** Lists the previews of `?step` for `?revision`. With `?release`, it responds with the diff of one of them. */
-export function createSetDiffRead(client: () => KubeClient): ReadHandler {
+export function createSetDiffRead(client: () => KubeClient, authorizer: Authorizer): ReadHandler {
   return {
     kind: { group: GROUP, version: VERSION, kind: "ReleaseDiff" },
     run: (ctx) =>
-      respond(client(), ctx).catch((error) => {
+      respond(client(), authorizer, ctx).catch((error) => {
         if (!(error instanceof RenderStoreError)) throw error;
         throw notFound(ctx, "it is no longer stored. Try again");
       }),
   };
 }
 
-async function respond(client: KubeClient, ctx: ReadContext): Promise<ServerResponse> {
+async function respond(client: KubeClient, authorizer: Authorizer, ctx: ReadContext): Promise<ServerResponse> {
   const set = ctx.object as unknown as ReleaseSet;
   const step = ctx.query.get("step");
   const revision = ctx.query.get("revision");
@@ -43,7 +49,7 @@ async function respond(client: KubeClient, ctx: ReadContext): Promise<ServerResp
   const { release, render } = await getInstallRender(client, set, renderRef);
   const to = { ...render, renderRef };
   const remarks = await explainRollout(client, release, undefined, NO_RENDER, to);
-  return await respondWithDiff(release, NO_RENDER, to, format, remarks);
+  return await respondWithDiff(ctx, release, [NO_RENDER, to], { client, authorizer, format, remarks, isPreview: true });
 }
 
 function notFound({ object }: ReadContext, cause: string): StatusError {

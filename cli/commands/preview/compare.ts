@@ -21,6 +21,8 @@ import type { ApiConnection } from "../../common/connect.ts";
 import { type RenderFacts, UNKNOWN_RENDER } from "../../../shared/masking/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { isAccessError } from "../../target/connection.ts";
+import type { ReleaseReview } from "../../../shared/api/preview/mod.ts";
+import { reviewRollout } from "../../../shared/release/diff/mod.ts";
 
 export type DiffFormat = "text" | "json" | "yaml";
 
@@ -33,6 +35,8 @@ export interface DiffResult {
   warnings?: string[];
   /** Why the old side may be another revision than the cluster runs. */
   incomplete?: string | undefined;
+  /** Set if it was requested. `text` then has only the remarks. */
+  review?: ReleaseReview | undefined;
 }
 
 export type Side = LiveSide & { replacedMutations?: Release["spec"]["mutations"] };
@@ -62,6 +66,7 @@ interface LiveOptions {
   isDrift?: boolean;
   /** Covers only the objects that `InSync` describes: no hooks, no `spec.createNamespace` and no CRDs from `crds/`. */
   isInventoryOnly?: boolean;
+  withReview?: boolean | undefined;
   signal?: AbortSignal;
 }
 
@@ -71,7 +76,8 @@ export async function compareWithCluster(
   target: Target,
   release: Release,
   side: Side,
-  { format, isDrift = false, isInventoryOnly = isDrift, signal = new AbortController().signal }: LiveOptions,
+  { format, isDrift = false, isInventoryOnly = isDrift, withReview, signal = new AbortController().signal }:
+    LiveOptions,
 ): Promise<DiffResult> {
   const inventory = await readInventory(client, release);
   const renders = await mapLimit(listLiveRenders(release, inventory), async (ref) => {
@@ -83,7 +89,11 @@ export async function compareWithCluster(
   const mutations = [...release.spec.mutations ?? [], ...side.replacedMutations ?? []];
   const mask = createMask({ ...release, spec: { ...release.spec, mutations } }, [side, ...renders]);
   const input = { release, inventory, client, target, side, deployed, mask, isDrift, isInventoryOnly, signal };
-  return toDiffResult(release, await compareLive({ ...input, now: clock.now() }), format);
+  const now = clock.now();
+  const content = await compareLive({ ...input, now });
+  if (!withReview) return toDiffResult(release, content, format);
+  const review = reviewRollout(release, content, { comparedWith: "Cluster", renderRef: side.renderRef, now });
+  return { ...toDiffResult(release, { ...content, changes: [] }, format), review };
 }
 
 export function toDiffResult(release: Release, content: DiffContent, format: DiffFormat): DiffResult {
@@ -112,17 +122,18 @@ interface HubDiff {
   error?: Error;
 }
 
-type HubResponse = ReleaseDiff & { values?: true; valuesHidden?: true; text?: string };
+type HubResponse = ReleaseDiff & { values?: true; valuesHidden?: true; text?: string; review?: ReleaseReview };
 
 /** @param path the Release's path */
 export async function compareThroughHub(
   client: KubeClient,
   path: string,
-  { from, to, isInventoryOnly, format }: { from: string; to: string; isInventoryOnly: boolean; format: DiffFormat },
+  { from, to, isInventoryOnly, format, withReview }: LiveOptions & { from: string; to: string },
 ): Promise<HubDiff> {
   const query = new URLSearchParams({ from, to, values: "true" });
   if (from === "live" && isInventoryOnly) query.set("inventoryOnly", "true");
   if (format === "text") query.set("unified", "true");
+  if (withReview) query.set("review", "true");
   let response: HubResponse;
   try {
     response = await client.raw<HubResponse>({ method: "GET", path: `${path}/diff?${query}` });
@@ -130,7 +141,7 @@ export async function compareThroughHub(
     if (isAccessError(error)) return { error };
     throw error;
   }
-  const { values, text = "", ...report } = response;
+  const { values, text = "", review, ...report } = response;
   // An earlier version ignores the parameter, and responds with the drift loop's last result.
   if (!values) return { error: new Error("its version of Convoy does not serve live values") };
   const warnings = explainUnknown(report);
@@ -139,5 +150,5 @@ export async function compareThroughHub(
       "the hub hides values of objects that the Release does not own. To see them, read the cluster with its own credentials",
     );
   }
-  return { result: { ...formatReport(report, format, () => text), warnings } };
+  return { result: { ...formatReport(report, format, () => review ? "" : text), warnings, review } };
 }

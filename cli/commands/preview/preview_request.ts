@@ -23,6 +23,9 @@ import { findPinnedRender } from "../../../shared/release/desired/mod.ts";
 import { unlessForbidden } from "../../../shared/cluster/deletion/mod.ts";
 import { type HoldContext, listRolloutHolds } from "../../../shared/release/preview/preview_holds.ts";
 import { readSurroundings } from "../../../shared/release/peers/stored_peers.ts";
+import { formatPlanText } from "../../../shared/api/plan/mod.ts";
+import { readReview, reportSync } from "../../../shared/api/preview/mod.ts";
+import { createDiffReader } from "./await_previews.ts";
 
 /**
  * Returns what the Release's rollout of this side would change on the cluster, or the reason why the cluster cannot be read.
@@ -81,22 +84,35 @@ export async function printRequestPreview(api: ApiConnection, release: Release, 
     if (error instanceof StatusError && error.code === 403) return error.message;
     throw error;
   });
-  const result = typeof side === "string" ? side : await previewOnCluster(api, release, side);
-  if (typeof result !== "string") return printPreview(result, io);
+  const withReview = to === release.status?.next?.renderRef && !activePin(release, api.clock.now());
+  const options = { format: "text", withReview } as const;
+  const print = (result: Pick<DiffResult, "text" | "warnings" | "review">): void => {
+    if (result.review) io.print(formatPlanText(reportSync(release, result.review)));
+    printPreview(result, io);
+  };
+  const result = typeof side === "string"
+    ? side
+    : await tryOnCluster(api, release, (cluster, signal) =>
+      compareWithCluster(api, cluster, release, side, { ...options, signal }));
+  if (typeof result !== "string") return print(result);
   const path = releasePath(namespace, name);
   const hub = await canHubPreview(api, release, to)
-    ? await compareThroughHub(api.client, path, { from: "live", to, isInventoryOnly: false, format: "text" })
+    ? await compareThroughHub(api.client, path, { ...options, from: "live", to })
     : {};
-  if (hub.result) return printPreview(hub.result, io);
-  const query = new URLSearchParams({
+  if (hub.result) return print(hub.result);
+  const query = {
     from: activeRender(release.status) ? "latest" : "none",
     to,
     ...activePin(release, api.clock.now()) && { pin: "true" },
-  });
-  const text = await api.text(`${path}/diff?${query}`);
+  };
+  const request = { resource: "releases", name, query } as const;
+  const reader = createDiffReader(api, release.metadata);
+  const stored = withReview
+    ? { text: "", review: await readReview(reader, request) }
+    : { text: await reader.text(request) };
   const { message } = hub.error ? addHubError(new Error(result), hub.error) : { message: result };
   io.printError(`warning: ${message}. Comparing the Renders instead, without changes that were made on the cluster`);
-  printPreview({ text }, io);
+  print(stored);
 }
 
 /** The hub previews the stored Release, so the request must not change how the Render `to` is rolled out. */

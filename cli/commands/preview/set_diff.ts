@@ -1,25 +1,22 @@
-/** Reads and formats what the next revision of a ReleaseSet changes, for `convoy diff` and `convoy approve`. @module */
-import { setLabel } from "../../../shared/hub/mod.ts";
-import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
+/** Reads and formats what the next revision of a ReleaseSet changes, for `convoy diff`. @module */
+import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import {
   collectSetDiff,
   type Commit,
   type DiffGroup,
-  type DiffRequest,
+  formatSetting,
   type ReleaseNames,
   type RevisionDiff,
   type SetDiff,
   type SetDiffOptions,
-  type SetPreview,
 } from "../../../shared/api/preview/mod.ts";
 import { describeStep, findRevisions, findStep } from "../../../shared/api/state/mod.ts";
-import { formatObjectPath } from "../../../shared/cluster/diff/mod.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
-import { listAll } from "../../common/list_all.ts";
+import { type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { ExitCodeError, formatRows, serialize, wrapText } from "../../common/output.ts";
-import { setPath } from "../../set/client.ts";
-import { type CommandIo, releasePath } from "../shared.ts";
+import type { CommandIo } from "../shared.ts";
 import type { DiffFormat } from "./compare.ts";
+import { awaitSetPreviews, createDiffReader } from "./await_previews.ts";
+import { formatImageChange } from "../../../shared/api/plan/mod.ts";
 
 interface Options extends ConnectOptions {
   step?: string;
@@ -27,13 +24,12 @@ interface Options extends ConnectOptions {
   output: DiffFormat;
 }
 
-const MAX_SUMMARIZED = 10;
-
 /** Implements `convoy diff releaseset/NAME`. @throws ExitCodeError 1 for changes, and 2 if the diff is not complete */
 export async function diffSet(name: string, options: Options, { print, printError, clock }: CommandIo): Promise<void> {
   const { set, diff } = await withConnection(options, clock, async (api) => {
-    const set = await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name });
-    return { set, diff: await readSetDiff(api, set, resolveOptions(set, options)) };
+    const key = { namespace: api.namespace, name };
+    const { set, releases } = await awaitSetPreviews(api, key, (set) => resolveOptions(set, options));
+    return { set, diff: await collectSetDiff(set, releases, createDiffReader(api, key), resolveOptions(set, options)) };
   }).catch((error) => {
     throw new ExitCodeError(2, error);
   });
@@ -59,36 +55,12 @@ function resolveOptions(set: ReleaseSet, options: Options): SetDiffOptions {
   return { steps: step === undefined ? undefined : [step], revisions: revisions?.map(({ revision }) => revision) };
 }
 
-export async function readSetDiff(api: ApiConnection, set: ReleaseSet, options?: SetDiffOptions): Promise<SetDiff> {
-  const { namespace = "", name } = set.metadata;
-  const query = { namespace, labelSelector: `${RELEASE_SET}=${setLabel(name)}` };
-  const releases = await Array.fromAsync(listAll<Release>(api.client, RELEASES, query));
-  const path = ({ resource, name, query }: DiffRequest): string => {
-    const object = resource === "releases" ? releasePath(namespace, name) : setPath(set.metadata);
-    return `${object}/diff?${new URLSearchParams(query)}`;
-  };
-  return await collectSetDiff(set, releases, {
-    json: (request) => api.client.raw({ method: "GET", path: path(request) }),
-    text: (request) => api.text(path(request)),
-  }, options);
+/** Returns the text for standard output, without the problems and warnings. */
+function formatSetDiff(set: ReleaseSet, { revisions }: SetDiff): string {
+  return revisions.map((diff) => formatRevision(set, diff)).join("\n\n");
 }
 
-/**
- * Returns the text for standard output, without the problems and warnings.
- * @param withDiffs if false, the changed objects are only named
- */
-export function formatSetDiff(set: ReleaseSet, { revisions }: SetDiff, { withDiffs = true } = {}): string {
-  return revisions.map((diff) => formatRevision(set, diff, withDiffs)).join("\n\n");
-}
-
-/** Returns a line such as `/spec/prune: true -> false`. */
-export function formatSetting(
-  { path, from = "(unset)", to = "(unset)" }: NonNullable<SetPreview["settings"]>[number],
-): string {
-  return `${path}: ${from} -> ${to}`;
-}
-
-function formatRevision(set: ReleaseSet, diff: RevisionDiff, withDiffs: boolean): string {
+function formatRevision(set: ReleaseSet, diff: RevisionDiff): string {
   const { revision, steps, commits, groups, installed, removed } = diff;
   const header = [
     `Revision ${revision}, for ${steps.map((step) => describeStep(set, step)).join(", ")}`,
@@ -96,14 +68,14 @@ function formatRevision(set: ReleaseSet, diff: RevisionDiff, withDiffs: boolean)
     ...formatSection("Releases to install", listNames(installed)),
     ...formatSection("Releases to delete", listNames(removed)),
   ];
-  return [header.join("\n"), ...groups.map((group) => formatGroup(group, withDiffs))].join("\n\n");
+  return [header.join("\n"), ...groups.map(formatGroup)].join("\n\n");
 }
 
 function toCells({ source, revision, subject = "", author }: Commit): string[] {
   return [source, revision.replace(/(sha\d+:[0-9a-f]{12})[0-9a-f]+$/, "$1"), subject, author ? `(${author})` : ""];
 }
 
-function formatGroup({ releases, objects, images, settings, text }: DiffGroup, withDiffs: boolean): string {
+function formatGroup({ releases, objects, images, settings, text }: DiffGroup): string {
   const byItem = Map.groupBy(releases, ({ item }) => item);
   const titles = [...byItem].map(([item, members]) => {
     const clusters = `${members.length === 1 ? "Cluster" : `${members.length} clusters:`} `;
@@ -113,17 +85,15 @@ function formatGroup({ releases, objects, images, settings, text }: DiffGroup, w
       "    ",
     );
   });
-  const named = objects.slice(0, MAX_SUMMARIZED).map((object) => `${object.change} ${formatObjectPath(object)}`);
-  const more = objects.length > MAX_SUMMARIZED ? [`and ${objects.length - MAX_SUMMARIZED} more`] : [];
   return [
     ...titles,
     ...formatSection(
       "Images",
-      images.map(({ object, container, from = "(none)", to = "(none)" }) => `${object} ${container}: ${from} -> ${to}`),
+      images.map((image) => `${image.object} ${image.container}: ${formatImageChange(image)}`),
     ),
     ...formatSection("Release settings", settings.map(formatSetting)),
     ...objects.length === 0 ? ["No object changes"] : [],
-    ...withDiffs ? text ? [text.trimEnd()] : [] : formatSection("Objects", [...named, ...more]),
+    ...text ? [text.trimEnd()] : [],
   ].join("\n");
 }
 

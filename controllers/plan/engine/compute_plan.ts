@@ -2,7 +2,7 @@
 import type { Plan } from "../../../shared/api/mod.ts";
 import type { PlanReport } from "../../../shared/api/plan/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
-import type { ChangeCommits, PlanSources } from "../../sources/plan/mod.ts";
+import type { PlanSources } from "../../sources/plan/mod.ts";
 import { createAccessCheck } from "./access.ts";
 import { reportFailure } from "./failures.ts";
 import { PlanSides } from "./plan_sides.ts";
@@ -22,13 +22,15 @@ export async function computePlan(
   const signal = AbortSignal.any([canceled, ended.signal]);
   const cancelTimer = clock.after(limits.timeoutMs, () => ended.abort());
   const builder = new ReportBuilder(limits);
-  let commits: Partial<ChangeCommits> = {};
+  let commits: Pick<PlanReport, "baseCommit" | "headCommit" | "commits"> = {};
 
   async function run(): Promise<void> {
     const change = await sources.open(plan, signal);
     const { baseCommit, headCommit } = change;
     commits = { ...baseCommit && { baseCommit }, ...headCommit && { headCommit } };
     if ("notFetched" in change) return builder.addProblem(change.cause, change.notFetched);
+    // With local files, the last pushed commit does not describe the change.
+    commits.commits = plan.spec.files?.length ? [] : [{ revision: change.headCommit, ...change.head }];
     try {
       const ctx = { ...deps, change, signal };
       await new Planner(ctx, await PlanSides.capture(ctx), createAccessCheck(client, plan, signal), builder).run();

@@ -1,22 +1,30 @@
 /** Collects the results of a plan, and groups equal diffs. @module */
 import { RELEASE_SET } from "../../../shared/api/mod.ts";
 import type { Gap, GapCause, NotChecked, PlanDiff, PlannedRelease, PlanReport } from "../../../shared/api/plan/mod.ts";
-import { sha256, sortByKey } from "../../../shared/hub/mod.ts";
+import { sortByKey } from "../../../shared/hub/mod.ts";
 import type { Prediction } from "../predict/types.ts";
 import { getRelease, PlanLimitError, type PlanLimits, type Subject } from "./types.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
+import { explainDeletion, type UnformattedDiff } from "../../../shared/release/diff/mod.ts";
+
+interface SharedDiff {
+  /** The key of the Release whose context lines it has. */
+  source: string;
+  content: PlanDiff;
+}
 
 interface Entry {
   release?: PlannedRelease | undefined;
-  diff?: PlanDiff | undefined;
+  diff?: SharedDiff | undefined;
   notChecked: NotChecked[];
 }
 
 export class ReportBuilder {
   /** By `Kind namespace/name`, or by the message if it concerns the whole plan. */
   readonly #entries = new Map<string, Entry>();
-  readonly #diffs = new Map<string, PlanDiff>();
-  #diffLength = 0;
+  readonly #diffs = new Map<string, SharedDiff>();
+  /** The length of the texts that are shown by default, and of the full texts behind the brief ones. */
+  #lengths = { shown: 0, full: 0 };
   #size = 0;
   examined = 0;
 
@@ -26,7 +34,7 @@ export class ReportBuilder {
   clear(): void {
     this.#entries.clear();
     this.#diffs.clear();
-    this.#diffLength = 0;
+    this.#lengths = { shown: 0, full: 0 };
     this.#size = 0;
   }
 
@@ -43,8 +51,8 @@ export class ReportBuilder {
   /** Adds or replaces the result for a Release. @throws PlanLimitError */
   addRelease(subject: Subject, exists: boolean, prediction: Partial<Prediction>): void {
     const { metadata: { namespace = "", name, labels }, spec } = getRelease(subject);
-    const { holds = [], notChecked = [], renderRef } = prediction;
-    const consequences = [subject.consequence ?? [], prediction.consequences ?? []].flat();
+    const { charts = [], holds = [], notChecked = [], renderRef } = prediction;
+    const consequences = [subject.consequence ?? [], prediction.consequences ?? []].flat().map(explainDeletion);
     const action = !subject.merged ? "Uninstall" : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;
     const set = labels?.[RELEASE_SET];
@@ -54,6 +62,7 @@ export class ReportBuilder {
       cluster: spec.cluster.name,
       ...set && { set },
       action,
+      ...charts.length > 0 && { charts },
       consequences,
       ...holds.length > 0 && { holds },
       ...renderRef && { renderRef },
@@ -61,7 +70,7 @@ export class ReportBuilder {
     this.#count(consequences.length + notChecked.length);
     this.#entries.set(`Release ${subject.key}`, {
       release: isListed ? release : undefined,
-      diff: isListed && prediction.diff ? this.#share(namespace, prediction.diff) : undefined,
+      diff: isListed && prediction.diff ? this.#share(namespace, subject.key, prediction.diff) : undefined,
       notChecked: notChecked.map((entry) => ({ ...entry, subject: { kind: "Release", namespace, name } })),
     });
   }
@@ -85,21 +94,32 @@ export class ReportBuilder {
       releases: entries.flatMap(({ release, diff }) =>
         release ? { ...release, ...diff && { diff: indexes.get(diff)! } } : []
       ),
-      diffs,
+      diffs: diffs.map(({ content }) => content),
       notChecked: entries.flatMap(({ notChecked }) => notChecked),
     };
   }
 
-  /** Equal changes can have different context lines, so namespaces never share a diff. */
-  #share(namespace: string, { key, ...diff }: NonNullable<Prediction["diff"]>): PlanDiff {
-    const id = `${namespace} ${sha256(key)}`;
-    if (!this.#diffs.has(id)) {
-      this.#count(diff.objects.length);
-      const fits = this.#diffLength + diff.text.length <= this.limits.diffLength;
-      if (fits) this.#diffLength += diff.text.length;
-      this.#diffs.set(id, fits ? diff : { ...diff, text: "", truncated: true });
-    }
+  /**
+   * Equal changes can have different context lines, so namespaces never share a diff. The lines are those of the first
+   * Release by name, so that the report does not depend on which cluster responds first.
+   */
+  #share(namespace: string, source: string, { key, format }: UnformattedDiff): SharedDiff {
+    const id = `${namespace} ${key}`;
+    const known = this.#diffs.get(id);
+    if (known && known.source <= source) return known;
+    if (known) this.#measure(known.content, -1);
+    const diff = format(this.limits.diffLength - this.#lengths.full);
+    const fits = this.#lengths.shown + (diff.brief ?? diff).text.length <= this.limits.diffLength;
+    const content = fits ? diff : { objects: diff.objects, text: "", truncated: true };
+    this.#measure(content, 1);
+    this.#diffs.set(id, Object.assign(known ?? {}, { source, content }));
     return this.#diffs.get(id)!;
+  }
+
+  #measure(diff: PlanDiff, sign: 1 | -1): void {
+    this.#count(sign * diff.objects.length);
+    this.#lengths.shown += sign * (diff.brief ?? diff).text.length;
+    if (diff.brief) this.#lengths.full += sign * diff.text.length;
   }
 
   #count(entries: number): void {

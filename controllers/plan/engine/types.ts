@@ -1,6 +1,6 @@
 /** The types and limits that the parts of one plan share. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import type { Consequence, Gap } from "../../../shared/api/plan/mod.ts";
+import { type Consequence, type Gap, MAX_DIFFS_LENGTH } from "../../../shared/api/plan/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import type { ParentDeps } from "../../../shared/hub/parent/mod.ts";
@@ -22,7 +22,7 @@ export interface PlanLimits {
 export const LIMITS: PlanLimits = {
   releases: 5_000,
   objects: 100_000,
-  diffLength: 8 * 2 ** 20,
+  diffLength: MAX_DIFFS_LENGTH,
   entries: 200_000,
   timeoutMs: 600_000,
 };

@@ -14,7 +14,7 @@ import { getTarget, isOrphaned } from "../../../shared/release/common/mod.ts";
 import { isTransient } from "../../../shared/release/changes/live.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
-import { addImageChanges, compareSides, listChangedSettings, toDiff } from "./diff.ts";
+import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
 import { Findings } from "./findings.ts";
 import { PlannedPeers } from "./planned_peers.ts";
 import { NEW_RENDER, predictRollout } from "./predict_rollout.ts";
@@ -28,6 +28,7 @@ import {
   listUninstallHolds,
 } from "../../../shared/release/preview/preview_holds.ts";
 import { hasSecretInputs, type RenderFacts } from "../../../shared/masking/mod.ts";
+import { listChartChanges, listImageConsequences } from "../../../shared/release/diff/mod.ts";
 
 type PredictContext = Omit<ClusterContext, "target"> & { deployed: StoredRender | undefined };
 
@@ -134,7 +135,9 @@ async function predictUpdate(
   const rollout = { rendered: { renderRef, revision: "this change", digest: "" }, objects: merged.shown };
   for (const { message } of await listRolloutHolds(await toHoldContext(ctx), rollout)) findings.addHold(message);
   if (selectMode(release) !== "Manage") return;
-  addImageChanges(findings, content?.changes ?? []);
+  const changes = content?.changes ?? [];
+  prediction.charts = listChartChanges((base ?? activeRender(release.status))?.chart, merged.chart, changes);
+  prediction.consequences.push(...listImageConsequences(changes.filter(({ from }) => from)));
   if (base && deployed && !isDeployed(base.real)) {
     findings.add(
       "Note",

@@ -10,7 +10,12 @@ import {
   isHook,
   tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
-import { explainChanges, type RenderHook, selectRolloutHooks } from "../../../shared/release/diff/mod.ts";
+import {
+  explainChanges,
+  predictRestart,
+  type RenderHook,
+  selectRolloutHooks,
+} from "../../../shared/release/diff/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { Blocked } from "../../../shared/release/common/mod.ts";
@@ -29,7 +34,6 @@ import { hasNewOverrides, listGuesses, SUBSTITUTE } from "./guesses.ts";
 import { reportNewRules } from "./new_rules.ts";
 import type { MergedRender } from "./render_change.ts";
 import { type ReportContext, reportPreviews } from "./report_previews.ts";
-import { addRestart } from "./restarts.ts";
 import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { createRenderRedactor } from "../../../shared/masking/mod.ts";
@@ -84,7 +88,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   ]);
   const findHidden = createManifestFinder(selectHiddenEdits(ctx, rollout, "/spec/template"), release);
   for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
-    if (!result.effect && !result.note) addRestart(findings, result, findHidden(result.key) !== undefined);
+    if (result.effect || result.note) continue;
+    findings.prediction.consequences.push(...predictRestart(result, findHidden(result.key) !== undefined));
   }
   const notes = base && deployed
     ? explainChanges(base.shown, merged.shown, {

@@ -1,5 +1,5 @@
 /** Renders both sides of a change, and determines whether the result with placeholders predicts the real one. @module */
-import { activeRender, type Release, rendersSecrets } from "../../../shared/api/mod.ts";
+import { activeRender, type Release, type ReleaseVersion, rendersSecrets } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
@@ -7,6 +7,7 @@ import {
   computeRenderRef,
   hasCharts,
   installState,
+  readChartVersion,
   recordSourceSecrets,
   type RenderContent,
   type RenderJob,
@@ -28,7 +29,7 @@ import { loadStoredObjects } from "../../../shared/hub/mod.ts";
 
 type Objects = readonly Unstructured[];
 
-export interface BaseRender {
+export interface BaseRender extends Pick<ReleaseVersion, "chart"> {
   /** The objects with placeholders and fixed generated values. */
   shown: Objects;
   /** The text of `shown` that a diff hides. */
@@ -37,7 +38,7 @@ export interface BaseRender {
   real: Objects;
 }
 
-export interface MergedRender extends Pick<ResolvedRender, "action"> {
+export interface MergedRender extends Pick<ResolvedRender, "action">, Pick<ReleaseVersion, "chart"> {
   revision: string;
   shown: Objects;
   /** The text of `shown` that a diff hides. */
@@ -140,7 +141,7 @@ export async function renderChange(
 }
 
 function toBaseRender({ shown, real, job }: PreparedBase): BaseRender {
-  return { shown, real, hiddenSpans: recordSourceSecrets(shown, job) };
+  return { shown, real, chart: readChartVersion(job), hiddenSpans: recordSourceSecrets(shown, job) };
 }
 
 async function renderBase(renderer: SideRenderer, job: RenderJob, placeholders: Placeholders): Promise<PreparedBase> {
@@ -216,6 +217,7 @@ async function renderMerged(
     : next;
   return {
     revision: source.artifact.revision,
+    chart: readChartVersion(job),
     ...result.action && { action: result.action },
     shown,
     hiddenSpans: recordSourceSecrets(shown, job),

@@ -1,6 +1,6 @@
 /** The input, the context and the result of the prediction for one Release. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import type { Consequence, Gap, PlanDiff, PlanObject } from "../../../shared/api/plan/mod.ts";
+import type { ChangedVersion, Consequence, Gap, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Informer, Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
@@ -11,6 +11,7 @@ import type { RenderInputLoader } from "../../../shared/release/render/render_in
 import type { Pacer } from "./pacer.ts";
 import type { ReleaseInformers } from "../../../shared/release/common/mod.ts";
 import type { SetOrder } from "../../../shared/releaseset/order/mod.ts";
+import type { UnformattedDiff } from "../../../shared/release/diff/mod.ts";
 
 /** A Release at the base commit, or after the merge. */
 export interface ReleaseSide {
@@ -79,8 +80,8 @@ export interface Prediction {
   holds: string[];
   /** Whether a hold concerns more than deletions. */
   isRolloutHeld?: boolean;
-  /** Equal keys mean equal diffs. */
-  diff?: PlanDiff & { key: string } | undefined;
+  charts?: ChangedVersion[];
+  diff?: UnformattedDiff | undefined;
   renderRef?: string | undefined;
   notChecked: Gap[];
 }

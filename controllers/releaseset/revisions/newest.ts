@@ -8,7 +8,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { isGateEdit, readChanges } from "../../../shared/api/history/mod.ts";
 import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
-import { findRecord } from "../../../shared/api/state/mod.ts";
+import { findRecord, listShownSources } from "../../../shared/api/state/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
@@ -18,6 +18,11 @@ import { FINAL_STEP, type Progress, resolveCount, type StepSpec } from "../../..
 import { isImage } from "../sources/images.ts";
 
 type Sources = NonNullable<ReleaseSetStatus["sources"]>;
+
+interface NewRevision extends Pick<SetRevisionStatus, "revision" | "renderRef" | "specSource"> {
+  sources: Sources;
+  now: number;
+}
 
 const MAX_SOURCES = 5;
 const MAX_IMAGES = 10;
@@ -92,7 +97,7 @@ export function addRevision(
   { repositories }: Pick<SetDeps, "repositories">,
   set: ReleaseSet,
   progress: Progress,
-  { revision, renderRef, sources, now }: { revision: string; renderRef: string; sources: Sources; now: number },
+  { revision, renderRef, sources, specSource, now }: NewRevision,
 ): void {
   const described = limitSources(sources).map((source) => {
     const key = `${source.namespace ?? set.metadata.namespace}/${source.name}`;
@@ -110,12 +115,14 @@ export function addRevision(
     sequence: (progress.revisions[0]?.sequence ?? 0) + 1,
     renderRef,
     ...(described.length > 0 && { sources: described }),
+    ...(specSource && { specSource }),
     ...(isNewChange && { change: { id: change.id, by: change.by, reason: change.reason } }),
     passedSteps: 0,
   };
-  if (before?.sources) {
-    noteSources(added, before.sources);
-    for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= before.sources;
+  const shown = listShownSources(before);
+  if (shown.length > 0) {
+    noteSources(added, before?.sources ?? []);
+    for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= shown;
   }
   progress.revisions = [added, ...progress.revisions.filter((other) => other !== before)];
 }

@@ -17,6 +17,7 @@ import {
   restartSteps,
   yieldsSameReleases,
 } from "./newest.ts";
+import { findSpecSource } from "./spec_source.ts";
 
 /** The revisions of a set during one reconcile. */
 export interface Revisions {
@@ -72,10 +73,11 @@ export class RevisionStore {
     const previous = loaded.get(progress.revisions[0]?.revision ?? "");
     const heads = inputs.pullRequests ? listNewHeads(this.deps, previous, inputs.candidate, clusters) : [];
     const sources = [...heads, ...inputs.sources.sources];
+    const specSource = await findSpecSource(this.deps, set, sources);
     loaded.set(revision, inputs.candidate);
     // The newest revision is stored again if its Render was lost.
     if (progress.revisions[0]?.revision === revision) progress.revisions[0].renderRef = renderRef;
-    else addRevision(this.deps, set, progress, { revision, renderRef, sources, now });
+    else addRevision(this.deps, set, progress, { revision, renderRef, sources, specSource, now });
     if (isLegacy) {
       const { startedAt, finishedAt, steps = [] } = set.status!;
       progress.revisions[0]!.createdAt = startedAt ?? progress.revisions[0]!.createdAt;

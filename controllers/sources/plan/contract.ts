@@ -43,6 +43,8 @@ export type SourceObject = GitRepository | HelmRegistry | OCIRegistry;
 export type EditedSources = ReadonlyMap<string, SourceObject | null>;
 
 export interface OpenChange extends ChangeCommits {
+  /** The details of `headCommit`. */
+  head?: { subject: string; author: string } | undefined;
   /**
    * Every GitRepository that receives the merge, in any namespace, by `namespace/name`. The snapshots of ReleaseSets are
    * not among them, because they stay at their commits.

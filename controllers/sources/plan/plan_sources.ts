@@ -111,6 +111,7 @@ async function openChange(ctx: DependencyContext, plan: Plan): Promise<Omit<Open
   return {
     baseCommit: parseRevision(change.base.revision).commit,
     headCommit: change.headCommit,
+    head: change.head,
     repositories,
     dependents: new Set(dependents.map(getSourceId)),
     resolve: (release, side, edited) => new SideResolver(context, side, edited).resolve(release),

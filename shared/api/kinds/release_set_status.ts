@@ -37,6 +37,9 @@ const revision = z.object({
   discarded: z.boolean().optional().describe("Whether the steps were edited since. Only a pin or rollback deploys it."),
   renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
   sources: atomicList(committedSource).optional().describe("The revisions of its first 5 sources and 10 images."),
+  specSource: committedSource.optional().describe(
+    "The commit with which a parent Release changed the set or its values, unless the set follows that repository.",
+  ),
   equalSourceRevisions: atomicList(z.string()).optional().describe(
     "The last 10 later source revisions that changed none of its inputs.",
   ),

@@ -13,7 +13,7 @@ import {
 import { freezeStatus, recordedOverrides } from "./freeze.ts";
 import { imageRevisions } from "./release_images.ts";
 import { duration } from "../schema/rules.ts";
-import { pendingAction, setPreview } from "./set_preview.ts";
+import { chart, pendingAction, setPreview } from "./set_preview.ts";
 import { TRIGGERS } from "../triggers.ts";
 
 /** The fields of `spec.retentionPolicy` and `status.resolvedRetentionPolicy`. */
@@ -36,11 +36,6 @@ const retainedRender = {
   size: int(0).describe("Uncompressed size in bytes."),
   objects: count("in the Render"),
 };
-
-const chart = z.object({
-  name: z.string().describe("Name of the chart."),
-  version: z.string().describe("Version of the chart."),
-}).optional().describe("The Helm chart that was rendered.");
 
 const version = z.object({
   renderRef: z.string().describe("Name of the Render that this version describes."),
@@ -262,9 +257,10 @@ export const releaseStatus = z.object({
     }),
     "renderRef",
   ).optional().describe("The retained Renders. A pin can select any of them."),
-  next: z.object({ ...retainedRender, images: imageRevisions, action: pendingAction }).optional().describe(
-    "The Render that is pending while the Release is suspended, pinned, observe-only or waiting.",
-  ),
+  next: z.object({ ...retainedRender, commit: commit(), chart, images: imageRevisions, action: pendingAction })
+    .optional().describe(
+      "The Render that is pending while the Release is suspended, pinned, observe-only or waiting.",
+    ),
   setPreview,
   freeze: freezeStatus,
   sourceRender: z.object({

@@ -3,6 +3,11 @@ import * as z from "zod";
 import { atomicList, int } from "../schema/common_schemas.ts";
 import { imageRevisions } from "./release_images.ts";
 
+export const chart = z.object({
+  name: z.string().describe("Name of the chart."),
+  version: z.string().describe("Version of the chart."),
+}).optional().describe("The Helm chart that was rendered.");
+
 export const pendingAction = z.enum(["Install", "Upgrade"]).optional().describe(
   "The action of its rollout, if that depends on whether the application already exists on the cluster.",
 );
@@ -14,6 +19,7 @@ export const setPreview = z.object({
   renderRef: z.string().optional().describe("Name of the Render. A pin or a sync cannot select it."),
   revision: z.string().optional().describe("Source revision of the Render."),
   valuesRevision: z.string().optional().describe("Revision of spec.render.helm.valuesRepository."),
+  chart,
   images: imageRevisions,
   action: pendingAction,
   size: int(0).optional().describe("Uncompressed size in bytes."),

@@ -1,5 +1,7 @@
 /** States the outcome of a plan in one line. @module */
 import { formatCount } from "../../base/format/mod.ts";
+import { HUB_CLUSTER } from "../hub_cluster.ts";
+import { GROUP } from "../resources.ts";
 import { combineNotChecked } from "./not_checked.ts";
 import { type Consequence, type PlanReport, readPlanResult } from "./report.ts";
 
@@ -9,12 +11,10 @@ const NOUNS = [["Delete", "deletion"], ["Recreate", "recreation"], ["Restart", "
 
 /** The line contains only counts, so it needs no escaping. */
 export function formatHeadline(report: PlanReport): string {
-  const { releases, examined } = report;
+  const { releases } = report;
   const notChecked = combineNotChecked(report);
   const result = readPlanResult(report);
-  if (result === "Unchanged") {
-    return `No changes: ${examined > 0 ? `${formatCount(examined, "Release")} examined` : "no Release is affected"}.`;
-  }
+  if (result === "Unchanged") return "No changes: no Release is affected.";
   const problems = [
     ...countConsequences(report, "Reject", "rejection"),
     ...notChecked.length > 0 ? [`${formatCount(notChecked.length, "part")} not checked`] : [],
@@ -22,13 +22,20 @@ export function formatHeadline(report: PlanReport): string {
   const verdict = problems.length > 0 ? `${result}: ${problems.join(", ")}. ` : "";
   if (releases.length === 0) return `${verdict}The effect of the change is unknown.`;
 
-  const total = Math.max(releases.length, examined + releases.filter(({ action }) => action === "Install").length);
-  const verb = releases.length === 1 ? "changes" : "change";
-  const start = `${verdict}${releases.length} of ${formatCount(total, "Release")} ${verb}`;
+  const start = verdict + describeReach(report);
   const counts = NOUNS.flatMap(([type, noun]) => countConsequences(report, type, noun));
   const format = (): string => counts.length > 0 ? `${start}: ${counts.join(", ")}.` : `${start}.`;
   while (counts.length > 0 && format().length > MAX_LENGTH) counts.pop();
   return format();
+}
+
+/** A parent that only passes the change on to its children is not counted. */
+function describeReach({ releases, diffs }: PlanReport): string {
+  const { length } = releases.filter(({ cluster, diff = -1 }) =>
+    cluster !== HUB_CLUSTER && !diffs[diff]?.objects.every(({ group }) => group === GROUP)
+  );
+  if (length === 0) return "Objects in the hub change";
+  return `${formatCount(length, "Release")} ${length === 1 ? "changes" : "change"}`;
 }
 
 function countConsequences({ releases }: PlanReport, type: Consequence["type"], noun: string): string[] {

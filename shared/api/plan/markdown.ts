@@ -1,21 +1,24 @@
 /**
  * Formats a report for a pull request comment. All text from the change is inside code spans and code blocks, where Git
  * hosts interpret no HTML, links, mentions or references. None of it starts a line, where GitLab reads quick actions.
+ *
+ * The text omits the base commit, so that a commit to the base branch changes it only if it changes the result.
  * @module
  */
 import { formatCount } from "../../base/format/mod.ts";
 import type { PlanReport } from "./report.ts";
 import {
-  describeMerge,
+  describeCommit,
   groupByScope,
   summarizePlan,
   type SummaryDiff,
   type SummaryEntry,
+  type SummaryOptions,
   type SummarySection,
 } from "./summary.ts";
-import { listDiffLines, listObjectLines, toSingleLine } from "./text.ts";
+import { listDiffLines, toSingleLine } from "./text.ts";
 
-export interface MarkdownOptions {
+export interface MarkdownOptions extends SummaryOptions {
   /** In UTF-8 bytes, which also limits characters. The heading and the link are never cut. @default 65_536 */
   maxLength?: number | undefined;
   /** The address of the plan in the web UI. */
@@ -32,20 +35,20 @@ const VISIBLE_ENTRIES = 15;
 const MIN_DIFF_LENGTH = 1000;
 /** The limit of an object's name or a message, if the summary does not fit. */
 const MAX_TEXT_LENGTH = 400;
-const SHORTENED = "_This report is shortened to fit. `convoy plan` prints all of it._";
+const SHORTENED = "_This report is shortened to fit. `convoy plan --full` prints all of it._";
 
 /** To fit the limit, it cuts the longest diffs, then omits diffs, and only then shortens the longest sections. */
 export function formatPlanMarkdown(report: PlanReport, options: MarkdownOptions = {}): string {
   const { maxLength = 65_536, url, title, withDiffs = true } = options;
-  const { headline, sections, diffs } = summarizePlan(report);
+  const { headline, commits, sections, diffs } = summarizePlan(report, options);
   const head = [
     `### Convoy plan${title ? ` for ${toCode(title)}` : ""}`,
     `**${headline}**`,
-    [describeMerge(report, toCode), formatLink(url)].filter(Boolean).join(" "),
+    [...commits.map((commit) => `${describeCommit(commit, toCode)}.`), formatLink(url)].filter(Boolean).join(" "),
   ];
   const join = (blocks: string[]): string => [...head, ...blocks].filter(Boolean).join("\n\n");
   const summary = sections.map((section) => formatSection(section));
-  const texts = diffs.map(({ diff }) => (withDiffs ? listDiffLines : listObjectLines)(diff).join("\n"));
+  const texts = diffs.map((diff) => listDiffLines(diff, withDiffs).join("\n"));
   const formatDiffs = (count: number, length: number): string => {
     const blocks = diffs.slice(0, count).map((diff, i) => formatDiff(diff, texts[i]!, length));
     return formatCollapsed("Diffs", blocks, diffs.length, (shown) => shown.join("\n\n"));

@@ -6,3 +6,4 @@ export { formatPlanMarkdown } from "./markdown.ts";
 export * from "./restrict.ts";
 export * from "./summary.ts";
 export { formatPlanText } from "./text.ts";
+export { formatImageChange, formatVersions } from "./versions.ts";

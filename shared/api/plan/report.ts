@@ -17,6 +17,21 @@ export interface Consequence {
   object?: PlanObject;
   /** The reason, the phase of a hook, or `CONTAINER: OLD -> NEW` for an image. */
   message?: string;
+  image?: ChangedVersion;
+}
+
+/** The version of a chart, the image of a container or the value of a label. A new or removed one has only one side. */
+export interface ChangedVersion {
+  name: string;
+  from?: string | undefined;
+  to?: string | undefined;
+}
+
+export interface ReviewedCommit {
+  /** A hash, or the revision of a source. */
+  revision: string;
+  subject?: string;
+  author?: string;
 }
 
 export interface PlannedRelease {
@@ -26,6 +41,8 @@ export interface PlannedRelease {
   /** Name of its ReleaseSet. */
   set?: string;
   action: "Install" | "Update" | "Uninstall";
+  /** The Release's own chart comes first. */
+  charts?: ChangedVersion[];
   consequences: Consequence[];
   /** Why the merge does not deploy the change immediately, such as a pin or an approval. */
   holds?: string[];
@@ -35,8 +52,25 @@ export interface PlannedRelease {
   diff?: number;
 }
 
+/** The limit of `PlanDiff.brief.text`, in characters. */
+export const MAX_BRIEF_LENGTH = 256 * 1024;
+/** The limit of the texts of all diffs in a plan. Their brief forms have the same limit again. */
+export const MAX_DIFFS_LENGTH = 8 * 2 ** 20;
+
+/** The changes of version labels that a brief diff omits. */
+export interface VersionLabels {
+  changes: ChangedVersion[];
+  /** The number of objects that have such a change. */
+  objects: number;
+  /** Those of them whose Pod template has one. */
+  workloads: PlanObject[];
+}
+
 export interface PlanDiff {
-  objects: (PlanObject & { change: "Added" | "Removed" | "Changed" })[];
+  /** Only the report for an approval has `TakenOver`. */
+  objects: (PlanObject & { change: "Added" | "Removed" | "Changed" | "TakenOver" })[];
+  /** What is shown by default, if that is less than `text`. */
+  brief?: { text: string; truncated?: boolean; labels?: VersionLabels };
   /** A unified diff. Releases of different namespaces never share it. */
   text: string;
   /** Whether `text` omits changes because of a size limit. `objects` is always complete. */
@@ -69,6 +103,10 @@ export interface NotChecked extends Omit<Gap, "cause"> {
 export interface PlanReport {
   baseCommit?: string;
   headCommit?: string;
+  /** Newest first. */
+  commits?: ReviewedCommit[];
+  /** Set in the report for an approval. It names what the pending Renders were compared with. */
+  comparedWith?: "Render" | "Cluster";
   /** The number of existing Releases that were examined, including those that do not change. */
   examined: number;
   /** The Releases that change. */

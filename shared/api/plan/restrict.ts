@@ -70,7 +70,10 @@ export function restrictReport(
     releases: releases.map((release) =>
       indexes.has(release.diff) ? { ...release, diff: indexes.get(release.diff)! } : release
     ),
-    diffs: used.map((index) => ({ ...report.diffs[index]!, ...hidden.has(index) && { text: "", truncated: true } })),
+    diffs: used.map((index) => {
+      const diff = report.diffs[index]!;
+      return hidden.has(index) ? { objects: diff.objects, text: "", truncated: true } : diff;
+    }),
     notChecked: [
       ...report.notChecked.filter(({ subject }) => !subject || mayRead(subject)),
       { cause: WITHHELD_CAUSES[verdict], message: `The change also concerns ${counts.join(" and ")} ${why}` },

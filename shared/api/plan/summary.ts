@@ -4,22 +4,30 @@ import { formatHeadline } from "./headline.ts";
 import { combineNotChecked } from "./not_checked.ts";
 import {
   type Consequence,
+  MAX_BRIEF_LENGTH,
+  MAX_DIFFS_LENGTH,
   type PlanDiff,
   type PlannedRelease,
   type PlanObject,
   type PlanReport,
   type PlanResult,
   readPlanResult,
+  type ReviewedCommit,
 } from "./report.ts";
 import { formatSubject, listSubjects, type PlanSubject } from "./restrict.ts";
 import { compareNames, describeScope, getApplication, type Member } from "./scope.ts";
+import { describeVersionLabels, formatImageChange, formatVersions, shortenCommit } from "./versions.ts";
 
-export type SectionType = Consequence["type"] | PlannedRelease["action"] | "Hold" | "NotChecked";
+export type SectionType = Consequence["type"] | PlannedRelease["action"] | "Chart" | "Hold" | "NotChecked";
 
 /** Only `headline`, `title` and `counts` are free of text from the change. */
 export interface PlanSummary {
   result: PlanResult;
   headline: string;
+  /** With abbreviated hashes. */
+  commits: ReviewedCommit[];
+  /** What the report cannot know, if it is not based on dry runs. */
+  caveat: string | undefined;
   sections: SummarySection[];
   diffs: SummaryDiff[];
 }
@@ -47,18 +55,32 @@ export interface SummaryEntry extends Scoped {
 export interface SummaryDiff extends Scoped {
   /** Such as `1 added, 2 changed`. */
   counts: string;
-  diff: PlanDiff;
+  objects: PlanDiff["objects"];
+  /** A unified diff. */
+  text: string;
+  /** A sentence about the changes of version labels, which `text` then omits. */
+  labels: string | undefined;
+  /** Set if `text` is incomplete. It names the limit, and how to see the rest. */
+  truncation: string | undefined;
 }
+
+export interface SummaryOptions {
+  /** Shows the diffs with their version labels, and without the limit for one diff. */
+  isFull?: boolean | undefined;
+}
+
+const RENDERS_ONLY = "This compares manifests, without a dry run. The cluster can still reject or protect an object.";
 
 /** The sections, in order. */
 const TITLES: Record<SectionType, string> = {
+  Reject: "Rejected",
+  Chart: "Charts",
+  Image: "Images",
   Uninstall: "Releases that are uninstalled",
   Delete: "Objects that are deleted",
   Recreate: "Objects that are deleted and created again",
-  Reject: "Rejected",
   Restart: "Pods that restart",
   Hook: "Hooks that run",
-  Image: "Images",
   Install: "Releases that are installed",
   Keep: "Removed objects that stay on the cluster",
   Note: "Notes",
@@ -73,7 +95,7 @@ interface Finding extends Pick<SummaryEntry, "object" | "message"> {
   members: Member[];
 }
 
-export function summarizePlan(report: PlanReport): PlanSummary {
+export function summarizePlan(report: PlanReport, { isFull }: SummaryOptions = {}): PlanSummary {
   const withNamespace = new Set(listSubjects(report).map(({ namespace }) => namespace)).size > 1;
   const describe = (members: Member[]): Scoped => ({
     scope: describeScope(members, withNamespace),
@@ -91,19 +113,53 @@ export function summarizePlan(report: PlanReport): PlanSummary {
   const diffs = report.diffs.map((diff, index) => ({
     ...describe((byDiff.get(index) ?? []).map(toMember)),
     counts: countChanges(diff),
-    diff,
+    ...selectText(report, diff, isFull && !diff.truncated ? undefined : diff.brief),
   })).sort(compareReach);
-  return { result: readPlanResult(report), headline: formatHeadline(report), sections, diffs };
+  return {
+    result: readPlanResult(report),
+    headline: formatHeadline(report),
+    commits: listCommits(report).map((commit) => ({ ...commit, revision: shortenCommit(commit.revision) })),
+    caveat: report.comparedWith === "Render" ? RENDERS_ONLY : undefined,
+    sections,
+    diffs,
+  };
 }
 
-/** Returns a sentence such as `Based on commit 1a2b3c4d.`, if the commits are known. */
-export function describeMerge(
-  { headCommit, baseCommit }: PlanReport,
+/** The report of an earlier version has only the hash. */
+function listCommits({ commits, headCommit, baseCommit }: PlanReport): ReviewedCommit[] {
+  if (commits) return commits;
+  return headCommit && headCommit !== baseCommit ? [{ revision: headCommit }] : [];
+}
+
+/** Returns a text such as `Commit 1a2b3c4d: Fix the cart (Ann)`. */
+export function describeCommit(
+  { revision, subject, author }: ReviewedCommit,
   quote: (text: string) => string = String,
-): string | undefined {
-  if (!headCommit || !baseCommit) return undefined;
-  const [head, base] = [headCommit, baseCommit].map((commit) => quote(commit.slice(0, 8)));
-  return headCommit === baseCommit ? `Based on commit ${base}.` : `Based on merging commit ${head} into ${base}.`;
+): string {
+  return `Commit ${quote(revision)}${subject ? `: ${quote(subject)}` : ""}${author ? ` (${quote(author)})` : ""}`;
+}
+
+function selectText(
+  report: PlanReport,
+  diff: PlanDiff,
+  brief: PlanDiff["brief"],
+): Omit<SummaryDiff, keyof Scoped | "counts"> {
+  const { text, truncated } = brief ?? diff;
+  return {
+    objects: diff.objects,
+    text,
+    labels: brief?.labels && describeVersionLabels(brief.labels),
+    truncation: truncated ? describeTruncation(report, diff, text) : undefined,
+  };
+}
+
+function describeTruncation({ comparedWith }: PlanReport, diff: PlanDiff, shown: string): string {
+  const cause = shown
+    ? `The diff is truncated at its limit of ${MAX_BRIEF_LENGTH / 1024} KiB`
+    : `The diff is omitted: all diffs together exceed ${MAX_DIFFS_LENGTH / 2 ** 20} MiB, ` +
+      "or a Release that you may not see shares it";
+  if (comparedWith) return `${cause}. To see all of it, run "convoy diff" for the Release or its ReleaseSet`;
+  return `${cause}. To see all of it, run "${diff.truncated ? "convoy diff RELEASE -f DIR" : "convoy plan --full"}"`;
 }
 
 /** Groups the entries that concern the same Releases. A scope alone can be ambiguous, because it omits names. */
@@ -121,11 +177,14 @@ function listFindings(report: PlanReport): Finding[] {
     void findings.push({ type, members: member ? [member] : [], message, object: object && formatObjectRef(object) });
   const members = new Map<string, Member>();
   for (const release of report.releases) {
-    const { action, consequences, diff, holds = [] } = release;
+    const { action, consequences, diff, charts = [], holds = [] } = release;
     const member = toMember(release);
     members.set(formatSubject(member), member);
     if (action !== "Update" || (diff === undefined && consequences.length === 0)) add(action, member);
-    for (const { type, message, object } of consequences) add(type, member, message, object);
+    for (const chart of charts) add("Chart", member, `${chart.name}: ${formatVersions(chart)}`);
+    for (const { type, message, object, image } of consequences) {
+      add(type, member, image ? `${image.name}: ${formatImageChange(image)}` : message, object);
+    }
     for (const hold of holds) add("Hold", member, hold);
   }
   for (const { subject, message, object } of combineNotChecked(report)) {
@@ -161,7 +220,7 @@ function generalize(finding: Finding): Finding {
   const replace = (text: string | undefined): string | undefined =>
     text && replaceWord(replaceWord(text, name, `<${kind.toLowerCase()}>`), release?.cluster, "<cluster>");
   // The objects of different applications keep their names, because the scope lists only some applications.
-  const keepsNames = finding.object !== undefined && release?.set === undefined;
+  const keepsNames = (finding.object !== undefined || finding.type === "Chart") && release?.set === undefined;
   return keepsNames ? finding : { ...finding, object: replace(finding.object), message: replace(finding.message) };
 }
 
@@ -177,8 +236,9 @@ function compareReach(a: Scoped, b: Scoped): number {
 }
 
 function countChanges({ objects }: PlanDiff): string {
-  return ["Added", "Changed", "Removed"].flatMap((type) => {
+  const words = { Added: "added", TakenOver: "taken over", Changed: "changed", Removed: "removed" };
+  return Object.entries(words).flatMap(([type, word]) => {
     const { length } = objects.filter(({ change }) => change === type);
-    return length > 0 ? `${length} ${type.toLowerCase()}` : [];
+    return length > 0 ? `${length} ${word}` : [];
   }).join(", ") || "no objects";
 }

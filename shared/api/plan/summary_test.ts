@@ -33,7 +33,7 @@ Deno.test("formatPlanText: 1,000 clusters take a few lines, and the exceptions s
   report.notChecked.push({ subject: { kind: "Release", namespace: "default", name: "web-eu-7" }, message: "timeout" });
   assert.equal(
     formatPlanText(report),
-    `Failing: 1 rejection, 1 part not checked. 1000 of 1002 Releases change: 1000 restarts.
+    `Failing: 1 rejection, 1 part not checked. 1000 Releases change: 1000 restarts.
 
 Rejected:
   web on eu-30
@@ -55,7 +55,7 @@ Not checked:
 -image: web:1
 +image: web:2
 
-Failing: 1 rejection, 1 part not checked. 1000 of 1002 Releases change: 1000 restarts.`,
+Failing: 1 rejection, 1 part not checked. 1000 Releases change: 1000 restarts.`,
   );
 });
 
@@ -68,7 +68,7 @@ Deno.test("summarizePlan: a scope never places an application on a cluster where
 
 Deno.test("an incomplete plan never reads as no changes", () => {
   const empty = { examined: 3, releases: [], diffs: [], notChecked: [] };
-  assert.equal(formatHeadline(empty), "No changes: 3 Releases examined.");
+  assert.equal(formatHeadline(empty), "No changes: no Release is affected.");
   for (const format of [formatPlanText, formatPlanMarkdown]) {
     const text = format({ ...empty, notChecked: [{ message: "merge conflict" }] });
     assert.match(text, /Incomplete: 1 part not checked. The effect of the change is unknown[^]*merge conflict/);

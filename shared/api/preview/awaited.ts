@@ -40,3 +40,10 @@ export function describeMissingPreview(
     ? `revision ${revision} of its ReleaseSet cannot be rendered: ${preview.error}`
     : `revision ${revision} of its ReleaseSet has not been rendered yet. Try again`;
 }
+
+/** Returns a line such as `/spec/prune: true -> false`. */
+export function formatSetting(
+  { path, from = "(unset)", to = "(unset)" }: NonNullable<SetPreview["settings"]>[number],
+): string {
+  return `${path}: ${from} -> ${to}`;
+}

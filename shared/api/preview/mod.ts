@@ -5,3 +5,5 @@
 export * from "./awaited.ts";
 export * from "./images.ts";
 export * from "./set_diff.ts";
+export * from "./set_previews.ts";
+export * from "./approval_report.ts";

@@ -19,9 +19,12 @@ export function findRevisions({ status }: Pick<ReleaseSet, "status">, text: stri
   const all = status?.revisions ?? [];
   const exact = all.filter(({ revision }) => revision === text);
   if (exact.length > 0) return exact;
-  return all.filter(({ sources = [], equalSourceRevisions = [] }) =>
-    [...sources.map(({ revision }) => revision), ...equalSourceRevisions].some((known) => matchesRevision(known, text))
-  );
+  return all.filter(({ sources = [], specSource, equalSourceRevisions = [] }) => {
+    const names = [...sources.map(({ revision }) => revision), ...equalSourceRevisions];
+    // If the set reads files from Git, a commit has to stand for those files.
+    if (sources.every(({ kind }) => kind !== "GitRepository")) names.push(specSource?.revision);
+    return names.some((known) => matchesRevision(known, text));
+  });
 }
 
 /** Returns the approval of a step for a revision. `spec.approvals.step` also approves the steps before its own. */

@@ -109,13 +109,18 @@ export interface RevisionSummary {
   author: string;
 }
 
+/** Returns the commit that changed the set, if a parent has applied one, and then the sources that the set follows. */
+export function listShownSources(revision: SetRevisionStatus | undefined): NonNullable<SetRevisionStatus["sources"]> {
+  return [revision?.specSource ?? [], revision?.sources ?? []].flat();
+}
+
 /** @param recorded the `sources` of a history entry, which precede a revert */
 export function summarizeRevision(
   set: Pick<ReleaseSet, "status">,
   id: string | undefined,
   recorded?: SetRevisionStatus["sources"],
 ): RevisionSummary {
-  const sources = recorded ?? getRevision(set, id)?.sources ?? [];
+  const sources = recorded ?? listShownSources(getRevision(set, id));
   const versions = sources.flatMap(({ kind, artifact, reference = "", revision }) => {
     if (revision && parseImageReference(reference)) return `${artifact}:${shortenRevisions(removeImageName(revision))}`;
     const [, name, hash] = /^(?:(.*)@)?sha\d+:([0-9a-f]+)$/.exec(revision ?? "") ?? [];

@@ -26,6 +26,8 @@ export interface AddedFields extends Pick<ReportEntry, "group" | "kind" | "names
 /** Explains how a rollout treats an object, where the compared objects do not show it. */
 export interface ObjectNote extends Pick<ReportEntry, "group" | "kind" | "namespace" | "name"> {
   message: string;
+  /** The consequence that the message describes. Only a review has it. */
+  effect?: "Delete" | "Keep" | "Recreate" | undefined;
 }
 
 /** A hook that the rollout of the new side would run. */
@@ -111,6 +113,7 @@ export function* formatDiff(
     yield* formatChanges(content);
     return yield formatRemarks(remarks);
   }
+  const notes = remarks.notes?.map(({ effect: _, ...note }) => note);
   const header = {
     apiVersion: API_VERSION,
     kind: "ReleaseDiff",
@@ -119,7 +122,7 @@ export function* formatDiff(
     to: to.origin,
     ...isStrict && changes.length + withheld.length > 0 && { valuesHidden: true },
     ...fields,
-    ...Object.fromEntries(Object.entries(remarks).filter(([, remark]) => remark?.length)),
+    ...Object.fromEntries(Object.entries({ ...remarks, notes }).filter(([, remark]) => remark?.length)),
   };
   const entries = [toReportEntries(changes), withheld].values().flatMap((list) => list);
   const isJson = format === "json";

@@ -4,6 +4,12 @@ import { compareObjects, type DiffContent, type DiffRemarks, type DiffSide } fro
 import type { Mask, RenderFacts } from "../../masking/mod.ts";
 import { createMask } from "../../render/pipeline/mod.ts";
 
+/** Only `changes` is masked. The objects of the sides must not be shown. */
+export interface ComparedRenders extends DiffContent {
+  from: DiffSide & RenderFacts;
+  to: DiffSide & RenderFacts;
+}
+
 /** @param mask required if the objects of a side are not exactly those that it has recorded, as with mutations */
 export function compareRenders(
   release: Release,
@@ -11,7 +17,7 @@ export function compareRenders(
   to: DiffSide & RenderFacts,
   remarks: DiffRemarks = {},
   mask: Mask = createMask(release, [from, to]),
-): DiffContent {
+): ComparedRenders {
   const changes = compareObjects(from.objects, to.objects, mask);
   return { from, to, changes, total: to.objects.length, isStrict: mask.isStrict, remarks };
 }

@@ -52,16 +52,14 @@ export function explainChanges(
       const old = before.get(identify(object));
       return equalJson(old, object) ? [] : toNotes(object, explainChange(old, object, autoscalers, ctx));
     }),
-    ...[...before].flatMap(([id, old]) =>
-      remaining.has(id) || ctx.hasDryRun ? [] : toNotes(old, explainRemoval(old, ctx.release))
-    ),
+    ...[...before].flatMap(([id, old]) => remaining.has(id) || ctx.hasDryRun ? [] : explainRemoval(old, ctx.release)),
   ];
 }
 
-function toNotes(object: Unstructured, messages: Iterable<string>): ObjectNote[] {
+function toNotes(object: Unstructured, messages: Iterable<string>, effect?: ObjectNote["effect"]): ObjectNote[] {
   const { group, kind } = getGroupVersionKind(object);
   const { namespace = "", name } = object.metadata;
-  return [...messages].map((message) => ({ group, kind, namespace, name, message }));
+  return [...messages].map((message) => ({ group, kind, namespace, name, message, ...effect && { effect } }));
 }
 
 function* explainChange(
@@ -109,12 +107,13 @@ function* explainChange(
   }
 }
 
-function* explainRemoval(old: Unstructured, release: Release): Generator<string> {
+function explainRemoval(old: Unstructured, release: Release): ObjectNote[] {
   const reason = isPrerequisite(old)
     ? "it is in the chart's crds/"
     : !release.spec.prune
     ? "spec.prune is false"
     : findKeepMarker(old, "prune");
-  if (reason) yield `will not be deleted: ${reason}`;
-  else if (isStorage(old) || isContainerKind(old)) yield "will be deleted only if the protections for data allow it";
+  if (reason) return toNotes(old, [`will not be deleted: ${reason}`], "Keep");
+  if (!isStorage(old) && !isContainerKind(old)) return [];
+  return toNotes(old, ["will be deleted only if the protections for data allow it"], "Delete");
 }

@@ -3,7 +3,7 @@
  * an object that no Release renders, so it never has the name of a Render that can be deployed.
  * @module
  */
-import { API_VERSION, type Release, RELEASES, type ReleaseSet } from "../../api/mod.ts";
+import { API_VERSION, type Release, RELEASES, type ReleaseSet, type ReleaseVersion } from "../../api/mod.ts";
 import type { InstallPreview } from "../../api/preview/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
 import { getRender, putRender, type RenderContent, type StoredRender } from "../../render/pipeline/mod.ts";
@@ -11,16 +11,17 @@ import { getRender, putRender, type RenderContent, type StoredRender } from "../
 export interface InstallRender extends RenderContent, Pick<StoredRender, "revision"> {
   /** The Release as its set would create it. */
   release: Release;
+  chart?: ReleaseVersion["chart"];
 }
 
 /** Returns the name of the Render. */
 export async function putInstallRender(
   client: KubeClient,
   { metadata }: ReleaseSet,
-  { release: { metadata: { name }, spec }, revision, objects, lookedUpSecrets, hiddenSpans }: InstallRender,
+  { release: { metadata: { name }, spec }, revision, chart, objects, lookedUpSecrets, hiddenSpans }: InstallRender,
 ): Promise<string> {
   const owner = { kind: "ReleaseSet", metadata, spec };
-  const all = [createHeader("InstallPreview", name, { spec, revision }), ...objects];
+  const all = [createHeader("InstallPreview", name, { spec, revision, ...chart && { chart } }), ...objects];
   return (await putRender(client, owner, revision, all, { lookedUpSecrets, hiddenSpans })).renderRef;
 }
 
@@ -29,11 +30,14 @@ export async function getInstallRender(
   client: KubeClient,
   { metadata: { namespace = "" } }: ReleaseSet,
   renderRef: string,
-): Promise<{ release: Release; render: StoredRender }> {
+): Promise<{ release: Release; render: StoredRender & Pick<InstallRender, "chart"> }> {
   const { objects: [header, ...objects], ...stored } = await getRender(client, namespace, renderRef);
   const metadata = { namespace, name: header!.metadata.name };
   const release = { apiVersion: API_VERSION, kind: RELEASES.kind, metadata, spec: header!["spec"] };
-  return { release: release as unknown as Release, render: { ...stored, objects } };
+  return {
+    release: release as unknown as Release,
+    render: { ...stored, objects, chart: header!["chart"] as InstallRender["chart"] },
+  };
 }
 
 /** Stores the list of a step's previews, and returns the value for its `pending.previewRef`. */

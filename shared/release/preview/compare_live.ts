@@ -2,11 +2,11 @@
 import { activeRender, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import type { RolloutAction } from "../../render/pipeline/mod.ts";
-import { compareRenders, previewHooks } from "../diff/mod.ts";
+import { type ComparedRenders, compareRenders, previewHooks } from "../diff/mod.ts";
 import type { PreviewInput, RolloutPreview } from "./object_preview.ts";
 import { compareDrift, previewRollout } from "./preview_rollout.ts";
 import type { Mask, RenderFacts } from "../../masking/mod.ts";
-import { describeCluster, type DiffContent, type DiffSide } from "../../cluster/diff/mod.ts";
+import { describeCluster, type DiffSide } from "../../cluster/diff/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { listRoots } from "../../cluster/inspect/mod.ts";
 
@@ -35,7 +35,7 @@ export function listLiveRenders({ status }: Release, inventory: ReleaseInventory
 }
 
 /** @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable */
-export async function compareLive({ side, deployed, mask, withhold, ...input }: Comparison): Promise<DiffContent> {
+export async function compareLive({ side, deployed, mask, withhold, ...input }: Comparison): Promise<ComparedRenders> {
   const { release, inventory, isDrift, isInventoryOnly, now } = input;
   const { objects, label, action } = side;
   const active = activeRender(release.status)?.renderRef;

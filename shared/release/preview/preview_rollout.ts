@@ -83,7 +83,9 @@ function toSides(results: readonly ObjectPreview[]): RolloutPreview {
     desired: results.flatMap(({ desired }) => desired ? stripServerFields(desired) : []),
     unknown: results.flatMap(({ key, error }) => error ? { ...key, change: "Unknown", message: error } : []),
     addedFields: results.flatMap(({ key, added }) => added?.length ? { ...key, paths: added } : []),
-    notes: results.flatMap(({ key, note }) => note ? { ...key, message: note } : []),
+    notes: results.flatMap(({ key, note, effect }) =>
+      note ? { ...key, message: note, effect: effect === "HandOver" ? "Keep" : effect } : []
+    ),
   };
 }
 

@@ -86,8 +86,8 @@ Deno.test("a plan is started from its repository, shows 1,000 clusters with cons
     await finish(admin, plan, buildLargeReport());
     await see(page, /^Failing: 1 rejection/);
     const headings = await page.getByRole("heading", { level: 2 }).allTextContents();
-    assert.match(headings.slice(1).join(), /deleted,Rejected,Pods that restart,Images,Not checked,Diffs$/);
-    for (const text of [MARKUP, "+ image: web:2", "not shown in full", "295 left"]) await see(page, text);
+    assert.match(headings.slice(1).join(), /Rejected,Images,.*deleted,Pods that restart,Not checked,Diffs$/);
+    for (const text of [MARKUP, "+ image: web:2", "limit of 256 KiB", "295 left"]) await see(page, text);
     assert.equal(await page.getByText("No differences").count(), 0);
     assert.ok(await page.locator("main *").count() < 500);
     await checkBothSizes(page, "plan");

@@ -80,8 +80,8 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
   await checkAccessibility(page, "releasesets");
   await page.getByRole("link", { name: "shop" }).click();
   await preview(page, "Approve", "Starts step 2 (staging), which has 1 cluster: c2");
-  await see(page, "Installs 2 Releases: shop-c2, shop-c3");
-  await see(page, "2 Releases: c2, c3");
+  await page.getByRole("region", { name: "Releases that are installed" }).getByText("shop on c2, c3").waitFor();
+  await page.getByRole("group", { name: "Diff of shop on c2, c3" }).waitFor();
   await see(page, /^\+ .*image: .?img:1/);
   await checkAccessibility(page, "action-approve");
   await confirm(page, "Approve");
@@ -189,14 +189,15 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
   await checkAccessibility(page, "pipeline-waiting");
   await page.route("**/diff?*", (route) => route.fulfill({ status: 403, json: { message: "Diffs are forbidden" } }));
   await open(production, "Approve");
-  await dialog.getByText(/The preview is incomplete.*shop-c2, shop-c3: Diffs are forbidden/s).waitFor();
-  assert.doesNotMatch(await dialog.innerText(), /changes nothing|No differences/);
+  await dialog.getByText("The preview is incomplete").waitFor();
+  await dialog.getByText("shop-c2, shop-c3: Diffs are forbidden").waitFor();
+  assert.doesNotMatch(await dialog.innerText(), /No changes|No differences/);
   await page.keyboard.press("Escape");
   await page.unrouteAll();
 
   await open(production, "Approve");
-  await dialog.getByText("2 Releases: c2, c3").waitFor();
-  await dialog.getByText("shop:1 → shop:2").waitFor();
+  await dialog.getByRole("group", { name: "Diff of shop on c2, c3" }).waitFor();
+  await dialog.getByText("shop:1 -> shop:2").waitFor();
   await checkAccessibility(page, "pipeline-review");
   await commit("shop:3", "Accept <b>vouchers</b>");
   await dialog.getByText(/Accept <b>vouchers<\/b>.* has arrived since you opened this review/).waitFor();

@@ -37,6 +37,6 @@ Deno.test("a restored ReleaseSet shows the gap in its history, and that a review
   await commit("img:2");
   await openTab(page, "Overview");
   await approve.click();
-  await see(page, /The preview is incomplete[^]*shop-c1: the Release was restored from a backup/);
-  await see(page, /^Incomplete: the Release was restored from a backup/);
+  await see(page, "The preview is incomplete");
+  await see(page, /^Release shop-c1: the Release was restored from a backup/);
 });

@@ -63,7 +63,7 @@ Deno.test("an approval shows and names one revision, and with Queue a new commit
   );
 
   const review = await system.run("approve web --dry-run");
-  assert.match(review, /=== Cluster prod\nObjects:\n.*ConfigMap\/apps\/web[^]*\(dry run\)$/);
+  assert.match(review, /=== web on prod: 1 changed\n.*ConfigMap\/apps\/web[^]*\(dry run\)$/);
   await system.advance(10);
   assert.equal(await system.readVersions(), "3 2");
   await system.run("approve web --wait");

@@ -1,11 +1,12 @@
 /** Stores the files of a GitRepository before and after a change as two artifacts. @module */
-import type { Plan } from "../../../../shared/api/mod.ts";
+import type { Commit, Plan } from "../../../../shared/api/mod.ts";
 import { isCommit } from "../../../../shared/render/pipeline/mod.ts";
 import { type FetchedArtifact, printable, SourceFailure } from "../../common/mod.ts";
 import { type FetchContext, type FetchSpec, openRemote, type Secrets, verify } from "../fetch_source.ts";
 import { isPartial, readFiles, type SubmoduleCheck } from "../read_files.ts";
 import { formatRevision, isInvalidName, pickRef, type RefSpec, type ResolvedRef } from "../remote_refs.ts";
 import type { FetchedCommit, RemoteRepository } from "../repository.ts";
+import { readCommit } from "../read_commit.ts";
 import { commitFiles } from "./commit_files.ts";
 import { fetchMergeHistory, type History, merge } from "./merge.ts";
 import { UnplannedFetch } from "../../../common/remote/mod.ts";
@@ -16,6 +17,7 @@ export interface FetchedChange {
   /** The full ref that the GitRepository follows, or "" if it specifies a commit. */
   ref: string;
   headCommit: string;
+  head?: Commit | undefined;
   base: FetchedArtifact;
   merged: FetchedArtifact;
   /** Why the GitRepository would not deliver the merged files. Each text continues a sentence that starts with its name. */
@@ -56,7 +58,12 @@ export async function fetchChange(
     });
     const changed = await commitFiles(head.commit, change.files ?? [], remote.git);
     const commit = await merge(remote, history, changed, isPartial(options));
-    const result = { ref: followed.ref, headCommit: head.commit, base };
+    const result = {
+      ref: followed.ref,
+      headCommit: head.commit,
+      head: await readCommit(remote.git, head.commit),
+      base,
+    };
     if (commit === history.base.commit) return { ...result, merged: base, holds: [] };
     const merged = await store(isFixed ? head.name : followed.name, commit, ({ url }) => {
       if (!submodules.has(url)) throw newAddressFailure(url);

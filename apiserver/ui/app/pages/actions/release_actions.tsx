@@ -12,6 +12,7 @@ import { ExpirySelect, readExpiry } from "./expiry.tsx";
 import { withFreezeOverride } from "./freeze_override.tsx";
 import { SourceRevision } from "./source_revision.tsx";
 import { suspendAction } from "./suspend_action.ts";
+import { SyncReview } from "./sync_review.tsx";
 
 const PAUSED = "The Release is paused. Nothing is applied until you unpause it.";
 
@@ -130,7 +131,7 @@ function sync(release: Release): Action {
 
 /** Approves exactly the Render that is previewed. */
 function syncPending(release: Release): Action | undefined {
-  const { metadata: { namespace = "", name }, spec, status } = release;
+  const { spec, status } = release;
   const next = status?.next;
   if (!next || spec.syncPolicy !== "Manual" || activePin(release, Date.now())) return undefined;
   return {
@@ -139,7 +140,7 @@ function syncPending(release: Release): Action | undefined {
     preview: () => ({
       summary: `Rolls out ${describeRender(release, next)} to ${spec.cluster.name}. A later revision waits again.`,
       warning: warnings(release),
-      diff: { namespace, name, from: activeRender(status)?.renderRef ?? "none", to: next.renderRef },
+      review: (onLoaded) => <SyncReview key={next.renderRef} release={release} onLoaded={onLoaded} />,
     }),
     body: () => ({ revision: next.renderRef }),
   };

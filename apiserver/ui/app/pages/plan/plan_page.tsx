@@ -11,7 +11,7 @@ import { Banner, type ObjectKey, ObjectPage } from "../common/layout.tsx";
 import { ObjectLink } from "../common/links.tsx";
 import { Time } from "../common/time.tsx";
 import { describeChange, formatCommit, isOutdated } from "./plan_state.tsx";
-import { Report } from "./report.tsx";
+import { Report } from "../common/report.tsx";
 
 export function PlanPage({ namespace, name }: ObjectKey): JSX.Element {
   const plan = useObject<Plan>(PLANS, namespace, name);

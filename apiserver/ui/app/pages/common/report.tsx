@@ -14,9 +14,9 @@ import {
 } from "../../../../../shared/api/plan/mod.ts";
 import { Icon, type IconName, type Tone } from "../../components/mod.ts";
 import { RESULT_STYLES } from "./plan_state.tsx";
-import { type Diff, DiffView, parseDiff } from "../common/diff.tsx";
-import { formatObject } from "../common/format.ts";
-import { Banner } from "../common/layout.tsx";
+import { type Diff, DiffView, parseDiff } from "./diff.tsx";
+import { formatObject } from "./format.ts";
+import { Banner } from "./layout.tsx";
 import { CLUSTERS, GIT_REPOSITORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { objectHref } from "../../router.ts";
 
@@ -34,6 +34,7 @@ const STYLES: Record<SectionType, [Tone, IconName]> = {
   Reject: ["bad", "bad"],
   Restart: ["warn", "progress"],
   Hook: ["progress", "job"],
+  Chart: ["progress", "file"],
   Image: ["progress", "pod"],
   Install: ["ok", "ReleaseSets"],
   Keep: ["unknown", "lock"],
@@ -44,14 +45,25 @@ const STYLES: Record<SectionType, [Tone, IconName]> = {
 };
 
 export function Report({ report }: { report: PlanReport }): JSX.Element {
-  const { result, headline, sections, diffs } = useMemo(() => summarizePlan(report), [report]);
+  const [isFull, setFull] = useState(false);
+  const summary = useMemo(() => summarizePlan(report, { isFull }), [report, isFull]);
+  const { result, headline, commits, caveat, sections, diffs } = summary;
   return (
     <>
       <section class={`card verdict tone-${RESULT_STYLES[result].tone}`} aria-label="Verdict">
         <Icon name={RESULT_STYLES[result].icon} />
         <div>
           <h2>{headline}</h2>
-          <p class="muted">{EXPLANATIONS[result]}</p>
+          <p class="muted">{caveat ?? EXPLANATIONS[result]}</p>
+          {commits.map(({ revision, subject, author }) => (
+            <p key={revision} class="message">
+              <code>{revision}</code> <bdi>{subject}</bdi> {author && (
+                <span class="muted">
+                  by <bdi>{author}</bdi>
+                </span>
+              )}
+            </p>
+          ))}
         </div>
       </section>
       {sections.length > 0 && (
@@ -60,6 +72,12 @@ export function Report({ report }: { report: PlanReport }): JSX.Element {
         </div>
       )}
       {diffs.length > 0 && <h2>Diffs</h2>}
+      {report.diffs.some(({ brief, text }) => brief && text) && (
+        <label class="check">
+          <input type="checkbox" checked={isFull} onChange={() => setFull(!isFull)} />
+          Show the diffs in full
+        </label>
+      )}
       <Paged items={diffs} size={5} label="diffs">
         {(shown) => shown.map((group, i) => <DiffGroup key={i} group={group} />)}
       </Paged>
@@ -110,18 +128,23 @@ function Entries({ entries }: { entries: SummaryEntry[] }): JSX.Element {
 }
 
 /** Shows the diff that some Releases share. If its text omits anything, all changed objects are listed as well. */
-export function DiffGroup({ group: { scope, subjects, releases, counts, diff } }: { group: SummaryDiff }): JSX.Element {
-  const parsed = useMemo(() => parseCompleteObjects(diff.text), [diff]);
+function DiffGroup({ group }: { group: SummaryDiff }): JSX.Element {
+  const { scope, subjects, releases, counts, objects, text, labels, truncation } = group;
+  const parsed = useMemo(() => parseCompleteObjects(text), [text]);
   return (
     <div class="card section" role="group" aria-label={`Diff of ${scope}`}>
       <div class="split">
         <h3 class="message">{scope}</h3>
         <SubjectLinks subjects={subjects} releases={releases} />
       </div>
-      {(diff.truncated || !parsed || parsed.objects.length < diff.objects.length) && (
+      {labels && <p class="message muted">{labels}.</p>}
+      {!text && !labels && !truncation && <p class="muted">The manifests stay the same ({counts}).</p>}
+      {(truncation || !parsed?.isComplete) && (
         <>
-          <Banner tone="warn">This diff is not shown in full. These objects change ({counts}):</Banner>
-          <Paged items={diff.objects} size={20} label="objects">
+          <Banner tone="warn">
+            {truncation ?? "This diff is not shown in full"}. These objects change ({counts}):
+          </Banner>
+          <Paged items={objects} size={20} label="objects">
             {(shown) => (
               <ul class="affected mono">
                 {shown.map((object, i) => <li key={i}>{object.change}: {formatObject(object)}</li>)}
@@ -136,10 +159,10 @@ export function DiffGroup({ group: { scope, subjects, releases, counts, diff } }
 }
 
 /** A truncated text can end inside a hunk, which the parser rejects. */
-function parseCompleteObjects(text: string): Diff | undefined {
+function parseCompleteObjects(text: string): Diff & { isComplete: boolean } | undefined {
   for (const end of [text.length, text.lastIndexOf("\n--- ") + 1]) {
     try {
-      return parseDiff(text.slice(0, end));
+      return { ...parseDiff(text.slice(0, end)), isComplete: end === text.length };
     } catch {
       continue;
     }
