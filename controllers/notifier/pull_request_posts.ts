@@ -93,9 +93,10 @@ function readReportState(report: PlanReport, sha: string): PullRequestPost["stat
   return state === "Success" && report.headCommit !== sha ? "Failure" : state;
 }
 
-function getPlanUrl({ spec }: Notification, { metadata: { namespace, name } }: Plan): string | undefined {
+/** The address omits the name of the Plan, so that a new Plan with the same result has the same comment. */
+function getPlanUrl({ spec }: Notification, { metadata, spec: { source, pullRequest } }: Plan): string | undefined {
   const base = spec.commitStatus!.plans?.uiURL;
-  return base && `${base.replace(/(\/ui)?\/*$/, "")}/ui/plans/${namespace}/${name}`;
+  return base && `${base.replace(/(\/ui)?\/*$/, "")}/ui/plans/${metadata.namespace}/${source.name}/${pullRequest}`;
 }
 
 /** Like a status, a comment is identified by the context. Its characters cannot end an HTML comment. */

@@ -118,7 +118,7 @@ for (const type of ["GitHub", "GitLab"] as const) {
     assert.equal(f.host.comments.length, 0);
     f.host.pipeline = 2;
     await f.finishPlan(1, "a", change("default", "+ä\n".repeat(50_000)));
-    await f.expectComment(/\(https:\/\/convoy.example.com\/ui\/plans\/default\/plan-1\)/);
+    await f.expectComment(/\(https:\/\/convoy.example.com\/ui\/plans\/default\/apps\/1\)/);
     if (type === "GitLab") assert.equal((await f.h.until(() => f.host.statuses[0])).pipeline, 1);
     await f.expectStatuses("a ci/plan success");
     await f.finishPlan(1, "a", change("default", "+new base"));

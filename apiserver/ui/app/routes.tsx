@@ -4,7 +4,7 @@ import { ClusterPage, ClustersPage } from "./pages/clusters.tsx";
 import type { ObjectKey } from "./pages/common/layout.tsx";
 import { FleetPage } from "./pages/fleet.tsx";
 import { PlansPage } from "./pages/plan/plan_list.tsx";
-import { PlanPage } from "./pages/plan/plan_page.tsx";
+import { PlanPage, PullRequestPlanPage } from "./pages/plan/plan_page.tsx";
 import { ReleasePage } from "./pages/release/release_page.tsx";
 import { ReleaseSetsPage } from "./pages/release_set/set_list.tsx";
 import { ReleaseSetPage } from "./pages/release_set/set_page.tsx";
@@ -33,6 +33,11 @@ export const ROUTES: Route[] = [
   objectRoute("releasesets", "ReleaseSets", (key) => <ReleaseSetPage {...key} />),
   { path: "/ui/plans", section: "Plans", render: () => <PlansPage /> },
   objectRoute("plans", "Plans", (key) => <PlanPage {...key} />),
+  {
+    path: "/ui/plans/:namespace/:name/:number",
+    section: "Plans",
+    render: ({ namespace = "", name = "", number = "" }) => <PullRequestPlanPage {...{ namespace, name, number }} />,
+  },
   { path: "/ui/clusters", section: "Clusters", render: () => <ClustersPage /> },
   objectRoute("clusters", "Clusters", (key) => <ClusterPage {...key} />),
   { path: "/ui/sources", section: "Sources", render: () => <SourcesPage /> },

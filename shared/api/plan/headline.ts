@@ -3,27 +3,50 @@ import { formatCount } from "../../base/format/mod.ts";
 import { HUB_CLUSTER } from "../hub_cluster.ts";
 import { GROUP } from "../resources.ts";
 import { combineNotChecked } from "./not_checked.ts";
-import { type Consequence, type PlanReport, readPlanResult } from "./report.ts";
+import {
+  type Consequence,
+  type PlanReport,
+  type PlanResult,
+  type PlanVerdict,
+  readPlanResult,
+  readPlanVerdict,
+} from "./report.ts";
 
 /** GitHub's limit for the description of a commit status. */
 const MAX_LENGTH = 140;
 const NOUNS = [["Delete", "deletion"], ["Recreate", "recreation"], ["Restart", "restart"], ["Hook", "hook"]] as const;
 
+/** What people are told about a plan: its verdict or, if that is a plain pass, whether anything changes. */
+export type PlanOutcome = PlanResult | "Passed with notes";
+
+const OUTCOMES = { Failed: "Failing", Unavailable: "Incomplete", PassedWithNotes: "Passed with notes" } as const;
+
+/** @param verdict unset in the status of a Plan from an earlier version */
+export function toPlanOutcome(result: PlanResult, verdict: PlanVerdict | undefined): PlanOutcome {
+  return !verdict || verdict === "Passed" ? result : OUTCOMES[verdict];
+}
+
+export function readPlanOutcome(report: PlanReport): PlanOutcome {
+  return toPlanOutcome(readPlanResult(report), readPlanVerdict(report));
+}
+
 /** The line contains only counts, so it needs no escaping. */
 export function formatHeadline(report: PlanReport): string {
   const { releases } = report;
   const notChecked = combineNotChecked(report);
-  const result = readPlanResult(report);
-  if (result === "Unchanged") return "No changes: no Release is affected.";
+  const outcome = readPlanOutcome(report);
+  if (outcome === "Unchanged") return "No changes: no Release is affected.";
   const problems = [
     ...countConsequences(report, "Reject", "rejection"),
     ...notChecked.length > 0 ? [`${formatCount(notChecked.length, "part")} not checked`] : [],
   ];
-  const verdict = problems.length > 0 ? `${result}: ${problems.join(", ")}. ` : "";
+  const verdict = problems.length > 0 ? `${outcome}: ${problems.join(", ")}. ` : "";
   if (releases.length === 0) return `${verdict}The effect of the change is unknown.`;
 
   const start = verdict + describeReach(report);
   const counts = NOUNS.flatMap(([type, noun]) => countConsequences(report, type, noun));
+  const uninstalls = releases.filter(({ action }) => action === "Uninstall").length;
+  if (uninstalls > 0) counts.unshift(formatCount(uninstalls, "uninstall"));
   const format = (): string => counts.length > 0 ? `${start}: ${counts.join(", ")}.` : `${start}.`;
   while (counts.length > 0 && format().length > MAX_LENGTH) counts.pop();
   return format();

@@ -40,11 +40,12 @@ const SHORTENED = "_This report is shortened to fit. `convoy plan --full` prints
 /** To fit the limit, it cuts the longest diffs, then omits diffs, and only then shortens the longest sections. */
 export function formatPlanMarkdown(report: PlanReport, options: MarkdownOptions = {}): string {
   const { maxLength = 65_536, url, title, withDiffs = true } = options;
-  const { headline, commits, sections, diffs } = summarizePlan(report, options);
+  const { headline, commits, caveat, sections, diffs } = summarizePlan(report, options);
   const head = [
     `### Convoy plan${title ? ` for ${toCode(title)}` : ""}`,
     `**${headline}**`,
     [...commits.map((commit) => `${describeCommit(commit, toCode)}.`), formatLink(url)].filter(Boolean).join(" "),
+    caveat,
   ];
   const join = (blocks: string[]): string => [...head, ...blocks].filter(Boolean).join("\n\n");
   const summary = sections.map((section) => formatSection(section));

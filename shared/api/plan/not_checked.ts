@@ -15,9 +15,9 @@ export function combineNotChecked({ releases, diffs, notChecked }: PlanReport): 
     formatSubject({ kind: "Release", namespace, name }),
     diff === undefined ? undefined : addedByDiff[diff],
   ]));
-  const groups = Map.groupBy(notChecked, ({ subject, object, message }, index) => {
+  const groups = Map.groupBy(notChecked, ({ subject, object, cause, message }, index) => {
     const isAdded = subject && object && added.get(formatSubject(subject))?.has(getId(object));
-    return isAdded ? `${formatSubject(subject)} ${message}` : index;
+    return isAdded ? `${formatSubject(subject)} ${cause} ${message}` : index;
   });
   return [...groups.values()].flatMap((group) => {
     const { object: _, ...part } = group[0]!;

@@ -10,7 +10,11 @@ export function readPlanSequence({ metadata }: Plan): number {
 }
 
 /** Returns the Plans of a pull request, newest first. They are in the GitRepository's namespace. */
-export function listPullRequestPlans(plans: readonly Plan[], repository: KubeObject, number: number): Plan[] {
+export function listPullRequestPlans(
+  plans: readonly Plan[],
+  repository: Pick<KubeObject, "metadata">,
+  number: number,
+): Plan[] {
   return plans.filter(({ metadata, spec }) =>
     spec.pullRequest === number && spec.source.name === repository.metadata.name &&
     metadata.namespace === repository.metadata.namespace && !metadata.deletionTimestamp

@@ -1,32 +1,32 @@
 /** Groups and orders a report for people. The terminal, Markdown and the web UI all show this model. @module */
 import { formatObjectRef } from "../../base/format/mod.ts";
-import { formatHeadline } from "./headline.ts";
+import { formatHeadline, type PlanOutcome, readPlanOutcome } from "./headline.ts";
 import { combineNotChecked } from "./not_checked.ts";
 import {
   type Consequence,
+  type GapCause,
   MAX_BRIEF_LENGTH,
   MAX_DIFFS_LENGTH,
   type PlanDiff,
   type PlannedRelease,
   type PlanObject,
   type PlanReport,
-  type PlanResult,
-  readPlanResult,
+  readGapCause,
   type ReviewedCommit,
 } from "./report.ts";
 import { formatSubject, listSubjects, type PlanSubject } from "./restrict.ts";
 import { compareNames, describeScope, getApplication, type Member } from "./scope.ts";
 import { describeVersionLabels, formatImageChange, formatVersions, shortenCommit } from "./versions.ts";
 
-export type SectionType = Consequence["type"] | PlannedRelease["action"] | "Chart" | "Hold" | "NotChecked";
+export type SectionType = Consequence["type"] | PlannedRelease["action"] | "Chart" | "Hold" | GapCause;
 
-/** Only `headline`, `title` and `counts` are free of text from the change. */
+/** Only `headline`, `caveat`, `title` and `counts` are free of text from the change. */
 export interface PlanSummary {
-  result: PlanResult;
+  outcome: PlanOutcome;
   headline: string;
   /** With abbreviated hashes. */
   commits: ReviewedCommit[];
-  /** What the report cannot know, if it is not based on dry runs. */
+  /** What the reader must not conclude from the report. */
   caveat: string | undefined;
   sections: SummarySection[];
   diffs: SummaryDiff[];
@@ -69,11 +69,18 @@ export interface SummaryOptions {
   isFull?: boolean | undefined;
 }
 
-const RENDERS_ONLY = "This compares manifests, without a dry run. The cluster can still reject or protect an object.";
+/** By the outcome of a plan, or by what an approval compares with. */
+const CAVEATS: Partial<Record<PlanOutcome | NonNullable<PlanReport["comparedWith"]>, string>> = {
+  "Passed with notes": "The parts that are not checked do not fail the check, but can have effects that are not shown.",
+  Incomplete: "Convoy could not check everything now. A later plan of the same change may pass.",
+  Render: "This compares manifests, without a dry run. The cluster can still reject or protect an object.",
+};
 
 /** The sections, in order. */
 const TITLES: Record<SectionType, string> = {
   Reject: "Rejected",
+  Failure: "Not checked because of an error",
+  Unavailable: "Not checked",
   Chart: "Charts",
   Image: "Images",
   Uninstall: "Releases that are uninstalled",
@@ -86,7 +93,7 @@ const TITLES: Record<SectionType, string> = {
   Note: "Notes",
   Update: "Releases that change without a diff",
   Hold: "Not deployed immediately",
-  NotChecked: "Not checked",
+  Limitation: "Not checked before the merge",
 };
 
 /** One statement about some members. */
@@ -115,11 +122,12 @@ export function summarizePlan(report: PlanReport, { isFull }: SummaryOptions = {
     counts: countChanges(diff),
     ...selectText(report, diff, isFull && !diff.truncated ? undefined : diff.brief),
   })).sort(compareReach);
+  const outcome = readPlanOutcome(report);
   return {
-    result: readPlanResult(report),
+    outcome,
     headline: formatHeadline(report),
     commits: listCommits(report).map((commit) => ({ ...commit, revision: shortenCommit(commit.revision) })),
-    caveat: report.comparedWith === "Render" ? RENDERS_ONLY : undefined,
+    caveat: CAVEATS[report.comparedWith ?? outcome],
     sections,
     diffs,
   };
@@ -187,8 +195,9 @@ function listFindings(report: PlanReport): Finding[] {
     }
     for (const hold of holds) add("Hold", member, hold);
   }
-  for (const { subject, message, object } of combineNotChecked(report)) {
-    add("NotChecked", subject && (members.get(formatSubject(subject)) ?? subject), message, object);
+  for (const part of combineNotChecked(report)) {
+    const { subject, message, object } = part;
+    add(readGapCause(part), subject && (members.get(formatSubject(subject)) ?? subject), message, object);
   }
   return findings;
 }

@@ -30,7 +30,11 @@ function buildFleet(length: number, edit: (i: number) => Partial<PlannedRelease>
 Deno.test("formatPlanText: 1,000 clusters take a few lines, and the exceptions stand out", () => {
   const report = buildFleet(1000, (i) => ({ holds: i < 5 ? [`Cluster eu-${i} is frozen`] : [] }));
   report.releases[30]!.consequences.push({ type: "Reject", object: WEB, message: "denied" });
-  report.notChecked.push({ subject: { kind: "Release", namespace: "default", name: "web-eu-7" }, message: "timeout" });
+  report.notChecked.push({
+    subject: { kind: "Release", namespace: "default", name: "web-eu-7" },
+    cause: "Limitation",
+    message: "new CRD",
+  });
   assert.equal(
     formatPlanText(report),
     `Failing: 1 rejection, 1 part not checked. 1000 Releases change: 1000 restarts.
@@ -47,9 +51,9 @@ Not deployed immediately:
   web on 5 clusters (eu-0, eu-1, eu-2 and 2 more)
     - Cluster <cluster> is frozen
 
-Not checked:
+Not checked before the merge:
   web on eu-7
-    - timeout
+    - new CRD
 
 === web on 1000 clusters (eu-0, eu-1, eu-2 and 997 more): 1 changed
 -image: web:1
@@ -69,10 +73,19 @@ Deno.test("summarizePlan: a scope never places an application on a cluster where
 Deno.test("an incomplete plan never reads as no changes", () => {
   const empty = { examined: 3, releases: [], diffs: [], notChecked: [] };
   assert.equal(formatHeadline(empty), "No changes: no Release is affected.");
-  for (const format of [formatPlanText, formatPlanMarkdown]) {
-    const text = format({ ...empty, notChecked: [{ message: "merge conflict" }] });
-    assert.match(text, /Incomplete: 1 part not checked. The effect of the change is unknown[^]*merge conflict/);
-    assert.doesNotMatch(text, /no change|0 of/i);
+  const cases = [
+    [{}, /Failing: [^]*Not checked because of an error/],
+    [{ cause: "Failure" }, /Failing: [^]*Not checked because of an error/],
+    [{ cause: "Unavailable" }, /Incomplete: [^]*A later plan[^]*Not checked:?\n/],
+    [{ cause: "Limitation" }, /Passed with notes: [^]*effects that are not shown[^]*Not checked before the merge/],
+  ] as const;
+  for (const [gap, expected] of cases) {
+    for (const format of [formatPlanText, formatPlanMarkdown]) {
+      const text = format({ ...empty, notChecked: [{ ...gap, message: "the reason" }] });
+      assert.match(text, expected);
+      assert.match(text, /: 1 part not checked. The effect of the change is unknown[^]*the reason/);
+      assert.doesNotMatch(text, /no change|0 of/i);
+    }
   }
 });
 

@@ -1,7 +1,7 @@
 /** Tests the pages of Plans in Chromium. The test stores the reports, so that it controls each state. */
 import assert from "node:assert/strict";
 import { API_VERSION, GIT_REPOSITORIES, type Plan, PLANS } from "../../../shared/api/mod.ts";
-import { type PlannedRelease, type PlanReport, readPlanResult } from "../../../shared/api/plan/mod.ts";
+import { type PlannedRelease, type PlanReport, readPlanResult, readPlanVerdict } from "../../../shared/api/plan/mod.ts";
 import type { KubeClient, KubeObject } from "../../../shared/kube/client/mod.ts";
 import { putPlanReport } from "../../../shared/release/diff/mod.ts";
 import { withServer } from "../../support/apiserver/server.ts";
@@ -38,12 +38,17 @@ function buildLargeReport(): PlanReport {
     (_, i) => i === 1 ? { objects, text: PATCH, truncated: true } : { objects, text: `${PATCH}+image: web:2\n` },
   );
   const subject = { kind: "Release", namespace, name: "db-c9" };
-  return { ...EMPTY, releases, diffs, notChecked: [{ subject, message: "Cluster c9 is unreachable" }] };
+  return {
+    ...EMPTY,
+    releases,
+    diffs,
+    notChecked: [{ subject, cause: "Unavailable", message: "Cluster c9 is unreachable" }],
+  };
 }
 
 async function finish(client: KubeClient, plan: Plan, report: PlanReport): Promise<void> {
   const reportRef = await putPlanReport(client, plan, report, "convoy-system");
-  const status = { ...COMMITS, reportRef, result: readPlanResult(report) };
+  const status = { ...COMMITS, reportRef, result: readPlanResult(report), verdict: readPlanVerdict(report) };
   await client.patch(PLANS, plan.metadata, { type: "merge", body: { status } }, STATUS);
 }
 
@@ -86,7 +91,7 @@ Deno.test("a plan is started from its repository, shows 1,000 clusters with cons
     await finish(admin, plan, buildLargeReport());
     await see(page, /^Failing: 1 rejection/);
     const headings = await page.getByRole("heading", { level: 2 }).allTextContents();
-    assert.match(headings.slice(1).join(), /Rejected,Images,.*deleted,Pods that restart,Not checked,Diffs$/);
+    assert.match(headings.slice(1).join(), /Rejected,Not checked,Images,.*deleted,Pods that restart,Diffs$/);
     for (const text of [MARKUP, "+ image: web:2", "limit of 256 KiB", "295 left"]) await see(page, text);
     assert.equal(await page.getByText("No differences").count(), 0);
     assert.ok(await page.locator("main *").count() < 500);
@@ -113,8 +118,8 @@ Deno.test("pull requests link to their plans, and an incomplete, outdated or for
     // The repository has yet to fetch the base of the plans, which does not make them outdated.
     const revision = `main@sha1:${"d4".repeat(20)}`;
     await setStatus({ artifact: { revision, digest: `sha256:${"0".repeat(64)}`, size: 1, lastUpdateTime: TIME } });
-    const conflict = { ...EMPTY, notChecked: [{ message: "The merge has a conflict in web.yaml" }] };
-    for (const [index, report] of [EMPTY, conflict, EMPTY].entries()) {
+    const noted: PlanReport = { ...EMPTY, notChecked: [{ cause: "Limitation", message: "web.yaml is encrypted" }] };
+    for (const [index, report] of [EMPTY, noted, EMPTY].entries()) {
       const metadata = { namespace, name: `pr.apps-${index + 1}` };
       const spec = { source: { name: "apps" }, ref: COMMITS.headCommit, pullRequest: index + 1 };
       await finish(
@@ -140,10 +145,14 @@ Deno.test("pull requests link to their plans, and an incomplete, outdated or for
     assert.equal(await pushed.getByRole("link").count(), 0);
     await checkBothSizes(page, "pull-requests");
 
-    await page.getByRole("link", { name: "Incomplete View plan" }).click();
-    await page.getByRole("region", { name: "Not checked" }).getByText("conflict in web.yaml").waitFor();
+    await page.getByRole("link", { name: "Passed with notes View plan" }).click();
+    await page.getByRole("region", { name: "Not checked" }).getByText("web.yaml is encrypted").waitFor();
     assert.equal(await page.getByText(/no (changes|differences)/i).or(page.locator(".tone-ok")).count(), 0);
     await checkAccessibility(page, "plan-incomplete");
+    await page.goto(new URL("/ui/plans/shop/apps/2", page.url()).href);
+    await see(page, /^Passed with notes: 1 part not checked/);
+    await page.goto(new URL("/ui/plans/shop/apps/9", page.url()).href);
+    await see(page, "This plan has expired");
 
     await openSection(page, "Plans");
     await see(page, "3 of 3");

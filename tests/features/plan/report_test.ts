@@ -166,7 +166,7 @@ Deno.test("a manual sync has the report, and a brief diff says what it omits", a
   assertUpgrade(await run(system, "sync web --dry-run"));
 });
 
-Deno.test("an approval shows an object that moves between Releases as neither added nor deleted", async () => {
+Deno.test("an approval shows an object that moves between Releases as neither added nor deleted", async (t) => {
   const secret = (key: string): string =>
     `{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: apps}, stringData: {key: hidden-${key}}}`;
   await using system = await startWithFiles({
@@ -227,4 +227,12 @@ Deno.test("an approval shows an object that moves between Releases as neither ad
 
   await run(system, "approve web --wait");
   assert.equal(await readUid(), uid);
+
+  await t.step("holds and errors in a comment do not depend on the base commit", async () => {
+    await system.repository.commitToBranch("change", { "a/a.yaml": configMap("a", { key: "new" }), "b/b.yaml": "{" });
+    const comment = await run(system, "plan apps --ref change -o markdown", 2);
+    assert.match(comment, /Rejected[^]*Not deployed immediately/);
+    await system.repository.commit({ "README.md": "Hello" });
+    assert.equal(await run(system, "plan apps --ref change -o markdown", 2), comment);
+  });
 });

@@ -1,10 +1,10 @@
-/** Shows the verdict, the consequences and the diffs of a finished plan. @module */
+/** Shows the verdict, the consequences and the diffs of a plan or of an approval. @module */
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import {
   groupByScope,
+  type PlanOutcome,
   type PlanReport,
-  type PlanResult,
   type PlanSubject,
   type SectionType,
   summarizePlan,
@@ -13,18 +13,26 @@ import {
   type SummarySection,
 } from "../../../../../shared/api/plan/mod.ts";
 import { Icon, type IconName, type Tone } from "../../components/mod.ts";
-import { RESULT_STYLES } from "./plan_state.tsx";
 import { type Diff, DiffView, parseDiff } from "./diff.tsx";
 import { formatObject } from "./format.ts";
 import { Banner } from "./layout.tsx";
 import { CLUSTERS, GIT_REPOSITORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { objectHref } from "../../router.ts";
 
-const EXPLANATIONS: Record<PlanResult, string> = {
+/** A plan with changes or notes needs a review, so it has no check mark. */
+export const OUTCOME_STYLES: Record<PlanOutcome, { tone: Tone; icon: IconName }> = {
+  Unchanged: { tone: "ok", icon: "ok" },
+  Changed: { tone: "progress", icon: "Plans" },
+  "Passed with notes": { tone: "progress", icon: "unknown" },
+  Failing: { tone: "bad", icon: "bad" },
+  Incomplete: { tone: "warn", icon: "warn" },
+};
+
+/** For the reports that have no caveat. */
+const EXPLANATIONS: Partial<Record<PlanOutcome, string>> = {
   Unchanged: "The plan is complete. Merging this change deploys nothing.",
   Changed: "The plan is complete, and nothing was rejected.",
-  Failing: "If this change is merged, at least one Release fails.",
-  Incomplete: "The merge can have effects that this page does not show.",
+  Failing: "The change needs a correction before it is merged.",
 };
 
 const STYLES: Record<SectionType, [Tone, IconName]> = {
@@ -41,20 +49,22 @@ const STYLES: Record<SectionType, [Tone, IconName]> = {
   Note: ["unknown", "file"],
   Update: ["unknown", "object"],
   Hold: ["paused", "paused"],
-  NotChecked: ["warn", "unknown"],
+  Failure: ["bad", "bad"],
+  Unavailable: ["warn", "warn"],
+  Limitation: ["warn", "unknown"],
 };
 
 export function Report({ report }: { report: PlanReport }): JSX.Element {
   const [isFull, setFull] = useState(false);
   const summary = useMemo(() => summarizePlan(report, { isFull }), [report, isFull]);
-  const { result, headline, commits, caveat, sections, diffs } = summary;
+  const { outcome, headline, commits, caveat, sections, diffs } = summary;
   return (
     <>
-      <section class={`card verdict tone-${RESULT_STYLES[result].tone}`} aria-label="Verdict">
-        <Icon name={RESULT_STYLES[result].icon} />
+      <section class={`card verdict tone-${OUTCOME_STYLES[outcome].tone}`} aria-label="Verdict">
+        <Icon name={OUTCOME_STYLES[outcome].icon} />
         <div>
           <h2>{headline}</h2>
-          <p class="muted">{caveat ?? EXPLANATIONS[result]}</p>
+          <p class="muted">{caveat ?? EXPLANATIONS[outcome]}</p>
           {commits.map(({ revision, subject, author }) => (
             <p key={revision} class="message">
               <code>{revision}</code> <bdi>{subject}</bdi> {author && (

@@ -11,7 +11,7 @@ import { describeChange, PlanBadge } from "./plan_state.tsx";
 
 const COLUMNS: Column<Plan>[] = [
   { title: "Change", cell: (plan) => plan.spec.pullRequest ? `#${plan.spec.pullRequest}` : describeChange(plan) },
-  { title: "Result", width: "9rem", cell: (plan) => <PlanBadge plan={plan} /> },
+  { title: "Result", width: "11rem", cell: (plan) => <PlanBadge plan={plan} /> },
   { title: "Repository", width: "14%", isSecondary: true, cell: ({ spec }) => spec.source.name },
   { title: "Requested by", width: "15%", isSecondary: true, cell: ({ spec }) => spec.requester?.username ?? "Convoy" },
   { title: "Created", width: "8rem", isSecondary: true, cell: (plan) => <Time at={plan.metadata.creationTimestamp} /> },

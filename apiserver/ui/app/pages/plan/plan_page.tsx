@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { GitRepository, Plan } from "../../../../../shared/api/mod.ts";
-import type { PlanReport } from "../../../../../shared/api/plan/mod.ts";
-import { useGet, useObject } from "../../api/hooks.ts";
+import { listPullRequestPlans, type PlanReport } from "../../../../../shared/api/plan/mod.ts";
+import { useGet, useList, useObject } from "../../api/hooks.ts";
 import { apiPath, GIT_REPOSITORIES, PLANS } from "../../api/resources.ts";
 import { Await, Empty, PageHeader } from "../../components/mod.ts";
 import { findCondition } from "../common/conditions.tsx";
@@ -20,11 +20,26 @@ export function PlanPage({ namespace, name }: ObjectKey): JSX.Element {
       <ObjectPage name={name} value={plan}>{(data) => <Details key={data.metadata.uid} plan={data} />}</ObjectPage>
     );
   }
+  return <Expired namespace={namespace} title={name} />;
+}
+
+/** Shows the newest Plan of a pull request. Comments link here, because each new base commit replaces the Plan. */
+export function PullRequestPlanPage({ number, ...repository }: ObjectKey & { number: string }): JSX.Element {
+  const { namespace } = repository;
+  function showNewest(plans: Plan[]): JSX.Element {
+    const [plan] = listPullRequestPlans(plans, { metadata: repository }, Number(number));
+    if (!plan) return <Expired namespace={namespace} title={`Plan for pull request #${number}`} />;
+    return <Details key={plan.metadata.uid} plan={plan} />;
+  }
+  return <ObjectPage name={`#${number}`} value={useList<Plan>(PLANS, { namespace })}>{showNewest}</ObjectPage>;
+}
+
+function Expired({ namespace, title }: { namespace: string; title: string }): JSX.Element {
   return (
     <>
-      <PageHeader title={name} />
+      <PageHeader title={title} />
       <Empty icon="stale" title="This plan has expired or does not exist">
-        A plan is deleted after a day, or when a newer plan of its pull request replaces it.{" "}
+        A plan is deleted after a day, or when its pull request is closed or gets a newer plan.{" "}
         <a href={`/ui/plans?${new URLSearchParams({ namespace })}`}>View the current plans</a>.
       </Empty>
     </>

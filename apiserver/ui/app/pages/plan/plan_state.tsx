@@ -1,23 +1,17 @@
 /** Shows what a Plan is about and how it ended. @module */
 import type { JSX } from "preact";
 import type { GitRepository, Plan } from "../../../../../shared/api/mod.ts";
-import type { PlanResult } from "../../../../../shared/api/plan/mod.ts";
-import { Badge, type IconName, type Tone } from "../../components/mod.ts";
+import { toPlanOutcome } from "../../../../../shared/api/plan/mod.ts";
+import { Badge } from "../../components/mod.ts";
 import { findCondition } from "../common/conditions.tsx";
 import { formatCount } from "../common/format.ts";
-
-/** A plan with changes needs a review, so it has no check mark. */
-export const RESULT_STYLES: Record<PlanResult, { tone: Tone; icon: IconName }> = {
-  Unchanged: { tone: "ok", icon: "ok" },
-  Changed: { tone: "progress", icon: "Plans" },
-  Failing: { tone: "bad", icon: "bad" },
-  Incomplete: { tone: "warn", icon: "warn" },
-};
+import { OUTCOME_STYLES } from "../common/report.tsx";
 
 export function PlanBadge({ plan }: { plan: Plan }): JSX.Element {
-  const result = plan.status?.result;
-  if (result) return <Badge {...RESULT_STYLES[result]}>{result}</Badge>;
-  return <Badge tone="progress">{findCondition(plan, "Succeeded")?.reason ?? "Pending"}</Badge>;
+  const { result, verdict } = plan.status ?? {};
+  if (!result) return <Badge tone="progress">{findCondition(plan, "Succeeded")?.reason ?? "Pending"}</Badge>;
+  const outcome = toPlanOutcome(result, verdict);
+  return <Badge {...OUTCOME_STYLES[outcome]}>{outcome}</Badge>;
 }
 
 export function formatCommit(ref: string): string {
