@@ -84,5 +84,7 @@ async function mayNeed(client: KubeClient, set: ReleaseSet, removed: Release): P
   const preview = await loadSetPreview(client, set, member ?? key.name);
   if (!preview) return true;
   const owned = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, removed.metadata));
-  return !owned || managedEntries(owned).map(entryKey).some(createManifestFinder(preview.objects, preview.release));
+  // A Release that has never rendered has no inventory.
+  if (!owned) return removed.status?.renderRef !== undefined;
+  return managedEntries(owned).map(entryKey).some(createManifestFinder(preview.objects, preview.release));
 }

@@ -153,6 +153,15 @@ Deno.test("a waiting approval keeps only the removed Release whose objects move 
   assert.equal(await readVersion(system, "prod", "db"), "v1");
 });
 
+Deno.test("a waiting approval does not keep a removed Release that has never rendered", async () => {
+  await using system = await start(set("web", "v1", APPROVAL));
+  await system.repository.commit(release("typo", "v1"));
+  await convoy(system, "sync fleet --wait", 1);
+  await system.repository.commit({ "hub/typo.yaml": null });
+  await convoy(system, "sync fleet --wait");
+  assert.doesNotMatch(await convoy(system, "get releases"), /typo/);
+});
+
 for (const child of [release("web", "v2", dependent("typo")), set("web", "v2", { template: dependent("typo") })]) {
   const { kind } = JSON.parse(child["hub/web.yaml"]!);
   Deno.test(`a ${kind} whose dependency does not exist times its parent out`, async () => {
