@@ -120,7 +120,7 @@ export function selectPart(files: readonly string[], index: number, count: numbe
  * or of a Release's deletions must not be listed here.
  */
 const ROTATED_FILES: readonly string[][] = [
-  ["kube/fuzz_test.ts"],
+  ["kube/fuzz_test.ts", "kube/history_test.ts"],
   ["kube/differential_test.ts", "kube/identity/kubeconfig_test.ts", "services/etcd_quota_test.ts"],
   ["kube/differential_streams/watch_test.ts", "kube/render_remotes_test.ts", "services/etcd_start_test.ts"],
 ];
