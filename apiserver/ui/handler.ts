@@ -10,7 +10,14 @@ import { isUiPath, serveStaticFile } from "./static_files.ts";
 export function withUi(api: ApiHandler, oidc: UiOidcOptions | undefined, logger: Logger): ApiHandler {
   const relay = oidc && new OidcRelay(oidc, logger);
   const settings: UiSettings = relay
-    ? { oidc: { issuer: oidc.issuerUrl, clientId: oidc.clientId, scopes: relay.scopes } }
+    ? {
+      oidc: {
+        issuer: oidc.issuerUrl,
+        clientId: oidc.clientId,
+        scopes: relay.scopes,
+        ...oidc.scopes && { hasExactScopes: true },
+      },
+    }
     : {};
   return {
     async handle(request) {

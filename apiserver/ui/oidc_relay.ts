@@ -19,6 +19,8 @@ export interface UiOidcOptions {
   usernameClaim?: string;
   groupsClaim?: string;
   extraScopes?: readonly string[];
+  /** Replaces the default and extra scopes. */
+  scopes?: readonly string[];
 }
 
 const DISCOVERY_TTL_MS = 60_000;
@@ -37,6 +39,7 @@ export class OidcRelay {
 
   /** The scopes that provide the claims from which the API server derives the user, and the configured ones. */
   get scopes(): string[] {
+    if (this.options.scopes) return [...this.options.scopes];
     const { usernameClaim = "sub", groupsClaim, extraScopes = [] } = this.options;
     const forName = usernameClaim === "sub" ? [] : usernameClaim === "email" ? ["email"] : ["email", "profile"];
     return [...new Set(["openid", ...forName, ...groupsClaim ? ["groups"] : [], ...extraScopes])];

@@ -6,5 +6,5 @@ export interface UiSettings {
   /** The namespace to show to a user who cannot list Releases in all namespaces. */
   namespace?: string;
   /** Enables sign-in with OpenID Connect. */
-  oidc?: { issuer: string; clientId: string; scopes: string[] };
+  oidc?: { issuer: string; clientId: string; scopes: string[]; hasExactScopes?: boolean };
 }

@@ -22,6 +22,7 @@ export interface AccessFlags {
   oidcClientId?: string;
   oidcClientSecretFile?: string;
   oidcExtraScope?: string[];
+  oidcScopes?: string;
   oidcUsernameClaim?: string;
   oidcUsernamePrefix?: string;
   oidcGroupsClaim?: string;
@@ -81,6 +82,10 @@ export function addAccessFlags(command: Command): Command {
       "additional scope that the web UI requests, such as offline_access for a refresh token (repeatable)",
       collect,
     )
+    .option(
+      "--oidc-scopes <list>",
+      "comma-separated scopes that the web UI requests instead of the default and extra ones",
+    )
     .option("--oidc-username-claim <claim>", "OIDC claim to use as the user name (default: sub)")
     .option(
       "--oidc-username-prefix <prefix>",
@@ -139,6 +144,10 @@ export function completeAccessOptions(flags: AccessFlags, withServer: boolean): 
       throw new UsageError(`Cannot use ${formatFlag(flag)} without ${formatFlag(required)}`);
     }
   }
+  const scopes = flags.oidcScopes?.match(/[^\s,]+/g);
+  if (scopes && !scopes.includes("openid")) {
+    throw new UsageError("--oidc-scopes must include openid, as in openid,email");
+  }
   const oidc = flags.oidcIssuerUrl
     ? {
       issuerUrl: flags.oidcIssuerUrl,
@@ -152,6 +161,7 @@ export function completeAccessOptions(flags: AccessFlags, withServer: boolean): 
         clientSecretFile: "oidcClientSecretFile",
       }),
       ...(flags.oidcExtraScope ? { extraScopes: flags.oidcExtraScope } : {}),
+      ...(scopes ? { scopes } : {}),
       requiredClaims: Object.fromEntries((flags.oidcRequiredClaim ?? []).map(parseClaim)),
       ...(signingAlgs.length > 0 ? { signingAlgs } : {}),
     }

@@ -23,6 +23,7 @@ Deno.test("completeAccessOptions() converts kube-apiserver style flags to server
     "--oidc-username-prefix=-",
     "--oidc-client-secret-file=secret",
     "--oidc-extra-scope=offline_access",
+    "--oidc-scopes=openid, email roles",
     "--max-logs=9",
     "--max-logs-per-user=3",
     "--audit-log-path=-",
@@ -42,6 +43,7 @@ Deno.test("completeAccessOptions() converts kube-apiserver style flags to server
         usernamePrefix: "-",
         clientSecretFile: "secret",
         extraScopes: ["offline_access"],
+        scopes: ["openid", "email", "roles"],
         requiredClaims: { hd: "corp=x" },
         signingAlgs: ["RS256", "ES256"],
       },
@@ -57,6 +59,7 @@ Deno.test("completeAccessOptions() names the invalid flag", () => {
     assert.throws(() => parse(...args), (e) => e instanceof UsageError && message.test(e.message));
   assertInvalid(["--oidc-client-id=x"], /--oidc-client-id without --oidc-issuer-url/);
   assertInvalid(["--audit-policy-file=x"], /--audit-policy-file without --audit-log-path/);
+  assertInvalid(["--oidc-issuer-url=https://i", "--oidc-scopes=email"], /--oidc-scopes must include openid/);
   assertInvalid(["--max-watches=none"], /--max-watches takes an integer of at least 1/);
   assertInvalid(["--oidc-issuer-url=https://i", "--oidc-required-claim=x"], /CLAIM=VALUE/);
   const flags = addAccessFlags(new Command()).parse(["--anonymous-auth"], { from: "user" }).opts<AccessFlags>();

@@ -79,6 +79,8 @@ ui:
     groupsPrefix: "oidc:"
     # Scopes in addition to those of the claims. offline_access requests a refresh token.
     extraScopes: [offline_access]
+    # The exact scopes, such as [openid, email]. They replace those of the claims and extraScopes.
+    scopes: []
     # Claims that a token must have, such as {hd: example.com}.
     requiredClaims: {}
   service:

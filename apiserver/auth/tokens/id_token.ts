@@ -1,17 +1,16 @@
 /**
- * Checks the signature and the standard claims of an ID token by kube-apiserver's rules. JWT libraries reject claims
- * and keys that it accepts.
+ * Verifies an ID token. `jose` checks its signature, and its claims follow kube-apiserver's rules.
  * @module
  */
-import { Buffer } from "node:buffer";
-import { constants, verify } from "node:crypto";
+import { compactVerify, errors } from "jose";
+import { getObject, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject, JsonValue } from "../../../shared/base/json/mod.ts";
 import { decodeTokenPart, readTimeClaim } from "../../../shared/base/oidc/mod.ts";
-import type { IssuerKey, IssuerKeys } from "./issuer_keys.ts";
+import type { IssuerKeys } from "./issuer_keys.ts";
 
 /** Only asymmetric algorithms are allowed. With HMAC, the public key could be used to forge tokens. */
 export const ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512"];
-const CURVES: Record<string, string> = { ES256: "P-256", ES384: "P-384", ES512: "P-521" };
+const LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout";
 /** Allowed clock skew for the `nbf` claim. `exp` has none. */
 const NBF_LEEWAY_MS = 300_000;
 
@@ -45,33 +44,35 @@ export async function verifyIdToken(token: string, keys: IssuerKeys, rules: IdTo
   if (header.crit !== undefined) throw new IdTokenError('the header "crit" is not supported');
   const algorithm = rules.algorithms.find((name) => name === header.alg);
   if (!algorithm) throw new IdTokenError(`the algorithm is not in --oidc-signing-algs (${rules.algorithms.join(",")})`);
-  const isSigned = async (unknownKey: boolean) => {
-    const candidates = await keys.get(unknownKey).catch(() => {
-      throw new IdTokenError("the issuer's keys are unavailable");
-    });
-    return candidates.some((key) => (!header.kid || header.kid === key.id) && hasSignature(token, algorithm, key));
-  };
-  // The issuer may have rotated its key, with or without a new key ID.
-  if (!await isSigned(false) && !await isSigned(true)) {
-    throw new IdTokenError("no key of the issuer matches the signature");
+  await verifySignature(token, keys, algorithm, getString(header, "kid"));
+  if (/^(application\/)?logout\+jwt$/i.test(getString(header, "typ")) || LOGOUT_EVENT in getObject(claims, "events")) {
+    throw new IdTokenError("a logout token cannot sign in");
   }
   const problem = findClaimProblem(claims, rules);
   if (problem) throw new IdTokenError(problem);
   return claims;
 }
 
-function hasSignature(token: string, algorithm: string, { type, key }: IssuerKey): boolean {
-  if (type !== (CURVES[algorithm] ?? "RSA")) return false;
-  const end = token.lastIndexOf(".");
-  const format = algorithm.startsWith("PS")
-    ? { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: constants.RSA_PSS_SALTLEN_AUTO }
-    : { dsaEncoding: "ieee-p1363" as const };
-  const signature = Buffer.from(token.slice(end + 1), "base64url");
-  try {
-    return verify(`sha${algorithm.slice(2)}`, Buffer.from(token.slice(0, end)), { key, ...format }, signature);
-  } catch {
-    return false;
+/** Tries each key with this ID, or all keys if it is empty. @throws IdTokenError */
+async function verifySignature(token: string, keys: IssuerKeys, algorithm: string, id: string): Promise<void> {
+  let problem = "no key of the issuer matches the signature";
+  // The issuer may have rotated its key, with or without a new key ID.
+  for (const refetch of [false, true]) {
+    const published = await keys.get(refetch).catch(() => {
+      throw new IdTokenError("the issuer's keys are unavailable");
+    });
+    for (const key of published.filter(({ kid }) => !id || kid === id)) {
+      try {
+        await compactVerify(token, key, { algorithms: [algorithm] });
+        return;
+      } catch (error) {
+        const isTokenInvalid = error instanceof errors.JWSSignatureVerificationFailed ||
+          error instanceof errors.JWSInvalid;
+        if (id && !isTokenInvalid) problem = `the issuer's key cannot be used: ${(error as Error).message}`;
+      }
+    }
   }
+  throw new IdTokenError(problem);
 }
 
 function findClaimProblem(claims: JsonObject, rules: IdTokenRules): string | undefined {

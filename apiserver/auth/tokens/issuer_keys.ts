@@ -1,33 +1,24 @@
 /** The signing keys of an OpenID Connect issuer. @module */
-import { createPublicKey, type KeyObject } from "node:crypto";
-import { isObject, type JsonValue, parseJsonObject } from "../../../shared/base/json/mod.ts";
+import type { JWK } from "jose";
+import { isObject, parseJsonObject } from "../../../shared/base/json/mod.ts";
 import type { RequestOptions } from "../../../shared/base/net/mod.ts";
 import { fetchDiscovery, fetchFromIssuer, IssuerError } from "../../../shared/base/oidc/mod.ts";
 import type { Clock, Logger } from "../../../shared/base/runtime/mod.ts";
-
-export interface IssuerKey {
-  id: JsonValue | undefined;
-  /** The name of an EC key's curve, or "RSA". */
-  type: string;
-  key: KeyObject;
-}
 
 /** Keys are refetched after KEYS_TTL_MS or when none verifies a token, but at most once per MIN_REFETCH_MS. */
 const KEYS_TTL_MS = 600_000;
 const MIN_REFETCH_MS = 10_000;
 /** No user can log in with a new key during the wait, so Retry-After has a lower limit than elsewhere. */
 const MAX_REFETCH_MS = 600_000;
-/** Go's minimum. */
-const MIN_RSA_BITS = 1024;
 
 /** Caches the issuer's keys. Only one fetch runs at a time, and cached keys stay in use while the issuer is down. */
 export class IssuerKeys {
-  #keys: IssuerKey[] | undefined;
+  #keys: JWK[] | undefined;
   #fetchedAt = -Infinity;
   #triedAt = -Infinity;
   /** The time between two fetches, which the issuer can extend with Retry-After. */
   #refetchMs = MIN_REFETCH_MS;
-  #running: Promise<IssuerKey[]> | undefined;
+  #running: Promise<JWK[]> | undefined;
 
   constructor(
     readonly issuerUrl: string,
@@ -36,7 +27,7 @@ export class IssuerKeys {
   ) {}
 
   /** Returns the keys, refetching them if needed. @throws Error if no keys are available */
-  async get(unknownKey: boolean): Promise<IssuerKey[]> {
+  async get(unknownKey: boolean): Promise<JWK[]> {
     const now = this.request.clock.monotonic();
     const passed = (since: number, ms: number) => now - since >= ms;
     const stale = passed(this.#fetchedAt, KEYS_TTL_MS) || unknownKey || !this.#keys;
@@ -55,13 +46,13 @@ export class IssuerKeys {
     return this.#keys;
   }
 
-  async #fetch(): Promise<IssuerKey[]> {
+  async #fetch(): Promise<JWK[]> {
     const { issuer, jwks_uri: jwksUri } = await fetchDiscovery(this.issuerUrl, this.request);
     if (issuer !== this.issuerUrl) throw new Error("The OIDC discovery document names a different issuer");
     if (!isHttpsUrl(jwksUri)) throw new Error("The OIDC discovery document has no https jwks_uri");
     const keys = parseJsonObject(await fetchFromIssuer(jwksUri, this.request))?.keys;
     if (!Array.isArray(keys)) throw new Error("The issuer's key set has no keys");
-    this.#keys = keys.flatMap(importKey);
+    this.#keys = keys.filter(isObject);
     this.#fetchedAt = this.request.clock.monotonic();
     return this.#keys;
   }
@@ -69,18 +60,4 @@ export class IssuerKeys {
 
 export function isHttpsUrl(value: unknown): value is string {
   return typeof value === "string" && URL.parse(value)?.protocol === "https:";
-}
-
-/** Skips an unusable key. Like kube-apiserver, it ignores `use`, `alg` and `key_ops`, which issuers often get wrong. */
-function importKey(jwk: JsonValue): IssuerKey[] {
-  if (!isObject(jwk)) return [];
-  const isRsa = jwk.kty === "RSA";
-  const fields = isRsa ? ["kty", "n", "e"] : ["kty", "crv", "x", "y"];
-  try {
-    const key = createPublicKey({ format: "jwk", key: Object.fromEntries(fields.map((name) => [name, jwk[name]])) });
-    if (isRsa ? key.asymmetricKeyDetails!.modulusLength! < MIN_RSA_BITS : jwk.kty !== "EC") return [];
-    return [{ id: jwk.kid, type: isRsa ? "RSA" : String(jwk.crv), key }];
-  } catch {
-    return [];
-  }
 }

@@ -27,6 +27,8 @@ export interface TokenOptions {
     clientSecretFile?: string;
     /** Additional scopes for the web UI's sign-in. */
     extraScopes?: readonly string[];
+    /** Replaces the default and extra scopes. */
+    scopes?: readonly string[];
   };
 }
 

@@ -3,6 +3,7 @@ import { createHmac } from "node:crypto";
 import { createServer, type Server } from "node:https";
 import { exportJWK, exportSPKI, generateKeyPair, SignJWT } from "jose";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
+import { createSigningKey, signToken, startIssuer } from "../../../tests/support/base/oidc_issuer.ts";
 import { startProxy } from "../../../tests/support/base/proxies.ts";
 import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { generateCertificates } from "../../serving/mod.ts";
@@ -253,3 +254,32 @@ Deno.test("createOidcVerifier: reaches the issuer through HTTPS_PROXY", () =>
     assert.equal(await check(await issuer.token({ sub: "a" }, { now: clock.now() })), "a");
     assert.equal(proxy.targets.length, 2);
   }));
+
+Deno.test("createOidcVerifier: rejects weak keys, keys for another purpose and logout tokens, and says why", async () => {
+  await using server = await startIssuer();
+  const rsa = createSigningKey("rsa");
+  const logout = { "http://schemas.openid.net/event/backchannel-logout": {} };
+  const cases = [
+    { expected: /^ann$/, jwk: { use: "sig", alg: "RS256", key_ops: ["verify"] }, header: { typ: "JWT" } },
+    { expected: /^ann$/, jwk: { n: `AAAA${rsa.jwk.n}` }, header: { kid: undefined }, claims: { events: ["party"] } },
+    { expected: /^ann$/, key: createSigningKey("ec", "P-521"), header: { alg: "ES512" } },
+    { expected: /^ann$/, header: { alg: "PS256" } },
+    { expected: /no key of the issuer matches/, header: { alg: "PS256" }, salt: 222 },
+    { expected: /key cannot be used: .*2048 bits/, key: createSigningKey("short", 1024) },
+    { expected: /key cannot be used: .*"use"/, jwk: { use: "enc" } },
+    { expected: /key cannot be used: .*"use"/, jwk: { use: "" } },
+    { expected: /key cannot be used: .*"alg"/, jwk: { alg: "RS512" } },
+    { expected: /key cannot be used: .*"key_ops"/, jwk: { key_ops: ["encrypt"] } },
+    { expected: /key cannot be used/, jwk: { key_ops: ["sign", "verify"] } },
+    { expected: /logout token/, header: { typ: "application/Logout+JWT" } },
+    { expected: /logout token/, claims: { events: logout } },
+  ];
+  for (const { expected, key = rsa, jwk, header, claims, salt } of cases) {
+    const issuerUrl = server.publish("", [{ ...rsa.jwk, kid: "other", use: "enc" }, { ...key.jwk, ...jwk }]);
+    const options = { issuerUrl, clientId: "convoy", usernamePrefix: "-", signingAlgs: ["RS256", "PS256", "ES512"] };
+    const verifier = createOidcVerifier({ ...options, caPem: server.ca, clock: systemClock, logger: silentLogger });
+    const token = signToken(key, { iss: issuerUrl, aud: "convoy", sub: "ann", exp: 4e9, ...claims }, header, salt);
+    const result = (await verifier.verify(token, []))!;
+    assert.match("error" in result ? result.error : result.user.name, expected);
+  }
+});

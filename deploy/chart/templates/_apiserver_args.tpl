@@ -51,6 +51,9 @@
 {{- range dig "extraScopes" (list "offline_access") $oidc }}
 - {{ printf "--oidc-extra-scope=%s" . | quote }}
 {{- end }}
+{{- with $oidc.scopes }}
+- {{ join "," . | printf "--oidc-scopes=%s" | quote }}
+{{- end }}
 {{- range $claim, $value := $oidc.requiredClaims }}
 - {{ printf "--oidc-required-claim=%s=%s" $claim $value | quote }}
 {{- end }}

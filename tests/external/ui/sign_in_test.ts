@@ -264,3 +264,23 @@ Deno.test("a public client over HTTP/1.1, with the habits of other issuers", (t)
       });
     });
   }));
+
+Deno.test("exact scopes are requested, whichever the issuer lists", () =>
+  withTempDir(async (dir) => {
+    await using issuer = await startIssuer(dir);
+    const oidc = { ...oidcOptions(issuer, "public"), scopes: ["openid", "offline_access"] };
+    await withServer({ uiListen: "127.0.0.1:0", tokens: { oidc } }, async (server) => {
+      issuer.register(server.uiUrl!);
+      await using browser = await startBrowser();
+      const page = await browser.newPage({ ignoreHTTPSErrors: true });
+      await page.route("**/ui/oidc/discovery", async (route) => {
+        await route.fulfill({
+          json: { ...await (await route.fetch()).json(), scopes_supported: ["openid", "groups"] },
+        });
+      });
+      await page.goto(server.uiUrl!);
+      await signInWithOidc(page);
+      await page.getByText("oidc:ann").waitFor();
+      assert.equal(issuer.authorization.get("scope"), "openid offline_access");
+    });
+  }));

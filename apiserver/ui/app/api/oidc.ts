@@ -62,7 +62,7 @@ function requestOfflineAccess(server: oauth.AuthorizationServer): Record<string,
 
 /** Sends the browser to the issuer. */
 export async function startOidcSignIn(): Promise<void> {
-  const { clientId, scopes } = settings.oidc!;
+  const { clientId, scopes, hasExactScopes } = settings.oidc!;
   const server = await discover();
   const url = new URL(server.authorization_endpoint!);
   if (url.protocol !== "https:") throw new Error("The issuer's authorization_endpoint is not an https URL");
@@ -73,12 +73,12 @@ export async function startOidcSignIn(): Promise<void> {
     returnTo: location.pathname + location.search + location.hash,
   };
   sessionStorage.setItem("oidc", JSON.stringify(attempt));
+  const listed = scopes.filter((scope) => !OPTIONAL_SCOPES.includes(scope) || server.scopes_supported?.includes(scope));
   const parameters = {
     client_id: clientId,
     redirect_uri: redirectUri,
     response_type: "code",
-    scope: scopes.filter((scope) => !OPTIONAL_SCOPES.includes(scope) || server.scopes_supported?.includes(scope))
-      .join(" "),
+    scope: (hasExactScopes ? scopes : listed).join(" "),
     code_challenge: await oauth.calculatePKCECodeChallenge(attempt.verifier),
     code_challenge_method: "S256",
     state: attempt.state,

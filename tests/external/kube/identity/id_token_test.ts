@@ -77,8 +77,9 @@ function listCases(server: TestIssuer): Case[] {
   server.publish("", [rsa.jwk], { issuer: GOOGLE, jwks_uri: `${server.url}/keys` });
   return [
     ...ALGORITHMS.map((alg) => header("both", { alg }, curves[alg])),
-    ["both", "PS256 with a long salt", main, () => signToken(rsa, base(main), { alg: "PS256" }, 222)],
-    header("both", {}, short),
+    ["kube-apiserver", "PS256 with a long salt", main, () => signToken(rsa, base(main), { alg: "PS256" }, 222)],
+    header("kube-apiserver", {}, short),
+    header("kube-apiserver", { typ: "logout+jwt" }),
     ...[{ kid: undefined }, { kid: "" }, { kid: null }, { typ: "at+jwt" }, { x5t: "a" }].map((h) => header("both", h)),
     ...[{ kid: "unknown" }, { kid: 1 }, { alg: "HS256" }, { alg: "none" }, { alg: "rs256" }, { alg: "ES256" }]
       .map((fields) => header("neither", fields)),
@@ -131,10 +132,10 @@ function listCases(server: TestIssuer): Case[] {
     distributed("Convoy", "that have expired", groupsToken({ exp: 1 })),
     distributed("Convoy", "with an unknown key", groupsToken({}, other)),
     claims("Convoy", { _claim_names: { groups: "s" }, _claim_sources: { s: { endpoint: `${server.url}/missing` } } }),
-    keySet("both", "a key for another algorithm", [{ ...rsa.jwk, alg: "RS512" }]),
-    keySet("both", "a key with an empty use", [{ ...rsa.jwk, use: "", alg: "" }]),
-    keySet("both", "a key for encryption", [{ ...rsa.jwk, use: "enc" }]),
-    keySet("both", "a key with key_ops", [{ ...rsa.jwk, key_ops: ["sign", "verify"] }]),
+    keySet("kube-apiserver", "a key for another algorithm", [{ ...rsa.jwk, alg: "RS512" }]),
+    keySet("kube-apiserver", "a key with an empty use", [{ ...rsa.jwk, use: "", alg: "" }]),
+    keySet("kube-apiserver", "a key for encryption", [{ ...rsa.jwk, use: "enc" }]),
+    keySet("kube-apiserver", "a key with key_ops", [{ ...rsa.jwk, key_ops: ["sign", "verify"] }]),
     keySet("both", "a modulus with a leading zero", [{ ...rsa.jwk, n: `AAAA${rsa.jwk.n}` }]),
     keySet("both", "two keys with one ID", [{ ...other.jwk, kid: "rsa" }, rsa.jwk]),
     keySet("both", "a symmetric key next to the key", [{ kty: "oct", kid: "rsa", k: "AAAA" }, rsa.jwk]),
