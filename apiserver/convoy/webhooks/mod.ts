@@ -149,6 +149,7 @@ type Outcome = [status: number, result: string, message: string];
 
 /** Detects the test request that a provider sends when a webhook is created. */
 function isPing(headers: Readonly<Record<string, string>>, body: JsonObject): boolean {
+  if (body["action"] === "ping") return true;
   return headers["x-github-event"] === "ping" || headers["x-event-key"] === "diagnostics:ping" || body["test"] === true;
 }
 

@@ -269,6 +269,7 @@ test("a registry's notification requests a fetch of the registries that use the 
     [OCI_REGISTRIES, "own", { url: "oci://registry.example.com:5000/team" }],
     [OCI_REGISTRIES, "hub", { url: "oci://registry-1.docker.io" }],
     [OCI_REGISTRIES, "github", { url: "oci://ghcr.io/team" }],
+    [OCI_REGISTRIES, "ecr", { url: "oci://123456789012.dkr.ecr.eu-west-1.amazonaws.com/shop" }],
     [OCI_REGISTRIES, "sibling", { url: "oci://registry.example.com/te" }],
     [OCI_REGISTRIES, "paused", { url: "oci://registry.example.com/team", suspend: true }],
     [HELM_REGISTRIES, "index", { url: "https://registry.example.com/team" }],
@@ -307,6 +308,25 @@ test("a registry's notification requests a fetch of the registries that use the 
   await expectFetches(distribution("push", "blobs"), "");
   await expectFetches(distribution("pull", "manifests"), "");
   await expectFetches({ events: [null, { action: "push", target: 1 }] }, "");
+
+  await expectFetches(distribution("push").events[0]!, "own charts");
+  await expectFetches(distribution("quarantine").events[0]!, "");
+  await expectFetches({ id: "1", action: "ping" }, "");
+  const google = { action: "INSERT", digest: "registry.example.com/team/web@sha256:ab" };
+  await expectFetches({ message: { data: btoa(JSON.stringify(google)) }, subscription: "s" }, "own charts");
+  await expectFetches({ message: { data: "?" }, subscription: "s" }, "");
+  await expectFetches({ action: "DELETE", tag: "registry.example.com/team/web:1" }, "own charts");
+  const ecr = { source: "aws.ecr", account: "123456789012", region: "eu-west-1" };
+  await expectFetches({ ...ecr, detail: { "action-type": "PUSH", "repository-name": "shop/web" } }, "ecr");
+  await expectFetches({ ...ecr, detail: { "scan-status": "COMPLETE", "repository-name": "shop/web" } }, "");
+  for (const [name, expected] of [["web", "own"], ["team/web", "own"], ["eb", ""]] as const) {
+    await expectFetches(
+      { domain: "docker", event_type: "pushed", data: { repo_key: "a", image_name: name } },
+      expected,
+    );
+    await expectFetches({ action: "CREATED", repositoryName: "a", component: { format: "docker", name } }, expected);
+  }
+  await expectFetches({ action: "UPDATED", repositoryName: "a", asset: { name: "web" } }, "");
 
   const harbor = { resources: [{ tag: "1.0.0", resource_url: "registry.example.com/team/web:1.0.0" }] };
   await expectFetches({ type: "PUSH_ARTIFACT", event_data: harbor }, "own charts");

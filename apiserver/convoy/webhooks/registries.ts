@@ -1,7 +1,7 @@
 /** Tracks the `oci://` registries of one kind that are not suspended, to match them against pushes. @module */
 import type { HelmRegistry, OCIRegistry } from "../../../shared/api/mod.ts";
 import { parseJson } from "../../../shared/base/json/mod.ts";
-import { normalizeRepository } from "./registry_push.ts";
+import { ANY_REGISTRY, normalizeRepository } from "./registry_push.ts";
 import { SourceIndex } from "./source_index.ts";
 
 interface Entry {
@@ -19,8 +19,11 @@ export class RegistryIndex extends SourceIndex<Entry> {
 
   /** A registry notifies of all its repositories, so a push to one that no Release requests is ignored. */
   findMatching(repositories: ReadonlySet<string>): Entry[] {
+    const isPushed = (repository: string): boolean =>
+      repositories.has(repository) ||
+      repository.matchAll(/\//g).some(({ index }) => repositories.has(ANY_REGISTRY + repository.slice(index)));
     return this.list().filter(({ address, requested }) =>
-      repositories.has(address) || requested.some((repository) => repositories.has(repository)) ||
+      repositories.has(address) || requested.some(isPushed) ||
       // The first fetch may be running.
       (requested.length === 0 && repositories.values().some((repository) => repository.startsWith(`${address}/`)))
     );

@@ -1,6 +1,10 @@
 /** Parses the notifications of OCI registries. Only the repository is read: the registry itself states its tags. @module */
-import { getObject, objectItems } from "../../../shared/base/json_fields/mod.ts";
-import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { Buffer } from "node:buffer";
+import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
+import { isObject, type JsonObject, type JsonValue, parseJsonObject } from "../../../shared/base/json/mod.ts";
+
+/** Stands for the host and the start of the path, which Artifactory and Nexus do not report. */
+export const ANY_REGISTRY = "*";
 
 const HARBOR_CHANGES: readonly JsonValue[] = [
   "PUSH_ARTIFACT",
@@ -27,6 +31,21 @@ export function normalizeRepository(reference: string): string {
 
 function listReferences(body: JsonObject): (JsonValue | undefined)[] | undefined {
   if (Array.isArray(body["events"])) return objectItems(body["events"]).flatMap(readDistributionEvent);
+  // Azure Container Registry
+  if (getString(getObject(body, "target"), "repository")) return readDistributionEvent(body);
+  // Google Artifact Registry, through Pub/Sub with and without its envelope
+  if (body["subscription"] !== undefined && isObject(body["message"])) {
+    const event = parseJsonObject(Buffer.from(getString(body["message"], "data"), "base64").toString());
+    return [event?.["digest"], event?.["tag"]];
+  }
+  if (body["action"] === "INSERT" || body["action"] === "DELETE") return [body["digest"], body["tag"]];
+  if (body["source"] === "aws.ecr") return readEcrEvent(body);
+  // Artifactory
+  if (body["domain"] === "docker") return [`${ANY_REGISTRY}/${getString(getObject(body, "data"), "image_name")}`];
+  // Nexus
+  if (body["repositoryName"] !== undefined && body["action"] !== undefined) {
+    return isObject(body["component"]) ? [`${ANY_REGISTRY}/${getString(body["component"], "name")}`] : [];
+  }
   // Docker Hub
   const name = getObject(body, "repository")["repo_name"];
   if (typeof name === "string") return [`docker.io/${name.includes("/") ? "" : "library/"}${name}`];
@@ -42,6 +61,14 @@ function listReferences(body: JsonObject): (JsonValue | undefined)[] | undefined
   // Quay
   if (body["docker_url"] !== undefined) return [body["docker_url"]];
   return typeof body["url"] === "string" && /^oci:\/\//i.test(body["url"]) ? [body["url"]] : undefined;
+}
+
+/** Scans have no action type. */
+function readEcrEvent(event: JsonObject): string[] {
+  const detail = getObject(event, "detail");
+  const region = getString(event, "region");
+  const host = `${getString(event, "account")}.dkr.ecr.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+  return detail["action-type"] ? [`${host}/${getString(detail, "repository-name")}`] : [];
 }
 
 /** An image's layers are pushed before its manifest, and change no tag. */
