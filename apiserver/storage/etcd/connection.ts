@@ -10,6 +10,7 @@ import {
 import { Buffer } from "node:buffer";
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
+import { systemRoots } from "../../../shared/base/net/mod.ts";
 import { readTextFile, readTextFileSync } from "../../../shared/base/text/mod.ts";
 import {
   Backoff,
@@ -257,7 +258,8 @@ function loadClientFactory(url: string, access: EtcdAccess): () => Client {
   if (!tls) return () => new Client(address, credentials.createInsecure(), CHANNEL_OPTIONS);
   const read = (file: string | undefined) => file === undefined ? null : Buffer.from(readTextFileSync(file));
   const name = access.serverName ?? host;
-  const ssl = credentials.createSsl(read(access.caFile), read(access.keyFile), read(access.certFile), {
+  const ca = read(access.caFile) ?? Buffer.from(systemRoots());
+  const ssl = credentials.createSsl(ca, read(access.keyFile), read(access.certFile), {
     checkServerIdentity: (_: string, certificate: PeerCertificate) => checkServerIdentity(name, certificate),
   });
   // SNI cannot carry an IP address, so a placeholder is sent. The certificate is still verified against the address.

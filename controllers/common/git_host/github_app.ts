@@ -10,6 +10,7 @@ import { orAbort } from "../../../shared/kube/client/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
 import {
   connectionFailure,
+  formatAuthorization,
   getHostLimit,
   printable,
   readTls,
@@ -152,7 +153,7 @@ async function requestToken(
       clock,
       headers: {
         accept: "application/vnd.github+json",
-        authorization: `Bearer ${jwt}`,
+        authorization: formatAuthorization({ bearerToken: jwt }),
         "content-type": "application/json",
       },
       ...(body ? { method: "POST", body: JSON.stringify(body) } : {}),

@@ -48,6 +48,8 @@ function readToken(values: SecretValues, key: string): Login | undefined {
 }
 
 /** Returns the Authorization header, or undefined for anonymous access. */
+export function formatAuthorization(login: { bearerToken: string }): string;
+export function formatAuthorization(login?: Login): string | undefined;
 export function formatAuthorization({ bearerToken, username, password }: Login = {}): string | undefined {
   if (bearerToken) return `Bearer ${bearerToken}`;
   if (username === undefined || password === undefined) return undefined;

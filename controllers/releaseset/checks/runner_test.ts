@@ -290,9 +290,12 @@ Deno.test("a response that is no sample is an Error that reveals nothing from th
     [{ ...HTTP, pass: "body[body.key]" }, Response.json({ key: secret }), /field of the body is missing/],
     [{ ...HTTP, pass: "body.status" }, Response.json({ status: secret }), /not a boolean/],
     [{ ...HTTP, pass: "!has(body.status)" }, Response.json({}, { status: 500 }), /status 500/],
-    [{ ...HTTP, pass: "status == 200" }, new Response(secret, { status: 401 }), /check the url and the token/],
+    [{ ...HTTP, pass: "status == 200" }, new Response(secret, { status: 401 }), /check the url and the credentials/],
     [HTTP, { url: secret }, /"url" of Secret team\/endpoint must be a URL/],
-    [HTTP, { token: `${secret}\nx` }, /"token" of Secret team\/endpoint/],
+    [HTTP, { token: `${secret}\nx` }, /Secret team\/endpoint: key "token" has a line break/],
+    [HTTP, { token: "", username: secret }, /required key "password" is missing/],
+    [HTTP, { headers: `A: b\n${secret}` }, /Line 2 of the key "headers" of Secret team\/endpoint/],
+    [HTTP, { headers: `Host: ${secret}` }, /Line 1 .* is reserved/],
     [{ ...HTTP, http: { secretRef: { name: "absent" } } }, {}, /Secret team\/absent not found/],
     [{ ...ERRORS, prometheus: { secretRef, query: "a{b='${{ cluster.labels.x }}'}" } }, {}, /No such key: x/],
   ];
@@ -320,6 +323,17 @@ Deno.test("a response that is no sample is an Error that reveals nothing from th
   }
 });
 
+Deno.test("a check sends the login and the headers of its Secret", async () => {
+  for (const check of [ERRORS, { ...HTTP, pass: "status == 404" }]) {
+    await using h = start({ ...check, when: "Before" });
+    const headers = "\xef\xbb\xbfX-Scope-OrgID: 007|b \r\n\r\n# A comment\r\nX-Key:a:b\r\n";
+    h.putSecret("endpoint", { url: h.url, username: "123", password: "dummy\n", headers });
+    assert.equal((await h.runUntil(0)).state, "Passed");
+    const sent = ["authorization", "x-scope-orgid", "x-key"].map((name) => h.endpoint.requests[0]!.headers.get(name));
+    assert.deepEqual(sent, [`Basic ${btoa("123:dummy")}`, "007|b", "a:b"]);
+  }
+});
+
 Deno.test("a URL outside the allowed hosts is not requested", async () => {
   await using h = start(HTTP);
   await using other = new CheckEndpoint();
@@ -338,7 +352,10 @@ Deno.test("an expression that reads the status code decides about an error respo
 });
 
 Deno.test("the service proxy is used with the Release's identity and within its Grant", async () => {
-  await using h = start({ ...SERVICE, when: "Before" });
+  const withHeaders = (headers: Record<string, string>) => ({
+    prometheus: { ...SERVICE.prometheus, service: { ...SERVICE.prometheus.service, headers } },
+  });
+  await using h = start({ ...SERVICE, ...withHeaders({ "X-Scope-OrgID": "shop" }), when: "Before" });
   const kubeconfig = {
     "current-context": "c",
     contexts: [{ name: "c", context: { cluster: "c", user: "u" } }],
@@ -356,6 +373,7 @@ Deno.test("the service proxy is used with the Release's identity and within its 
     "/api/v1/namespaces/mon/services/prom:9090/proxy/api/v1/query_range",
   );
   assert.equal(getUser(), "system:serviceaccount:shop:deployer");
+  assert.equal(h.endpoint.requests[1]!.headers.get("x-scope-orgid"), "shop");
 
   const spec = {
     namespaces: ["team"],
@@ -375,6 +393,14 @@ Deno.test("the service proxy is used with the Release's identity and within its 
   assert.match((await h.runUntil(30)).message!, /Service mon\/prom:9090: status 200 without a result/);
   h.find = () => ({ ...target, release: undefined });
   assert.match((await h.runUntil(40)).message!, /no valid Release/);
+
+  h.find = () => target;
+  h.endpoint.requests.length = 0;
+  for (const name of ["Impersonate-Group", "Authorization", "X-Remote-User", "Connection"]) {
+    h.check = { ...h.check, ...withHeaders({ [name]: "a" }) };
+    assert.match((await h.runUntil(40)).message!, /in prometheus.service.headers is reserved/);
+  }
+  assert.deepEqual(h.endpoint.requests, []);
 });
 
 Deno.test("a set with 1,000 clusters that do not respond does not delay another set", async () => {

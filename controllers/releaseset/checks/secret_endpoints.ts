@@ -1,5 +1,4 @@
 /** Calls the URLs in Secrets. No error contains a part of the Secret, not even the host, or of a response body. @module */
-import { Buffer } from "node:buffer";
 import { LRUCache } from "lru-cache";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
 import {
@@ -13,6 +12,15 @@ import {
 import { cacheClock, type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type ObjectKey } from "../../../shared/kube/client/mod.ts";
 import { describeRequestError } from "../../common/mod.ts";
+import {
+  formatAuthorization,
+  readApiLogin,
+  readTls,
+  SecretValues,
+  SourceFailure,
+  type TlsSettings,
+} from "../../common/remote/mod.ts";
+import { parseSecretHeaders } from "./headers.ts";
 import { CheckError, REQUEST_TIMEOUT_MS } from "./probe.ts";
 import { describeQueryError, MAX_RESPONSE_BYTES, MAX_RESPONSE_VALUES, type PrometheusGet } from "./prometheus_api.ts";
 
@@ -22,7 +30,7 @@ const SECRET_CACHE_MS = 2_000;
 interface Endpoint {
   url: URL;
   headers: Record<string, string>;
-  ca: string | undefined;
+  tls: TlsSettings;
 }
 
 export class SecretEndpoints {
@@ -51,10 +59,10 @@ export class SecretEndpoints {
   }
 
   async #send(secret: ObjectKey, endpoint: Endpoint, maxBytes: number, signal: AbortSignal): Promise<HttpResponse> {
-    const { url, headers, ca } = endpoint;
+    const { url, headers, tls } = endpoint;
     const { clock } = this.deps;
     try {
-      return await sendRequest(url, { headers, ca, maxBytes, timeoutMs: REQUEST_TIMEOUT_MS, clock, signal });
+      return await sendRequest(url, { headers, ...tls, maxBytes, timeoutMs: REQUEST_TIMEOUT_MS, clock, signal });
     } catch (error) {
       const cause = error instanceof ResponseTooLargeError
         ? `the response exceeds ${formatByteLimit(maxBytes)}`
@@ -73,8 +81,15 @@ export class SecretEndpoints {
   async #read(key: ObjectKey, title: string): Promise<Endpoint> {
     const secret = await ignoreNotFound(this.deps.client.get<Secret>(SECRETS, key));
     if (!secret) throw new CheckError(`${title} not found: create it or correct secretRef`);
-    const read = (name: string): string => Buffer.from(secret.data?.[name] ?? "", "base64").toString().trim();
-    const url = URL.parse(read("url"));
+    try {
+      return this.#toEndpoint(new SecretValues(secret), title);
+    } catch (error) {
+      throw error instanceof SourceFailure ? new CheckError(error.message) : error;
+    }
+  }
+
+  #toEndpoint(values: SecretValues, title: string): Endpoint {
+    const url = URL.parse(values.text("url") ?? "");
     if (!url || url.username || url.password) {
       throw new CheckError(`The key "url" of ${title} must be a URL without a user name or password`);
     }
@@ -83,17 +98,15 @@ export class SecretEndpoints {
         `The host, port or scheme of the URL in ${title} is not allowed: correct it, or ask the operator to add it to --notification-hosts`,
       );
     }
-    const token = read("token");
-    if (!/^[!-~]*$/.test(token)) {
-      throw new CheckError(`The key "token" of ${title} must be one line of ASCII without spaces`);
-    }
-    const headers = { accept: "application/json", ...(token ? { authorization: `Bearer ${token}` } : {}) };
-    return { url, headers, ca: read("ca.crt") || undefined };
+    const authorization = formatAuthorization(readApiLogin(values));
+    const custom = parseSecretHeaders(values.text("headers") ?? "", title);
+    const headers = { accept: "application/json", ...custom, ...(authorization && { authorization }) };
+    return { url, headers, tls: readTls(values) };
   }
 }
 
 export function describeStatusCode(subject: string, status: number): string {
   const summary = `${subject} responded with status ${status}`;
   if (status >= 300 && status < 400) return `${summary}: redirects are not followed, so use the final URL`;
-  return [401, 403, 404].includes(status) ? `${summary}: check the url and the token in the Secret` : summary;
+  return [401, 403, 404].includes(status) ? `${summary}: check the url and the credentials in the Secret` : summary;
 }

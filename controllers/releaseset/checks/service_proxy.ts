@@ -19,6 +19,7 @@ import {
   TransportError,
   UnexpectedResponseError,
 } from "../../../shared/kube/client/mod.ts";
+import { readServiceHeaders } from "./headers.ts";
 import { CheckError, REQUEST_TIMEOUT_MS } from "./probe.ts";
 import { describeQueryError, MAX_RESPONSE_BYTES, MAX_RESPONSE_VALUES, type PrometheusGet } from "./prometheus_api.ts";
 
@@ -57,10 +58,17 @@ export class ServiceProxy {
     return async (path, parameters, signal) => {
       const target = getTarget();
       const identity = this.#authorize(target, namespace);
+      const headers = readServiceHeaders(service.headers);
       try {
         const client = await this.#connect(target.cluster, signal);
         const proxy = `/api/v1/namespaces/${namespace}/services/${name}:${port}/proxy`;
-        return await client.raw({ method: "GET", path: `${proxy}${prefix}${path}?${parameters}`, signal, ...identity });
+        return await client.raw({
+          method: "GET",
+          path: `${proxy}${prefix}${path}?${parameters}`,
+          headers,
+          signal,
+          ...identity,
+        });
       } catch (error) {
         const cause = describeError(error);
         throw cause ? new CheckError(`Cannot query Service ${namespace}/${name}:${port}: ${cause}`) : error;
@@ -130,7 +138,8 @@ function describeError(error: unknown): string | undefined {
       : "the cluster is unreachable, or the request timed out";
   }
   const { code } = error;
-  if (code === 401 || code === 403) return `status ${code}; the Release's identity needs get on services/proxy`;
+  if (code === 401) return "status 401; check the Cluster's credentials, or name the tenant in service.headers";
+  if (code === 403) return `status ${code}; the Release's identity needs get on services/proxy`;
   if (code === 404 || code < 400) return `status ${code} without a result; check the name, port and path`;
   return describeQueryError(code) ?? `status ${code}; check that the Service has this port and a ready Pod`;
 }

@@ -36,7 +36,7 @@ export class Authorizer {
   /** Returns the configured or cached header for a scope, or undefined to send the request anonymously. */
   async cachedHeader(scope: string): Promise<string | undefined> {
     const { bearerToken } = this.credentials;
-    if (bearerToken) return `Bearer ${bearerToken}`;
+    if (bearerToken) return formatAuthorization({ bearerToken });
     return await this.#headers.get(scope)?.catch(() => undefined);
   }
 
@@ -110,7 +110,7 @@ export class Authorizer {
     if (!token) {
       throw new SourceFailure("AuthFailed", `Cannot authenticate: ${realm.host} did not return a valid token`);
     }
-    return `Bearer ${token}`;
+    return formatAuthorization({ bearerToken: token });
   }
 }
 

@@ -10,6 +10,9 @@ const service = z.object({
   path: text(128, pattern("^(/[-A-Za-z0-9_]+)+$", "must be a path such as /prometheus")).optional().describe(
     "Path that precedes /api/v1, if Prometheus has a route prefix.",
   ),
+  headers: z.record(z.string(), text(1024)).meta({ maxProperties: 20 }).optional().describe(
+    "Request headers, such as X-Scope-OrgID for the tenant of Mimir.",
+  ),
 });
 
 const prometheus = withRules(
@@ -17,7 +20,9 @@ const prometheus = withRules(
     service: service.optional().describe(
       "The Service of Prometheus in each cluster. It is called through the service proxy with the Release's identity.",
     ),
-    secretRef: secretRef.optional().describe("A Secret with the url of Prometheus, and optionally token and ca.crt."),
+    secretRef: secretRef.optional().describe(
+      "A Secret with the url of Prometheus, and optionally token or username and password, headers and TLS keys.",
+    ),
     query: text(4096, forbidPattern("^$", "must not be empty")).describe(
       "A PromQL query. The value of a label matcher can contain expressions such as ${{ cluster.name }}.",
     ),
@@ -26,7 +31,9 @@ const prometheus = withRules(
 );
 
 const http = z.object({
-  secretRef: secretRef.describe("A Secret with the url to GET, and optionally token and ca.crt."),
+  secretRef: secretRef.describe(
+    "A Secret with the url to GET, and optionally token or username and password, headers and TLS keys.",
+  ),
 });
 
 export const check = withRules(

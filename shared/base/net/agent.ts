@@ -26,10 +26,7 @@ export class ConnectionAgent extends http.Agent {
     headers = { ...headers, host: origin.host };
     if (proxy && isForwarded(origin, proxy)) {
       path = origin.origin + path;
-      if (proxy.username || proxy.password) {
-        const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);
-        headers["proxy-authorization"] = `Basic ${Buffer.from(login).toString("base64")}`;
-      }
+      Object.assign(headers, buildProxyHeaders(proxy));
     }
     return http.request({
       ...socketAddress(origin),
@@ -55,4 +52,29 @@ export class ConnectionAgent extends http.Agent {
     this.#closed.abort(new Error("the connection was closed by Convoy"));
     super.destroy();
   }
+}
+
+/** The agent for a library that calls `request` of `node:http` or `node:https` itself. */
+export class LibraryAgent extends ConnectionAgent {
+  constructor(private readonly url: URL, private readonly settings: ConnectOptions) {
+    super(url, settings);
+    Object.assign(this, { protocol: url.protocol, defaultPort: url.protocol === "https:" ? 443 : 80 });
+  }
+
+  /** The runtime calls this for each request, before it writes the headers. */
+  addRequest(request: http.ClientRequest, options: http.RequestOptions): void {
+    const { proxy } = this.settings;
+    if (proxy && isForwarded(this.url, proxy)) {
+      request.path = this.url.origin + request.path;
+      for (const [name, value] of Object.entries(buildProxyHeaders(proxy))) request.setHeader(name, value);
+    }
+    // The type declarations omit the inherited method.
+    (http.Agent.prototype as LibraryAgent).addRequest.call(this, request, options);
+  }
+}
+
+function buildProxyHeaders({ username, password }: URL): Record<string, string> {
+  if (!username && !password) return {};
+  const login = decodeURIComponent(`${username}:${password}`);
+  return { "proxy-authorization": `Basic ${Buffer.from(login).toString("base64")}` };
 }

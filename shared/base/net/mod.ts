@@ -1,5 +1,5 @@
 /** Outgoing connections: trust roots, proxies, timeouts, Retry-After and response size limits. @module */
-export { ConnectionAgent } from "./agent.ts";
+export { ConnectionAgent, LibraryAgent } from "./agent.ts";
 export { formatByteLimit, hasMoreValues, limitBytes, parseLimitedJson, ResponseTooLargeError } from "./body.ts";
 export { type ConnectOptions, NetworkTimeoutError, openSocket } from "./connect.ts";
 export { normalizeGitUrl } from "./git_url.ts";

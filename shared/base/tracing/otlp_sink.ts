@@ -20,8 +20,10 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
+import { type Environment, LibraryAgent, proxyFromEnvironment } from "../net/mod.ts";
 import type { Logger } from "../runtime/mod.ts";
-import type { TracingSettings } from "./settings.ts";
+import { readTextFileSync } from "../text/mod.ts";
+import { selectName, type TracingSettings } from "./settings.ts";
 import type { FinishedSpan } from "./span.ts";
 
 export interface SpanSink {
@@ -30,13 +32,14 @@ export interface SpanSink {
   close(): Promise<void>;
 }
 
-/** The SDK itself reads the variables for headers, certificates, compression, the timeout and the resource. */
-export function createOtlpSink(settings: TracingSettings, version: string, logger: Logger): SpanSink {
+/** The SDK itself reads the variables for headers, compression, the timeout and the resource. */
+export function createOtlpSink(settings: TracingSettings, env: Environment, version: string, logger: Logger): SpanSink {
   const ignore = (): void => {};
   const warn = (warning: string): void => logger.info("The OpenTelemetry SDK reported a problem", { warning });
   diag.setLogger({ warn, error: ignore, info: ignore, debug: ignore, verbose: ignore }, DiagLogLevel.WARN);
   const Exporter = settings.protocol === "http/json" ? JsonExporter : ProtobufExporter;
-  const exporter = logOutages(new Exporter({ url: settings.url }), logger);
+  const agent = createAgent(new URL(settings.url), env);
+  const exporter = logOutages(new Exporter({ url: settings.url, httpAgentOptions: () => agent }), logger);
   const detectors = [serviceInstanceIdDetector, resourceAttributesEnvDetector, serviceNameEnvDetector];
   const identity = { "service.name": "convoy", "service.version": version, "host.name": hostname() };
   // The SDK accepts IDs only from a generator, which it calls synchronously in `startSpan`.
@@ -62,8 +65,17 @@ export function createOtlpSink(settings: TracingSettings, version: string, logge
       else if (result === "Succeeded" || result === "Healthy") span.setStatus({ code: SpanStatusCode.OK });
       span.end(new Date(Math.max(start, end)));
     },
-    close: () => provider.shutdown().catch(ignore),
+    close: () => provider.shutdown().catch(ignore).finally(() => agent.destroy()),
   };
+}
+
+/** @throws Error if a TLS file is unreadable or the proxy's URL is invalid */
+function createAgent(url: URL, env: Environment): LibraryAgent {
+  const [ca, cert, key] = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"].map((option) => {
+    const path = env[selectName(env, option)]?.trim();
+    return path && readTextFileSync(path);
+  });
+  return new LibraryAgent(url, { ca, cert, key, env, proxy: proxyFromEnvironment(url, env, { allProxy: true }) });
 }
 
 /** Returns the start of the key's SHA-256 digest in hex, or a random ID without a key. */

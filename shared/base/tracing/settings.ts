@@ -23,10 +23,6 @@ export interface TracingSettings {
  */
 export function readTracingSettings(env: Environment): TracingSettings | undefined {
   const read = (name: string): string | undefined => env[name]?.trim() || undefined;
-  const selectName = (option: string): string =>
-    read(`OTEL_EXPORTER_OTLP_TRACES_${option}`)
-      ? `OTEL_EXPORTER_OTLP_TRACES_${option}`
-      : `OTEL_EXPORTER_OTLP_${option}`;
   const createError = (name: string, allowed: string): Error =>
     new Error(`${name} is ${JSON.stringify(read(name))}, but must be ${allowed}`);
   const readInteger = (name: string, fallback: number, min: number): number => {
@@ -35,14 +31,14 @@ export function readTracingSettings(env: Environment): TracingSettings | undefin
     throw createError(name, `an integer from ${min} to ${2 ** 31 - 1}`);
   };
 
-  const endpointName = selectName("ENDPOINT");
+  const endpointName = selectName(env, "ENDPOINT");
   const endpoint = read(endpointName);
   const exporters = read("OTEL_TRACES_EXPORTER")?.toLowerCase().split(/\s*,\s*/);
   if (read("OTEL_SDK_DISABLED")?.toLowerCase() === "true" || exporters?.includes("none")) return undefined;
   if (!endpoint && !exporters) return undefined;
   if (exporters && !exporters.includes("otlp")) throw createError("OTEL_TRACES_EXPORTER", "otlp or none");
 
-  const protocolName = selectName("PROTOCOL");
+  const protocolName = selectName(env, "PROTOCOL");
   const protocol = PROTOCOLS.find((one) => one === (read(protocolName)?.toLowerCase() ?? "http/protobuf"));
   if (!protocol) throw createError(protocolName, `${PROTOCOLS.join(" or ")}; collectors accept those on port 4318`);
   const url = URL.parse(endpoint ?? "http://localhost:4318");
@@ -67,4 +63,10 @@ export function readTracingSettings(env: Environment): TracingSettings | undefin
     maxExportBatchSize: readInteger("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 512, 1),
   };
   return { url: url.href, protocol, ratio, batch };
+}
+
+/** Returns the name of the variable that sets an option of the exporter. */
+export function selectName(env: Environment, option: string): string {
+  const specific = `OTEL_EXPORTER_OTLP_TRACES_${option}`;
+  return env[specific]?.trim() ? specific : `OTEL_EXPORTER_OTLP_${option}`;
 }

@@ -16,7 +16,7 @@ export async function startTracing(env: Environment, version: string, logger: Lo
     const settings = readTracingSettings(env);
     if (!settings) return;
     const { createOtlpSink } = await import("./otlp_sink.ts");
-    sink = createOtlpSink(settings, version, logger);
+    sink = createOtlpSink(settings, env, version, logger);
     logger.info("Exporting traces", { collector: new URL(settings.url).origin, protocol: settings.protocol });
   } catch (error) {
     logger.error("Tracing is off, because it cannot be configured", error);

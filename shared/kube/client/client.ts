@@ -234,6 +234,7 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
           method: request.method,
           path: request.path,
           headers: {
+            ...request.headers,
             ...impersonationHeaders(request),
             ...(request.accept ? { accept: request.accept } : {}),
             ...(request.body === undefined ? {} : { "content-type": request.contentType ?? "application/json" }),

@@ -161,6 +161,8 @@ export interface KubeClient {
       contentType?: string;
       /** The Accept header. @default "application/json" */
       accept?: string;
+      /** Further headers, with lowercase names. */
+      headers?: Record<string, string>;
       /** Recognizes the result of an endpoint below `/apis` that returns no API object. */
       isResult?: (body: JsonObject) => boolean;
       signal?: AbortSignal;

@@ -24,6 +24,29 @@ async function withSourceStore(run: (folder: string) => Promise<void>): Promise<
 }
 
 Deno.test(
+  "without --etcd-cafile, the machine's roots verify etcd",
+  noSanitizers,
+  () =>
+    withSourceStore(async (folder) => {
+      await using cleanup = new AsyncDisposableStack();
+      const authority = await createTestCa();
+      for (const [name, text] of Object.entries({ ca: authority.ca, ...await authority.server("127.0.0.1") })) {
+        await Deno.writeTextFile(`${folder}/${name}`, text, { mode: 0o600 });
+      }
+      const etcd = await startEtcd({
+        tls: true,
+        args: ["--cert-file", `${folder}/cert`, "--key-file", `${folder}/key`],
+      });
+      cleanup.defer(() => etcd.stop());
+      const before = Deno.env.get("SSL_CERT_FILE");
+      cleanup.defer(() => before ? Deno.env.set("SSL_CERT_FILE", before) : Deno.env.delete("SSL_CERT_FILE"));
+      Deno.env.set("SSL_CERT_FILE", `${folder}/ca`);
+      const store = cleanup.adopt(new EtcdStorage([etcd.url], { compactEveryMs: 0 }), (store) => store.close());
+      assert.ok(await store.currentRevision() > 0);
+    }),
+);
+
+Deno.test(
   "etcd's certificate must match the endpoint address or --etcd-server-name",
   noSanitizers,
   () =>

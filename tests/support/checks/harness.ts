@@ -45,7 +45,7 @@ export class CheckHarness implements Disposable {
     const data = Object.fromEntries(Object.entries(values).map(([key, value]) => [key, btoa(value)]));
     this.api.objects.set(
       `secrets/team/${name}`,
-      { apiVersion: "v1", kind: "Secret", metadata: { name }, data } as KubeObject,
+      { apiVersion: "v1", kind: "Secret", metadata: { namespace: "team", name }, data } as KubeObject,
     );
   }
 
