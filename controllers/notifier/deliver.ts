@@ -19,9 +19,11 @@ import {
 import { describeRequestError } from "../common/mod.ts";
 import { SourceFailure } from "../common/remote/mod.ts";
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
+import { sha256 } from "../../shared/hub/mod.ts";
 import type { CommitUpdate } from "./commit_state.ts";
 import { type Destination, readDestination } from "./destination.ts";
 import { NotificationFailure } from "./failure.ts";
+import { WritePacer } from "./pacing.ts";
 import { sendPost } from "./pull_request_posts.ts";
 import type { PostUpdate } from "./pull_request_state.ts";
 import { buildCommitStatus, buildMessageRequest } from "./requests.ts";
@@ -34,12 +36,13 @@ export interface DeliveryContext extends Pick<RoleContext, "client" | "clock" | 
   hosts: HostAllowlist;
   /** Each kind of post has its own token, so that an app without access to pull requests still sets statuses. */
   apps: Record<"statuses" | "comments", GitHubApps>;
+  pacer: WritePacer;
 }
 
 export function createDeliveryContext({ client, clock, signal }: RoleContext, hosts: HostAllowlist): DeliveryContext {
   const statuses = new GitHubApps(clock, { statuses: "write" });
   const comments = new GitHubApps(clock, { pull_requests: "write" });
-  return { client, clock, signal, hosts, apps: { statuses, comments } };
+  return { client, clock, signal, hosts, apps: { statuses, comments }, pacer: new WritePacer(clock, signal) };
 }
 
 /** At most one field is set. With none, only the Secret and the host are checked. */
@@ -106,16 +109,20 @@ async function sendMessage(
 }
 
 async function sendToGitHost(
-  { client, clock, signal, apps }: DeliveryContext,
+  { client, clock, signal, apps, pacer }: DeliveryContext,
   notification: Notification,
   access: { apiURL: string; secret: Secret | undefined },
   { update, pullRequest }: Delivery,
 ): Promise<Delivery> {
+  const account = sha256(JSON.stringify([access.apiURL, access.secret?.data]));
+  const pace = <T>(write: () => Promise<T>): Promise<T> => pacer.run(account, write);
   const options = {
     ...access,
     type: notification.spec.type as GitHostType,
     repository: notification.spec.commitStatus!.repository,
     apps: pullRequest?.post.type === "Comment" ? apps.comments : apps.statuses,
+    // Gitea has no rate limit.
+    pace: notification.spec.type === "Gitea" ? undefined : pace,
     clock,
     signal,
   };

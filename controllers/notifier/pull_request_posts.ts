@@ -10,10 +10,10 @@ import {
 } from "../../shared/api/plan/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { getPlanReport } from "../../shared/release/diff/mod.ts";
-import { type GitHostClient, putComment, setCommitStatus } from "../common/git_host/mod.ts";
+import { type GitHostClient, putComment, setCommitStatus, setNewestStatus } from "../common/git_host/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import { NotificationFailure } from "./failure.ts";
-import type { PostUpdate } from "./pull_request_state.ts";
+import { isInPipeline, type PostUpdate } from "./pull_request_state.ts";
 import { buildCommitStatus, getContext } from "./requests.ts";
 
 /** GitHub allows 65,536 characters. The rest is for the marker and the last line. */
@@ -21,7 +21,7 @@ const MAX_REPORT_BYTES = 64_000;
 /** GitHub accepts 1,000 statuses per commit and context, and the last one stands forever. Lost responses are not counted. */
 const MAX_STATUSES = 900;
 const EXHAUSTED = { state: "Failure", description: "This commit has too many statuses: push another one" } as const;
-const SUFFIXES = { Plan: "/plan", Environment: "/preview" };
+const SUFFIXES = { Plan: "/plan", Queue: "/plan", Environment: "/preview" };
 
 /** Returns the new record. @throws GitHostError or NotificationFailure */
 export async function sendPost(
@@ -51,18 +51,21 @@ export async function sendPost(
       markdown,
       mayCreate: report !== undefined,
     };
-    const id = await putComment(host, comment);
-    return { ...record, ...(id && { id }) };
+    const digest = sha256(markdown).slice(0, 16);
+    const id = last?.digest === digest ? last.id : await putComment(host, comment);
+    return { ...record, digest, ...(id && { id }) };
   }
   const known = last?.sha === sha ? last : undefined;
   const count = known?.count ?? 0;
   const summary = count < MAX_STATUSES
     ? { state, description: report ? describeReport(report) : update.description }
     : EXHAUSTED;
-  const status = buildCommitStatus(notification, { sha, ...summary, pipeline: known?.id }, SUFFIXES[type]);
+  const running = known?.state === "Pending" ? known.id : undefined;
+  const status = buildCommitStatus(notification, { sha, ...summary, pipeline: running }, SUFFIXES[type]);
   const digest = sha256(JSON.stringify(summary)).slice(0, 16);
-  const isSent = known?.digest === digest;
-  const id = isSent ? known.id : await setCommitStatus(host, status);
+  const isSent = known?.digest === digest && isInPipeline(known, update.pipeline);
+  const setStatus = state === "Superseded" ? setCommitStatus : setNewestStatus;
+  const id = isSent ? known.id : await setStatus(host, status);
   return { ...record, state: summary.state, digest, count: isSent ? count : count + 1, ...(id && { id }) };
 }
 

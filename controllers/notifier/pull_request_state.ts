@@ -9,11 +9,12 @@ import {
   type GitRepository,
   type Notification,
   type Plan,
+  type PullRequest,
   type PullRequestPost,
   type PullRequestsStatus,
   type Release,
 } from "../../shared/api/mod.ts";
-import { findPullRequestPlan, listPullRequestPlans } from "../../shared/api/plan/mod.ts";
+import { findPullRequestPlan, listPullRequestPlans, readPlanInputs } from "../../shared/api/plan/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_state.ts";
@@ -32,6 +33,8 @@ export interface PostUpdate {
   description: string;
   /** The finished Plan to report. */
   plan?: Plan;
+  /** The newest GitLab pipeline of the commit. */
+  pipeline?: number | undefined;
 }
 
 interface PostPlan {
@@ -42,8 +45,9 @@ interface PostPlan {
   problem?: string | undefined;
 }
 
-export function getPostKey({ number, type }: Pick<PullRequestPost, "number" | "type">): string {
-  return `${number}/${type}`;
+/** While a merge queue is rebuilt, it can have two commits of one pull request. */
+export function getPostKey({ number, type, sha }: Pick<PullRequestPost, "number" | "type" | "sha">): string {
+  return type === "Queue" ? `${number}/${type}/${sha}` : `${number}/${type}`;
 }
 
 /** @throws NotificationFailure (SourceNotReady) */
@@ -107,6 +111,8 @@ function describeMismatch(
   return `${subject} lists the pull requests of ${path} on ${pullRequests.type}: correct spec.type or spec.commitStatus.repository`;
 }
 
+type Head = Pick<PullRequest, "number" | "commit" | "pipeline">;
+
 interface Observed {
   repository: GitRepository;
   listing: PullRequestsStatus;
@@ -131,37 +137,67 @@ async function listDesired(
     const ref = getPullRequestRef(release);
     return ref?.source === keyOf(repository) && ref.target === listing.target ? ref.number : undefined;
   });
-  return listing.items.flatMap((pull) => {
-    const { number, commit: sha } = pull;
-    const updates: PostUpdate[] = [];
-    const plan = findPullRequestPlan(plans, repository, pull);
+  function decidePlanPost(type: PullRequestPost["type"], head: Head): PostUpdate {
+    const { number, commit: sha } = head;
+    const pipeline = type === "Comment" ? undefined : head.pipeline;
+    const last = records.get(getPostKey({ number, type, sha }));
+    const post: PullRequestPost = {
+      number,
+      type,
+      target,
+      sha,
+      state: "Pending",
+      version: addPipeline("Pending", pipeline),
+    };
+    const update = { post, last, description: "Planning", pipeline };
+    const posted = last?.sha === sha && !last.retry && isInPipeline(last, pipeline) ? last : undefined;
+    const plan = findPullRequestPlan(plans, repository, head);
     const newest = listPullRequestPlans(plans, repository, number).find(({ spec }) => spec.ref === sha);
-    const isPlanning = newest !== undefined && !newest.status?.result;
-    for (const type of settings ? ["Comment", "Plan"] as const : []) {
-      const last = records.get(getPostKey({ number, type }));
-      const post: PullRequestPost = { number, type, target, sha, state: "Pending", version: "Pending" };
-      const update = { post, last, description: "Planning" };
-      if (type === "Plan" && isPlanning) {
-        // A newer Plan withdraws a success. A failure stands, so that each retry does not hide it.
-        updates.push(last?.sha === sha && last.state === "Failure" ? { ...update, post: last } : update);
-      } else if (plan?.status?.result) {
-        const version = sha256(JSON.stringify([plan.metadata.uid, settings])).slice(0, 16);
-        updates.push({ ...update, post: { ...post, version }, plan });
-      } else {
-        // The result for a commit outlives its Plan.
-        const hasResult = last?.sha === sha && !last.retry && ["Success", "Failure"].includes(last.state);
-        updates.push(hasResult ? { ...update, post: last } : update);
-      }
+    if (!plan || !newest) {
+      // The result for a commit outlives its Plan.
+      return posted && ["Success", "Failure"].includes(posted.state) ? { ...update, post: posted } : update;
     }
+    if (plan.status?.result && (type === "Comment" || hasSameInputs(plan, newest))) {
+      const version = addPipeline(sha256(JSON.stringify([plan.metadata.uid, settings])).slice(0, 16), pipeline);
+      return { ...update, post: { ...post, version }, plan };
+    }
+    // A Plan in progress withdraws a successful status. A failure stands, so that each retry does not hide it.
+    const standing = type === "Comment" ? ["Success", "Failure"] : ["Failure"];
+    return posted && standing.includes(posted.state) ? { ...update, post: posted } : update;
+  }
+
+  function decideEnvironmentPost({ number, commit: sha, pipeline }: Head): PostUpdate[] {
     const type = "Environment";
-    const last = records.get(getPostKey({ number, type }));
+    const last = records.get(getPostKey({ number, type, sha }));
     const before = last?.sha === sha && !last.retry ? last.state : undefined;
     const releases = environments.get(number) ?? [];
     const environment = readEnvironmentState(inputs, sha, releases, members.get(number) ?? [], before);
-    if (environment) {
-      const { state, description } = environment;
-      updates.push({ post: { number, type, target, sha, state, version: state }, last, description });
-    }
-    return updates;
-  });
+    if (!environment) return [];
+    const { state, description } = environment;
+    const version = addPipeline(state, pipeline);
+    return [{ post: { number, type, target, sha, state, version }, last, description, pipeline }];
+  }
+
+  const previews = listing.items.flatMap(decideEnvironmentPost);
+  if (!settings) return previews;
+  return [
+    ...(listing.mergeQueue ?? []).map((head) => decidePlanPost("Queue", head)),
+    ...listing.items.flatMap((head) => [decidePlanPost("Plan", head), decidePlanPost("Comment", head)]),
+    ...previews,
+  ];
+}
+
+function hasSameInputs(plan: Plan, successor: Plan): boolean {
+  const inputs = readPlanInputs(plan);
+  return plan === successor || inputs !== undefined && inputs === readPlanInputs(successor);
+}
+
+/** A new pipeline needs the status again. */
+function addPipeline(version: string, pipeline: number | undefined): string {
+  return pipeline ? `${version} ${pipeline}` : version;
+}
+
+/** Whether the status has reached this GitLab pipeline or a newer one. */
+export function isInPipeline({ id = 0 }: PullRequestPost, pipeline = 0): boolean {
+  return id >= pipeline;
 }

@@ -14,7 +14,13 @@ import {
   RELEASE_SETS,
   SECRETS,
 } from "../../shared/api/mod.ts";
-import { PLAN_SEQUENCE, type PlannedRelease, type PlanReport } from "../../shared/api/plan/mod.ts";
+import {
+  PLAN_BASE,
+  PLAN_INPUTS,
+  PLAN_SEQUENCE,
+  type PlannedRelease,
+  type PlanReport,
+} from "../../shared/api/plan/mod.ts";
 import { finishPlan } from "../../tests/support/apiserver/plans.ts";
 import { FakeGitHost, TOKEN_USER } from "../../tests/support/git_host/fake_git_host.ts";
 import { type Conditions, NotifierHarness } from "../../tests/support/notifier/harness.ts";
@@ -62,8 +68,8 @@ class Fixture {
     await this.h.addNotification("git", { type, commitStatus, ...spec }, { token, ...this.secret });
   }
 
-  startPlan(pullRequest: number, digit: string): Promise<Plan> {
-    const metadata = { name: `plan-${++this.#plans}`, annotations: { [PLAN_SEQUENCE]: `${this.#plans}` } };
+  startPlan(pullRequest: number, digit: string, basis: object = {}): Promise<Plan> {
+    const metadata = { name: `plan-${++this.#plans}`, annotations: { [PLAN_SEQUENCE]: `${this.#plans}`, ...basis } };
     return this.h.put<Plan>(PLANS, metadata, { source: { name: "apps" }, ref: sha(digit), pullRequest });
   }
 
@@ -119,8 +125,9 @@ for (const type of ["GitHub", "GitLab"] as const) {
     f.host.pipeline = 2;
     await f.finishPlan(1, "a", change("default", "+ä\n".repeat(50_000)));
     await f.expectComment(/\(https:\/\/convoy.example.com\/ui\/plans\/default\/apps\/1\)/);
-    if (type === "GitLab") assert.equal((await f.h.until(() => f.host.statuses[0])).pipeline, 1);
-    await f.expectStatuses("a ci/plan success");
+    const pipelines = type === "GitLab" ? [2, 1] : [2];
+    assert.deepEqual(f.host.statuses.map(({ pipeline }) => pipeline), pipelines);
+    await f.expectStatuses(...pipelines.map(() => "a ci/plan success"));
     await f.finishPlan(1, "a", change("default", "+new base"));
     await f.expectComment(/new base/);
 
@@ -311,4 +318,43 @@ test("GitHub", "the Secret of a GitRepository posts, with a password or as a Git
   await f.notify();
   await f.expectReady(/needs the key "token"/);
   assert.deepEqual(other.requests, []);
+});
+
+test("GitHub", "a success is withdrawn first, and an unchanged result is refreshed last", async (f) => {
+  const { h, host } = f;
+  await f.list({ 1: "a", 3: "c" });
+  await f.finishPlan(1, "a");
+  await f.finishPlan(3, "c");
+  await f.notify();
+  await f.expectComment(/No changes/, 3);
+  await f.expectStatuses("a ci/plan success", "c ci/plan success");
+  await h.stopNotifier();
+  await f.list({ 1: "a", 2: "b", 3: "c" });
+  await f.finishPlan(1, "a", { baseCommit: sha("1") });
+  await f.finishPlan(2, "b");
+  await f.startPlan(3, "c");
+  host.requests.length = 0;
+  h.startNotifier();
+  const listWrites = () => host.requests.flatMap((line) => /^P.*apps\/(\w+\/.)/.exec(line)?.[1] ?? []);
+  await h.until(() => listWrites().length === 4);
+  assert.deepEqual(listWrites(), ["statuses/c", "statuses/b", "issues/2", "statuses/a"]);
+});
+
+test("GitHub", "a success stands during the next Plan only if its inputs are known to be the same", async (f) => {
+  const start = (base: string, inputs: string) =>
+    f.startPlan(1, "a", { [PLAN_BASE]: sha(base), [PLAN_INPUTS]: inputs });
+  const finish = (plan: Plan, base: string) =>
+    finishPlan(f.h.system.client, plan, { headCommit: sha("a"), baseCommit: sha(base) });
+  await f.list({ 1: "a" });
+  await finish(await start("1", "x"), "1");
+  await f.notify();
+  await f.expectStatuses("a ci/plan success");
+  await start("2", "x");
+  await f.expectStatuses();
+  const changed = await start("3", "y");
+  await f.expectStatuses("a ci/plan pending");
+  await finish(changed, "4");
+  await f.expectStatuses("a ci/plan success");
+  await start("5", "y");
+  await f.expectStatuses("a ci/plan pending");
 });

@@ -24,6 +24,7 @@ import { createDeliveryContext, deliver, type Delivery, type DeliveryContext } f
 import { NotificationFailure } from "./failure.ts";
 import { IncompleteSetFinder } from "./incomplete_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
+import { rankPost } from "./pacing.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
 import { isSelected } from "./selection.ts";
 import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.ts";
@@ -126,9 +127,7 @@ export class NotificationReconciler {
           if (posts.length > 0) status.pullRequests = posts;
           else delete status.pullRequests;
           reportPostProblem(status, problem, now);
-          const waits = updates.map((post) => getPostBackoff(post, now));
-          if (!update) pullRequest = updates[waits.indexOf(Math.min(0, ...waits))];
-          if (!update && !pullRequest && waits.length > 0) after = Math.min(...waits);
+          if (!update) ({ pullRequest, after } = selectPost(updates, now));
         } else if (!status.pending) after = this.#collect(notification, status, entry, selected, now);
       }
     } catch (error) {
@@ -218,7 +217,15 @@ export class NotificationReconciler {
   }
 }
 
-/** Returns the ms until a post is due, or less than 0 if it is overdue. New content precedes all retries. */
+/** Returns the most urgent post that is due, or else the ms until the next one is. */
+function selectPost(updates: readonly PostUpdate[], now: number): { pullRequest?: PostUpdate; after?: number } {
+  const posts = updates.map((update) => ({ update, wait: getPostBackoff(update, now), rank: rankPost(update) }));
+  const [first] = posts.filter(({ wait }) => wait <= 0).sort((a, b) => a.rank - b.rank || a.wait - b.wait);
+  if (first) return { pullRequest: first.update };
+  return posts.length > 0 ? { after: Math.min(...posts.map(({ wait }) => wait)) } : {};
+}
+
+/** Returns the ms until a post is due, or less than 0 if it is overdue. New content precedes retries of its rank. */
 function getPostBackoff({ post, last }: PostUpdate, now: number): number {
   if (!last?.retry || last.sha !== post.sha || last.version !== post.version) return -Infinity;
   const wait = Date.parse(last.retry.notBefore) - now;

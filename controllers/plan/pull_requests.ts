@@ -1,30 +1,28 @@
 /** Keeps a current Plan for each open pull request of a GitRepository. @module */
 import {
   API_VERSION,
-  getPullRequestRef,
   getPullRequests,
-  GIT_REPOSITORIES,
   type GitRepository,
-  listSourceUses,
   parseCommit,
   type Plan,
   PLANS,
   PULL_REQUEST_PLAN_PREFIX,
-  type Release,
-  RELEASES,
-  sourceObjectKey,
 } from "../../shared/api/mod.ts";
-import { listPullRequestPlans, PLAN_SEQUENCE, readPlanSequence } from "../../shared/api/plan/mod.ts";
-import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
-import { ignoreReasons, keyOf } from "../../shared/kube/client/mod.ts";
+import {
+  listPullRequestPlans,
+  PLAN_BASE,
+  PLAN_INPUTS,
+  PLAN_SEQUENCE,
+  readPlanSequence,
+} from "../../shared/api/plan/mod.ts";
+import { ignoreReasons } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { sha256, truncateName } from "../../shared/hub/mod.ts";
+import { truncateName } from "../../shared/hub/mod.ts";
+import { digestBaseInputs, digestReaders, listReaders } from "./base_inputs.ts";
 import { deletePlan } from "./reconcile.ts";
 import { readReason } from "./status.ts";
 
-/** Annotation: the commit that the GitRepository had when the Plan was created. The plan may fetch a newer one. */
-const KNOWN_BASE = "convoy.kumodo.io/plan-base";
 /** Annotation: a digest of the Releases that read the repository when the Plan was created. */
 const KNOWN_READERS = "convoy.kumodo.io/plan-readers";
 /** Annotation: how many consecutive Plans before this one had a transient failure. */
@@ -53,6 +51,15 @@ interface Basis {
   readers: string;
 }
 
+interface PlanRequest extends Basis {
+  inputs: string | undefined;
+  number: number;
+  commit: string;
+  retries: number;
+  streak: number;
+  sequence: number;
+}
+
 /** @param plans the Plans that were created for the repository's pull requests */
 export async function reconcilePullRequests(
   ctx: RoleContext,
@@ -63,10 +70,13 @@ export async function reconcilePullRequests(
   const listing = getPullRequests(repository);
   if (repository?.spec.pullRequests && !listing) return { await: "change" };
   const base = parseCommit(repository?.status?.artifact?.revision) ?? "";
-  const basis = { base, readers: listing?.items.length ? digestReaders(ctx, repository!) : "" };
+  const heads = [...listing?.mergeQueue ?? [], ...listing?.items ?? []];
+  const readers = heads.length > 0 ? listReaders(ctx, repository!) : [];
+  const basis = { base, readers: digestReaders(readers) };
+  let inputs: Promise<string | undefined> | undefined;
   const needed = new Set<Plan | undefined>();
   let after = Infinity;
-  for (const { number, commit } of listing?.items ?? []) {
+  for (const { number, commit } of heads) {
     const all = listPullRequestPlans(plans, repository!, number);
     const ofHead = all.filter(({ spec }) => spec.ref === commit);
     const [newest] = ofHead;
@@ -77,23 +87,13 @@ export async function reconcilePullRequests(
     else {
       const retries = newest && isTransient(newest) ? readRetries(newest) + 1 : 0;
       const sequence = all[0] ? readPlanSequence(all[0]) + 1 : 1;
-      await createPlan(ctx, repository!, { ...basis, number, commit, retries, streak, sequence }, signal);
+      inputs ??= digestBaseInputs(ctx, repository!, readers);
+      const request = { ...basis, inputs: await inputs, number, commit, retries, streak, sequence };
+      await createPlan(ctx, repository!, request, signal);
     }
   }
   for (const plan of plans) if (!needed.has(plan)) await deletePlan(ctx, plan, signal);
   return after === Infinity ? { await: "change" } : { after };
-}
-
-/** Environments are omitted, so that a push to one pull request does not renew the Plans of all others. */
-function digestReaders({ informers }: RoleContext, repository: GitRepository): string {
-  const url = normalizeGitUrl(repository.spec.url);
-  const repositories = [...informers.for<GitRepository>(GIT_REPOSITORIES).list()];
-  const keys = new Set(repositories.filter(({ spec }) => normalizeGitUrl(spec.url) === url).map(keyOf));
-  const readers = [...informers.for<Release>(RELEASES).list()].filter((release) =>
-    !getPullRequestRef(release) &&
-    listSourceUses(release).some((use) => use.spec.source.git && keys.has(sourceObjectKey(use)))
-  );
-  return sha256(readers.map(({ metadata }) => `${metadata.uid} ${metadata.generation}`).sort().join()).slice(0, 16);
 }
 
 function isTransient(plan: Plan): boolean {
@@ -109,13 +109,13 @@ function readStreak({ metadata }: Plan): number {
 }
 
 /**
- * The successor of a Plan withdraws its commit status, so it starts immediately. Two exceptions give a pull request a result
+ * The successor of a Plan can withdraw its commit status, so it starts immediately. Two exceptions give a pull request a result
  * under frequent commits: a Plan in progress finishes first, and one in a series of renewals stands for a while.
  */
 function scheduleRenewal(plan: Plan, { base, readers }: Basis, now: number): Renewal {
   const { metadata, status } = plan;
   if (!status?.completionTime) return NEVER;
-  const hasNewBase = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[KNOWN_BASE];
+  const hasNewBase = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[PLAN_BASE];
   const hasMoved = hasNewBase || readers !== metadata.annotations?.[KNOWN_READERS];
   if (!hasMoved && !isTransient(plan)) return NEVER;
   const completed = Date.parse(status.completionTime);
@@ -135,18 +135,19 @@ function scheduleRenewal(plan: Plan, { base, readers }: Basis, now: number): Ren
 async function createPlan(
   ctx: RoleContext,
   repository: GitRepository,
-  request: Basis & { number: number; commit: string; retries: number; streak: number; sequence: number },
+  request: PlanRequest,
   signal: AbortSignal,
 ): Promise<void> {
-  const { number, commit, base, readers, retries, streak, sequence } = request;
+  const { number, commit, base, readers, inputs, retries, streak, sequence } = request;
   const { namespace = "", name } = repository.metadata;
   const metadata = {
     namespace,
     name: truncateName(`${PULL_REQUEST_PLAN_PREFIX}${name}-${number}-${commit.slice(0, 7)}-${sequence}`, 253),
     annotations: {
       [PLAN_SEQUENCE]: `${sequence}`,
-      [KNOWN_BASE]: base,
+      [PLAN_BASE]: base,
       [KNOWN_READERS]: readers,
+      ...(inputs && { [PLAN_INPUTS]: inputs }),
       [RETRIES]: `${retries}`,
       [STREAK]: `${streak}`,
     },

@@ -56,6 +56,8 @@ export interface GitHostOptions {
   /** A request that it denies throws HostDeniedError. */
   hosts?: SessionOptions["hosts"];
   cache?: ResponseCache;
+  /** Runs each write when it is its turn. */
+  pace?: ((write: () => Promise<HttpResponse>) => Promise<HttpResponse>) | undefined;
   clock: Clock;
   signal: AbortSignal;
 }
@@ -92,8 +94,18 @@ export class GitHostClient {
     throw new GitHostError(`The ${this.type} endpoint returned a list of more than ${MAX_PAGES} pages`);
   }
 
+  async listFirstPage<T>(path: string, item: z.ZodType<T>): Promise<T[]> {
+    return (await this.#getPage(`${path}?per_page=${PAGE_SIZE}`, z.array(item))).value;
+  }
+
   /** Returns a response of any status. */
-  async send(method: string, path: string, body?: object, etag?: string): Promise<HttpResponse> {
+  send(method: string, path: string, body?: object): Promise<HttpResponse> {
+    const { pace } = this.options;
+    const send = (): Promise<HttpResponse> => this.#send(method, path, body);
+    return pace && method !== "GET" ? pace(send) : send();
+  }
+
+  async #send(method: string, path: string, body?: object, etag?: string): Promise<HttpResponse> {
     const { type, apiURL, authorization, tls, hosts, clock, signal } = this.options;
     const wait = this.#cache.notBefore - clock.monotonic();
     if (wait > 0) throw new GitHostError(`The rate limit of the ${type} endpoint is exhausted`, 429, wait);
@@ -140,7 +152,7 @@ export class GitHostClient {
   async #getPage<T>(path: string, schema: z.ZodType<T[]>): Promise<Page<T[]>> {
     const { pages } = this.#cache;
     const cached = pages.get(path);
-    const response = await this.send("GET", path, undefined, cached?.etag);
+    const response = await this.#send("GET", path, undefined, cached?.etag);
     if (cached && response.status === 304) return cached as Page<T[]>;
     const value = this.parse(response, schema);
     const next = /<[^<>?]*\?([^<>]*)>\s*;[^,<]*\brel="?next\b/i.exec(response.headers.get("link") ?? "")?.[1];

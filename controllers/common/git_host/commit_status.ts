@@ -1,5 +1,6 @@
 /** Sets the status of a commit. @module */
 import * as z from "zod";
+import type { HttpResponse } from "../../../shared/base/net/mod.ts";
 import type { GitHostClient } from "./client.ts";
 
 const GITHUB_STATES = { Pending: "pending", Success: "success", Failure: "failure", Superseded: "error" };
@@ -17,15 +18,36 @@ export interface CommitStatus {
 
 /** Returns the ID of the GitLab pipeline that has the status. */
 export async function setCommitStatus(client: GitHostClient, status: CommitStatus): Promise<number | undefined> {
-  const { sha, state, context, description, pipeline } = status;
+  const { state, pipeline } = status;
   const isGitLab = client.type === "GitLab";
-  const fields = isGitLab
-    ? { state: GITLAB_STATES[state], name: context, pipeline_id: pipeline }
-    : { state: GITHUB_STATES[state], context };
-  const response = await client.send("POST", `${client.root}/statuses/${sha}`, { ...fields, description });
+  const response = await post(client, status);
   // GitLab refuses to repeat a running status, which happens when the first response was lost.
   if (isGitLab && state === "Pending" && response.text.includes("Cannot transition status")) return pipeline;
   // The pipeline may have been deleted.
   if (pipeline && response.status === 404) return setCommitStatus(client, { ...status, pipeline: undefined });
   return client.parse(response, created).pipeline_id;
+}
+
+/**
+ * Sets the status in the newest pipeline, which decides a merge on GitLab, and returns its ID.
+ * @param status its `pipeline` has a running status, which must end too
+ */
+export async function setNewestStatus(client: GitHostClient, status: CommitStatus): Promise<number | undefined> {
+  const { pipeline: running, state } = status;
+  const newest = await setCommitStatus(client, { ...status, pipeline: undefined }) ?? running;
+  if (running && running !== newest) {
+    const response = await post(client, { ...status, state: state === "Pending" ? "Superseded" : state });
+    if (response.status !== 404) client.parse(response, created);
+  }
+  return newest;
+}
+
+function post(
+  client: GitHostClient,
+  { sha, state, context, description, pipeline }: CommitStatus,
+): Promise<HttpResponse> {
+  const fields = client.type === "GitLab"
+    ? { state: GITLAB_STATES[state], name: context, pipeline_id: pipeline }
+    : { state: GITHUB_STATES[state], context };
+  return client.send("POST", `${client.root}/statuses/${sha}`, { ...fields, description });
 }

@@ -2,7 +2,14 @@
 export { findDefaultAddress } from "./address.ts";
 export { createResponseCache, getRequestedDelay, GitHostClient, GitHostError, type ResponseCache } from "./client.ts";
 export { putComment } from "./comments.ts";
-export { type CommitStatus, setCommitStatus } from "./commit_status.ts";
-export { getCommitTime, getPullRequest, type HostPullRequest, listOpenPullRequests } from "./pull_requests.ts";
+export { type CommitStatus, setCommitStatus, setNewestStatus } from "./commit_status.ts";
+export {
+  getCommitTime,
+  getPullRequest,
+  type HostPullRequest,
+  listMergeQueue,
+  listOpenPullRequests,
+  listRecentPipelines,
+} from "./pull_requests.ts";
 export { GitHubApps } from "./github_app.ts";
 export { withGitHost } from "./sign_in.ts";

@@ -96,3 +96,22 @@ export function getCommitTime(client: GitHostClient, sha: string): Promise<numbe
   if (type === "GitLab") return client.request("GET", `${root}/repository/commits/${sha}?stats=false`, gitLabCommit);
   return client.request("GET", `${root}/git/commits/${sha}?stat=false&files=false&verification=false`, giteaCommit);
 }
+
+/** Lists the commits on which GitHub's merge queue for a branch awaits the required statuses. */
+export async function listMergeQueue(
+  client: GitHostClient,
+  base: string,
+): Promise<{ number: number; commit: string }[]> {
+  const prefix = `heads/gh-readonly-queue/${base}/pr-`;
+  const path = `${client.root}/git/matching-refs/${prefix.split("/").map(encodeURIComponent).join("/")}`;
+  const refs = await client.list(path, {}, z.object({ ref: name, object: z.object({ sha: commit }) }));
+  return refs.flatMap(({ ref, object: { sha } }) => {
+    const match = /^([1-9]\d{0,8})-[^/]+$/.exec(ref.slice(`refs/${prefix}`.length));
+    return match && sha ? [{ number: Number(match[1]), commit: sha }] : [];
+  });
+}
+
+/** Lists the latest pipelines of a GitLab project, newest first. */
+export function listRecentPipelines(client: GitHostClient): Promise<{ id: number; sha: string | null }[]> {
+  return client.listFirstPage(`${client.root}/pipelines`, z.object({ id: number, sha: commit }));
+}

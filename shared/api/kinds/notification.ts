@@ -93,11 +93,11 @@ const retry = z.object({
 
 const post = commit.extend({
   number: int(1).describe("Number of the pull request."),
-  type: z.enum(["Comment", "Plan", "Environment"]).describe(
-    "The comment, or the status of the plan or the environment.",
+  type: z.enum(["Comment", "Plan", "Environment", "Queue"]).describe(
+    "The comment, or the status of the plan, the environment or the plan in a merge queue.",
   ),
   version: z.string().describe("Identifies the reported Plan or state."),
-  digest: z.string().optional().describe("Digest of the status that was sent."),
+  digest: z.string().optional().describe("Digest of the comment or status that was sent."),
   count: int(0).optional().describe("Number of statuses that were sent for the commit."),
   id: int(1).optional().describe("ID of the comment, or of the GitLab pipeline that has the status."),
   retry: retry.extend({ message: z.string().describe("Why the last attempt failed.") }).optional().describe(

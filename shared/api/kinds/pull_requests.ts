@@ -39,6 +39,7 @@ const pullRequest = z.object({
   labels: atomicList(z.string()).describe("Labels of the pull request, sorted."),
   url: z.string().optional().describe("Web page of the pull request."),
   commitTime: time().optional().describe("Time from which maxAge is counted. Unset without maxAge."),
+  pipeline: int(1).optional().describe("ID of the newest GitLab pipeline of the head commit."),
 });
 
 const removedPullRequest = z.object({
@@ -50,6 +51,10 @@ export const pullRequestsStatus = z.object({
   observedGeneration: observedGeneration(),
   target: z.string().describe("The listed repository and branch, as HOST/PATH@BRANCH."),
   items: atomicList(pullRequest).describe("The open pull requests, by ascending number."),
+  mergeQueue: atomicList(z.object({
+    number: number(),
+    commit: z.string().describe("Hash of the commit that the queue would merge."),
+  })).optional().describe("The entries of GitHub's merge queue. Each gets a Plan, but no environment."),
   removed: atomicList(removedPullRequest).optional().describe(
     "Pull requests that are no longer listed but still have a Release.",
   ),

@@ -5,6 +5,17 @@ import type { Plan } from "../kinds/plan.ts";
 /** Annotation that numbers the Plans of one pull request, starting at 1. */
 export const PLAN_SEQUENCE = "convoy.kumodo.io/plan-sequence";
 
+/** Annotation: the commit that the GitRepository had when the Plan was created. The plan may fetch a newer one. */
+export const PLAN_BASE = "convoy.kumodo.io/plan-base";
+/** Annotation: a digest of the repository's Releases and of the files that they read from that commit. */
+export const PLAN_INPUTS = "convoy.kumodo.io/plan-inputs";
+
+/** Returns a value that two Plans share only if their base commits give the same Releases the same files. */
+export function readPlanInputs({ metadata: { annotations }, status }: Plan): string | undefined {
+  const hasOtherBase = status?.result && status.baseCommit !== annotations?.[PLAN_BASE];
+  return hasOtherBase ? undefined : annotations?.[PLAN_INPUTS];
+}
+
 export function readPlanSequence({ metadata }: Plan): number {
   return Number(metadata.annotations?.[PLAN_SEQUENCE]) || 0;
 }

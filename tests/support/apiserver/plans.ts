@@ -13,7 +13,14 @@ export function buildPlan(name: string, spec: Partial<Plan["spec"]> = {}, namesp
 export async function finishPlan(client: KubeClient, plan: Plan, parts: Partial<PlanReport> = {}): Promise<void> {
   const report = { examined: 1, releases: [], diffs: [], notChecked: [], ...parts };
   const reportRef = await putPlanReport(client, plan, report, SYSTEM_NAMESPACE);
-  const body = { status: { result: readPlanResult(report), verdict: readPlanVerdict(report), reportRef } };
+  const body = {
+    status: {
+      result: readPlanResult(report),
+      verdict: readPlanVerdict(report),
+      baseCommit: report.baseCommit,
+      reportRef,
+    },
+  };
   const { namespace = "", name } = plan.metadata;
   await client.patch(PLANS, { namespace, name }, { type: "merge", body }, { subresource: "status" });
 }

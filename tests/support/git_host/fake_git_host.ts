@@ -41,6 +41,10 @@ export class FakeGitHost {
   quota = { remaining: 1e6, resetAt: 0 };
   /** GitLab's newest pipeline, which receives a status that names none. */
   pipeline = 1;
+  /** GitLab's list of pipelines, newest first. */
+  readonly pipelines: { id: number; sha: string }[] = [];
+  /** The commits of GitHub's branches, by name. */
+  readonly branches = new Map<string, string>();
   /** Replaces or changes responses. */
   intercept: ((request: Request, respond: () => Promise<Response>) => Response | Promise<Response>) | undefined;
   #server: Deno.HttpServer<Deno.NetAddr> | undefined;
@@ -131,6 +135,12 @@ export class FakeGitHost {
     const id = path.split("/").findLast((part) => /^[0-9a-f]+$/.test(part)) ?? "";
     const pull = this.pulls.get(Number(id));
     const notFound = fail(404, "Not Found");
+    const prefix = /^git\/matching-refs\/heads\/(.*)/.exec(decodeURIComponent(path))?.[1];
+    if (prefix && this.type === "GitHub") {
+      const matches = [...this.branches].filter(([name]) => name.startsWith(prefix));
+      return Response.json(matches.map(([name, sha]) => ({ ref: `refs/heads/${name}`, object: { sha } })));
+    }
+    if (path === "pipelines" && this.type === "GitLab") return this.#paginate(url, this.pipelines);
     switch (`${method} ${path.replace(/\/[0-9a-f]+(?=\/|$)/g, "/ID")}`) {
       case pick("GET pulls", "GET merge_requests"): {
         const base = url.searchParams.get(pick("base", "target_branch"));

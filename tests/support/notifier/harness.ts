@@ -112,6 +112,8 @@ export class NotifierHarness {
     await this.put(NOTIFICATIONS, { name }, { type: "Webhook", secretRef: { name }, ...spec });
     return await eventually(async () => {
       const notification = await this.read(name);
+      // A write for the previous spec may be waiting for its turn.
+      if (notification.spec.commitStatus) await this.clock.advance(1_000);
       const { metadata, status } = notification;
       return status?.conditions?.[0]?.observedGeneration === metadata.generation ? notification : undefined;
     });

@@ -149,13 +149,14 @@ export class PullRequestLister {
           spec: repository.spec.pullRequests!,
           branch,
           previous: previous?.items ?? [],
+          previousQueue: previous?.mergeQueue,
           removed: isCurrent(previous, repository) ? previous?.removed ?? [] : [],
           deployed: new Set(deployed.map(({ number }) => number)),
           commitTimes: poll.commitTimes,
           now: this.ctx.clock.now(),
         }),
     );
-    const { unread: _, ...listing } = result;
+    const { unread: _unread, mergeError: _mergeError, ...listing } = result;
     if (Buffer.byteLength(JSON.stringify(listing)) > MAX_LISTING_BYTES) {
       const size = `${MAX_LISTING_BYTES / 1024} KiB`;
       throw new SourceFailure(
@@ -212,13 +213,14 @@ export function findFollowedRef(repository: GitRepository): string | undefined {
 }
 
 /** Describes the result of a listing for the PullRequestsListed condition. */
-function describeListing({ items, skipped, unread }: Listing, branch: string): ListingCondition {
+function describeListing({ items, skipped, unread, mergeError }: Listing, branch: string): ListingCondition {
   if (unread) {
     const subject = `Cannot read pull request ${unread.number}`;
     if (unread.error.status !== 404) return describeHostError(subject, unread.error);
     const message = `${subject}: it was not found. If it was deleted, delete its Releases`;
     return { status: "True", reason: "PullRequestMissing", message };
   }
+  if (mergeError) return describeHostError("Cannot read the merge queue or the pipelines", mergeError);
   const message = `Listed ${formatCount(items.length, "pull request")} into ${branch}`;
   if (!skipped) return { status: "True", reason: "Succeeded", message };
   const fix = "increase spec.pullRequests.limit, or set its labels or maxAge";

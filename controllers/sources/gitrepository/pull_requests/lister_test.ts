@@ -97,7 +97,7 @@ for (const type of ["GitHub", "GitLab"] as const) {
     assert.equal(await f.poll(), "Succeeded 1 2 3 4");
     assert.doesNotMatch(JSON.stringify(f.repository.status), /title/);
     assert.equal(await f.poll(), "Succeeded 1 2 3 4");
-    assert.deepEqual(f.host.requests.map((request) => request.slice(-3)), ["304", "304", "304"]);
+    assert.deepEqual(f.host.requests.map((request) => request.slice(-3)), ["304", "304", "304", "304"]);
     assert.equal(f.writes, 2);
   });
 
@@ -131,8 +131,9 @@ for (const type of ["GitHub", "GitLab"] as const) {
 
   Deno.test(`${type}: no request is sent until a rate limit has ended`, async () => {
     await using f = new Fixture(type);
-    for (const remaining of [0, 1]) {
-      f.host.set(remaining + 1);
+    for (const remaining of [0, 2]) {
+      f.host.set(remaining ? 2 : 1);
+      f.host.branches.set("gh-readonly-queue/main/pr-1-a", `${remaining}`.repeat(40));
       f.host.quota = { remaining, resetAt: f.clock.now() + 600_000 };
       assert.equal(await f.poll(), remaining ? "Succeeded 1 2" : "RateLimited unknown");
       await f.clock.advance(599_000);
@@ -176,6 +177,21 @@ Deno.test("a recreated repository reads the pull requests of its Releases, and a
   f.configure({}, { ref: { commit: "a".repeat(40) } });
   assert.equal(await f.poll(), "None unknown");
   assert.deepEqual(f.host.requests, []);
+});
+
+Deno.test("an unreadable merge queue keeps its entries, and delays no pull request", async () => {
+  await using f = new Fixture("GitHub");
+  const commit = "b".repeat(40);
+  f.host.set(1);
+  f.host.branches.set(`gh-readonly-queue/main/pr-1-${commit}`, commit);
+  await f.poll();
+  let status = 502;
+  f.host.intercept = (request, respond) => isList(request) ? respond() : new Response("", { status });
+  f.host.set(2);
+  assert.equal(await f.poll(), "FetchFailed 1 2");
+  assert.deepEqual(getPullRequests(f.repository)!.mergeQueue, [{ number: 1, commit }]);
+  status = 403;
+  assert.equal(await f.poll(), "Succeeded 1 2");
 });
 
 Deno.test("the limit skips new pull requests and evicts none", async () => {

@@ -16,7 +16,9 @@ import {
   type GitHostClient,
   GitHostError,
   type HostPullRequest,
+  listMergeQueue,
   listOpenPullRequests,
+  listRecentPipelines,
 } from "../../../common/git_host/mod.ts";
 
 /** A commit date that is further in the future is ignored, because it would disable `maxAge`. */
@@ -28,6 +30,7 @@ interface ListingInputs {
   branch: string;
   /** The entries of the last listing of this repository and branch. */
   previous: readonly PullRequest[];
+  previousQueue: PullRequestsStatus["mergeQueue"];
   /** The removals that were confirmed for the current spec. */
   removed: readonly RemovedPullRequest[];
   /** The numbers of the pull requests that have a Release. */
@@ -36,7 +39,9 @@ interface ListingInputs {
   now: number;
 }
 
-export interface Listing extends Pick<PullRequestsStatus, "items" | "removed" | "skipped"> {
+export interface Listing extends Pick<PullRequestsStatus, "items" | "mergeQueue" | "removed" | "skipped"> {
+  /** Why the merge queue or the pipelines could not be read. The last known ones stay. */
+  mergeError?: GitHostError;
   /** One of the pull requests that could not be read. */
   unread: { number: number; error: GitHostError } | undefined;
 }
@@ -83,12 +88,37 @@ export async function listPullRequests(inputs: ListingInputs): Promise<Listing> 
     } else if (result && deployed.has(number)) removed.push({ number, reason: result });
   }
   items.push(...added.splice(0, Math.max(spec.limit - items.length, 0)));
+  items.sort((a, b) => a.number - b.number);
   return {
-    items: items.sort((a, b) => a.number - b.number),
+    items,
+    ...(open.size > 0 && await readMergeTargets(inputs, items)),
     ...(removed.length > 0 && { removed: removed.reverse() }),
     ...(added.length > 0 && { skipped: added.length }),
     unread,
   };
+}
+
+/** Finds where else a host looks for a required status: in GitHub's merge queue, or in GitLab's newest pipeline. */
+async function readMergeTargets(
+  { client, branch, previousQueue }: ListingInputs,
+  items: readonly PullRequest[],
+): Promise<Partial<Listing>> {
+  try {
+    if (client.type === "Gitea") return {};
+    if (client.type === "GitHub") {
+      const mergeQueue = (await listMergeQueue(client, branch)).slice(0, MAX_PULL_REQUESTS);
+      return mergeQueue.length > 0 ? { mergeQueue } : {};
+    }
+    const newest = new Map((await listRecentPipelines(client)).toReversed().map(({ sha, id }) => [sha, id]));
+    return {
+      items: items.map((item) => newest.has(item.commit) ? { ...item, pipeline: newest.get(item.commit) } : item),
+    };
+  } catch (error) {
+    if (!(error instanceof GitHostError)) throw error;
+    // The project has turned pipelines off, or the token may read only pull requests.
+    if ([403, 404].includes(error.status) && error.retryAfterMs === 0) return {};
+    return { mergeError: error, ...(previousQueue && { mergeQueue: previousQueue }) };
+  }
 }
 
 async function assess(inputs: ListingInputs, pull: HostPullRequest, old: PullRequest | undefined): Promise<Assessment> {
@@ -98,7 +128,15 @@ async function assess(inputs: ListingInputs, pull: HostPullRequest, old: PullReq
   if (pull.base !== inputs.branch) return "Retargeted";
   if (!hasAllLabels(pull, spec.labels)) return "Unlabeled";
   if (!head) return undefined;
-  const entry = { number, commit: head.commit, branch: head.branch, labels, ...(url && { url }) };
+  const pipeline = old?.commit === head.commit ? old.pipeline : undefined;
+  const entry = {
+    number,
+    commit: head.commit,
+    branch: head.branch,
+    labels,
+    ...(url && { url }),
+    ...(pipeline && { pipeline }),
+  };
   if (!spec.maxAge) return entry;
   const commitTime = old?.commit === head.commit && old.commitTime || await readCommitTime(inputs, pull, head.commit);
   return now >= Date.parse(commitTime) + durationMs(spec.maxAge) ? "Expired" : { ...entry, commitTime };

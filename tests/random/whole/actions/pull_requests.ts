@@ -12,6 +12,9 @@ import { announce } from "./changes.ts";
 /** The time after which an `aged` commit expires. */
 const REMAINING_MS = 25_000;
 
+/** Each head of this pull request also enters the merge queue. */
+const QUEUED = 2;
+
 type HostFault = NonNullable<FakeGitHost["intercept"]>;
 
 /** The list has no further page, and reads of single pull requests still work. */
@@ -76,6 +79,10 @@ async function push(pull: PullRequestModel, words: readonly string[], world: Wor
   const age = words.includes("aged") ? MAX_AGE_MS - REMAINING_MS : 0;
   pull.heads.push({ commit, token, defect, committedAt: Math.floor(clock.now() / 1000) * 1000 - age });
   pull.changedAt = world.now;
+  if (pull.number !== QUEUED) return;
+  const branch = `gh-readonly-queue/main/pr-${QUEUED}-0`;
+  pull.head!.queued = await sources.commitToBranch(branch, { ...files, "queued.txt": token });
+  world.gitHost!.server.branches.set(branch, pull.head!.queued);
 }
 
 export const PULL_REQUESTS: Record<string, Action> = {

@@ -83,8 +83,10 @@ export class EnvironmentChecker {
   }
 
   #checkStatus({ sha, context, state, description }: FakeStatus): void {
-    const pull = this.host.pulls.find(({ heads }) => heads.some(({ commit }) => commit === sha));
-    const head = pull?.heads.find(({ commit }) => commit === sha);
+    const pull = this.host.pulls.find(({ heads }) =>
+      heads.some(({ commit, queued }) => [commit, queued].includes(sha))
+    );
+    const head = pull?.heads.find(({ commit, queued }) => [commit, queued].includes(sha));
     if (!pull || !head) return;
     const text = `${context} is ${state} for ${head.token}: ${description}`;
     this.world.hooks.trace?.(`status: ${text}`);
@@ -106,15 +108,15 @@ function findProblem(world: World, pull: PullRequestModel): string | undefined {
     return world.readRelease(pull) ? "its Release exists" : pull.hasNamespace ? "its namespace exists" : undefined;
   }
   const { statuses, comments } = world.gitHost!.server;
-  const checkState = (type: string, expected: string): string | undefined => {
-    const last = statuses.findLast(({ sha, context }) => sha === head.commit && context.endsWith(`/${type}`));
+  const checkState = (type: string, expected: string, commit = head.commit): string | undefined => {
+    const last = statuses.findLast(({ sha, context }) => sha === commit && context.endsWith(`/${type}`));
     return last?.state === expected ? undefined : `its ${type} status is ${last?.state}: ${last?.description}`;
   };
   if (head.defect === "syntax") return checkState("plan", "failure") ?? checkState("preview", "failure");
   if (["config", "web"].some((suffix) => objects.get(suffix)?.head !== head)) return "it does not run its head commit";
   const comment = comments.find(({ number }) => number === pull.number)?.body;
   if (!comment?.includes(`own: ${head.token}\n`)) return `its comment lacks the diff of ${head.token}: ${comment}`;
-  const plan = checkState("plan", "success");
+  const plan = checkState("plan", "success") ?? checkState("plan", "success", head.queued);
   return plan ? `${plan}\n${comment}` : checkState("preview", head.defect ? "failure" : "success");
 }
 

@@ -12,6 +12,8 @@ const FORK = 4;
 
 export interface Head {
   commit: string;
+  /** Its commit in the merge queue. */
+  queued?: string;
   token: string;
   defect: Defect | undefined;
   /** The time on Convoy's wall clock. */
