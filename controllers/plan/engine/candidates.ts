@@ -1,15 +1,21 @@
 /** Fetches the files of a Release on both sides of the change, and decides whether it has to be rendered. @module */
-import { parseCommit, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { getValuesUse, parseCommit, type Release, RELEASES, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { followsSource, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { PlanSide } from "../../sources/plan/mod.ts";
 import type { PlannedFleet, ReleaseChange, ReleaseSide } from "../predict/types.ts";
+import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { readsChangedRepository } from "./inputs.ts";
 import { getRelease, type PlanContext, type Subject } from "./types.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { toSnapshot } from "../../../shared/release/peers/stored_peers.ts";
 import { addIndexes } from "../../../shared/release/common/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { digestSourcePath } from "../../../shared/release/render/source.ts";
+import { listProvided } from "../predict/missing_objects.ts";
+import { unlessRejected } from "../../../shared/base/errors/mod.ts";
+import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 
 export interface Candidate {
   subject: Subject;
@@ -40,16 +46,35 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
   const before = await load("base");
   const after = await load("merged");
   const isAffected = !before || !after || subject.consequence !== undefined ||
-    await ctx.predictor.hasChangedInputs(before, after);
+    (await ctx.predictor.hasChangedInputs(before, after) ?? await mayEditSource(ctx, subject));
   const { revision, valuesRevision } = live?.status?.source ?? {};
   const hasBase = [revision, valuesRevision].map(parseCommit).includes(ctx.change.baseCommit);
   return {
     ...candidate,
     // A Release that the base commit has yet to create is still an installation.
-    change: { before: isAffected && !live ? undefined : before, after },
+    change: isAffected && !live ? { pending: before, after } : { before, after },
     isAffected,
     isBehind: !live || (readsChangedRepository(ctx.change, live) && !hasBase),
   };
+}
+
+/** Decides for a Release whose source cannot be loaded, so that its failure does not concern every change. */
+async function mayEditSource({ change, artifacts }: PlanContext, subject: Subject): Promise<boolean> {
+  const release = getRelease(subject);
+  const { git } = release.spec.source;
+  const values = getValuesUse(release);
+  if (subject.edits.some(({ kind, base, merged }) => kind === "GitRepository" || !equalJson(base, merged))) return true;
+  if (!readsChangedRepository(change, release)) return false;
+  if (values || change.dependents.has(sourceKey(release))) return true;
+  const repository = change.repositories.get(sourceObjectKey(release))!;
+  if ("notFetched" in repository) return true;
+  const digest = (side: PlanSide): Promise<string | undefined> =>
+    unlessRejected(
+      ArtifactError,
+      digestSourcePath(artifacts, { artifact: repository[side], path: git!.path }, release),
+    );
+  const base = await digest("base");
+  return base === undefined || base !== await digest("merged");
 }
 
 /** A reader of this Release may have no access to the namespace of the Release that holds it. */
@@ -77,7 +102,11 @@ function collectObjects({ edits }: Subject, side: PlanSide, location: string): M
 }
 
 /** Lays the affected Releases over the live ones. Each keeps its generation, so that its status still counts. */
-export function planFleet({ clock }: PlanContext, view: PlanSides, affected: readonly Candidate[]): PlannedFleet {
+export function planFleet(
+  { clock }: PlanContext,
+  view: PlanSides,
+  affected: readonly Candidate[],
+): Omit<PlannedFleet, "listAwaited"> {
   const live = view.objects<Release>("live", "Release");
   const planned = affected.map(({ subject }): Release => {
     const release = getRelease(subject);
@@ -90,4 +119,23 @@ export function planFleet({ clock }: PlanContext, view: PlanSides, affected: rea
     affected[i]!.holds.length > 0 || release.status?.freeze || !followsSource(readReleaseState(release))
   );
   return { releases, held: new Set(held.map(keyOf)) };
+}
+
+/** The Releases of a cluster are rendered only once a dry run has missed an object there. */
+export function createAwaitedLister(
+  { predictor, signal }: PlanContext,
+  view: PlanSides,
+  waiting: readonly Candidate[],
+): PlannedFleet["listAwaited"] {
+  const byLocation = Map.groupBy(waiting, ({ subject }) => view.locate(getRelease(subject)));
+  const found = new Map<string, Promise<string[]>>();
+  async function list(location: string): Promise<string[]> {
+    const ids: string[] = [];
+    for (const { subject, change } of byLocation.get(location) ?? []) {
+      const { before = [] } = await predictor.render({ before: change?.before }, signal);
+      ids.push(...listProvided(getRelease(subject), before));
+    }
+    return ids;
+  }
+  return (release) => found.getOrInsertComputed(view.locate(release), list);
 }

@@ -48,8 +48,9 @@ export class EditFinder {
     if (checkHubObjects(rendered.after ?? [], release, grant !== undefined)) {
       return {
         edits: [],
+        // The parent's prediction reports the rejection.
         notChecked: [{
-          cause: "Failure",
+          cause: "Limitation",
           message: "Its children are not planned, because spec.hub does not allow them",
         }],
       };

@@ -65,8 +65,12 @@ export function findChangedAccess(view: PlanSides, release: Release): Gap | unde
   const live = readGrantedAccess(view, "live", release);
   const merged = readGrantedAccess(view, "merged", release);
   if (equalJson(live, merged)) return undefined;
+  const isDeniedAtBase = readGrantedAccess(view, "base", release).denied === merged.denied;
   return merged.denied
-    ? { cause: "Failure", message: `After the change, the Release cannot be updated: ${merged.denied}` }
+    ? {
+      cause: isDeniedAtBase ? "Limitation" : "Failure",
+      message: `After the change, the Release cannot be updated: ${merged.denied}`,
+    }
     : {
       cause: "Limitation",
       message:

@@ -9,7 +9,7 @@ import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
 import type { ClusterEdits, PlannedFleet, PlannedPeer, RenderedChange } from "../predict/types.ts";
 import type { MayDiff } from "./access.ts";
-import { type Candidate, loadCandidate, planFleet } from "./candidates.ts";
+import { type Candidate, createAwaitedLister, loadCandidate, planFleet } from "./candidates.ts";
 import { EditFinder, type FoundEdits } from "./edits.ts";
 import { reportFailure } from "./failures.ts";
 import { editId, type PlanSides } from "./plan_sides.ts";
@@ -120,9 +120,9 @@ export class Planner {
     }
     for (const [key, problem] of unresolved) {
       if (await this.mayDiff("releasesets", key)) report.addSetProblem(key, problem);
-      else report.addProblem("Failure", FORBIDDEN);
+      else report.addProblem("Unavailable", FORBIDDEN);
     }
-    const affected = await this.#selectAffected(subjects);
+    const { affected, waiting } = await this.#selectAffected(subjects);
     if (affected.length > limits.releases) {
       const size = `The change affects ${affected.length} Releases, and a plan covers at most ${limits.releases}`;
       throw new PlanLimitError(`${size}. Split the change`);
@@ -135,7 +135,10 @@ export class Planner {
     this.#reportMissingChildren(affected);
     const referenced = listReferenced(view, subjects);
     const renderable = affected.filter(({ change }) => change);
-    this.#fleet = planFleet(this.ctx, view, renderable);
+    this.#fleet = {
+      ...planFleet(this.ctx, view, renderable),
+      listAwaited: createAwaitedLister(this.ctx, view, waiting),
+    };
     const clusters = [...Map.groupBy(renderable, ({ subject }) => view.locate(getRelease(subject))).values()];
     const limit = Math.min(MAX_PER_CLUSTER, Math.ceil(CONCURRENCY / clusters.length));
     const edits: Edit[] = [];
@@ -149,8 +152,8 @@ export class Planner {
     });
     const installs = affected.filter(({ subject, exists }) => !exists && subject.merged).map(({ subject }) => subject);
     const findParent = (key: string): Subject | undefined => this.#parents.get(key)?.subject;
-    for (const { subject, message } of findQuotaRisks(this.ctx.options.namespaceLimits, view, installs, findParent)) {
-      report.addGap(subject, { cause: "Failure", message });
+    for (const { subject, ...gap } of findQuotaRisks(this.ctx.options.namespaceLimits, view, installs, findParent)) {
+      report.addGap(subject, gap);
     }
     const planned = new Set(renderable.map(({ subject }) => subject.key));
     this.#readers = selectReaders(view, subjects, planned, located);
@@ -184,10 +187,12 @@ export class Planner {
       read = { message: reportFailure(this.ctx, error), cause: "Unavailable" };
     }
     if (read && await mayDiff()) report.addGap(subject, read);
-    else if (read) report.addProblem("Failure", FORBIDDEN);
+    else if (read) report.addProblem("Unavailable", FORBIDDEN);
   }
 
-  async #selectAffected(subjects: readonly Subject[]): Promise<Candidate[]> {
+  /** `waiting` are the unaffected Releases that may not have deployed the base yet. */
+  async #selectAffected(subjects: readonly Subject[]): Promise<Record<"affected" | "waiting", Candidate[]>> {
+    const waiting: Candidate[] = [];
     const affected: Candidate[] = [];
     this.report.examined = 0;
     await this.#forEach(subjects, CONCURRENCY, async (subject) => {
@@ -195,9 +200,10 @@ export class Planner {
       if (await this.mayDiff("releases", subject.key)) {
         if (candidate.exists) this.report.examined++;
         if (candidate.isAffected) affected.push(candidate);
-      } else if (candidate.isAffected) this.report.addProblem("Failure", FORBIDDEN);
+        else if (candidate.isBehind || candidate.holds.length > 0) waiting.push(candidate);
+      } else if (candidate.isAffected) this.report.addProblem("Unavailable", FORBIDDEN);
     });
-    return affected.sort((a, b) => a.subject.key < b.subject.key ? -1 : 1);
+    return { affected: affected.sort((a, b) => a.subject.key < b.subject.key ? -1 : 1), waiting };
   }
 
   /** Renders all Releases of a cluster before it predicts one, because they can hand objects over to each other. */

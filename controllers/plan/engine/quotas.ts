@@ -4,10 +4,10 @@ import { formatCount } from "../../../shared/base/format/mod.ts";
 import { type NamespaceLimits, QUOTAS } from "../../../shared/role/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import type { Subject } from "./types.ts";
+import type { Gap } from "../../../shared/api/plan/mod.ts";
 
-interface QuotaRisk {
+interface QuotaRisk extends Gap {
   subject: Subject;
-  message: string;
 }
 
 /**
@@ -25,12 +25,12 @@ export function findQuotaRisks(
   const risks: QuotaRisk[] = [];
   for (const { name, noun, resources } of QUOTAS) {
     const kinds = resources.map(({ kind }) => kind!);
-    const added: { key: string; subject: Subject | undefined }[] = name === "maxReleases"
+    const added: { key: string; subject: Subject | undefined; base: unknown }[] = name === "maxReleases"
       ? installs.filter(({ consequence }) => consequence?.type !== "Reject")
-        .map((subject) => ({ key: subject.key, subject }))
+        .map((subject) => ({ key: subject.key, subject, base: subject.base }))
       : kinds.flatMap((kind) => view.listEdits(kind))
         .filter(({ kind, key, merged }) => merged && !view.objects("live", kind).has(key))
-        .map(({ key, owner }) => ({ key, subject: findParent(owner) }));
+        .map(({ key, owner, base }) => ({ key, base, subject: findParent(owner) }));
     const existing = Map.groupBy(
       kinds.flatMap((kind) => [...view.objects("live", kind).values()])
         .filter(({ kind, metadata }) =>
@@ -45,7 +45,8 @@ export function findQuotaRisks(
         `The change adds ${formatCount(objects.length, noun)} to namespace ${namespace}, which has room ` +
         `for ${Math.max(0, room)}, so the quota may reject any of them. Delete unused ones first, or ask an ` +
         `administrator to raise ${name} in --namespace-limits`;
-      for (const { subject } of objects) if (subject) risks.push({ subject, message });
+      const cause = objects.every(({ base }) => base) ? "Limitation" : "Failure";
+      for (const { subject } of objects) if (subject) risks.push({ subject, cause, message });
     }
   }
   return risks;

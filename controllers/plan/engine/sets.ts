@@ -8,7 +8,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
-import { canonicalJson } from "../../../shared/base/json/mod.ts";
+import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { NotFetched, PlanSide } from "../../sources/plan/mod.ts";
@@ -66,7 +66,11 @@ export async function expandSet(
   const baseSet = view.objects<ReleaseSet>("base", "ReleaseSet").get(keyOf(set));
   const base = baseSet && await previewSide(ctx, view, "base", baseSet, releases);
   const merged = await previewSide(ctx, view, "merged", set, releases);
-  if ("notFetched" in merged) return isTouched || (base && "set" in base) ? merged : [];
+  if ("notFetched" in merged) {
+    if (!isTouched && !(base && "set" in base)) return [];
+    if (merged.cause !== "Failure" || !equalJson(base, merged)) return merged;
+    return { cause: "Limitation", notFetched: `It fails with and without the change: ${merged.notFetched}` };
+  }
   const change = { base: base && "set" in base ? base : undefined, merged, edits };
   const subjects = releases.flatMap((release) => describeUnmatched(view, change, release) ?? []);
   await forEachLimit([...merged.members], async ([name, member]) => {
@@ -201,7 +205,9 @@ async function describeMember(
     const holds = [...member.holds, ...itemHolds];
     return { ...subject, base: base ?? live, merged, holds, edits: listEdits(view, change, merged) };
   } catch (error) {
-    if (isRejection(error)) return reject(error.message);
-    throw error;
+    if (!isRejection(error)) throw error;
+    if (isEdited) return reject(error.message);
+    const message = `Its ReleaseSet cannot write it, with or without the change: ${error.message}`;
+    return { ...subject, base: estimate, obstacle: { cause: "Limitation", message } };
   }
 }

@@ -13,6 +13,10 @@ const TWO_WRITERS: Gap = {
   cause: "Failure",
   message: "A ReleaseSet and a parent Release both change it, so the result depends on their order. Remove it from one",
 };
+const LEAVES_PARENT: Gap = {
+  cause: "Limitation",
+  message: "Its parent removes it, and may delete it before the ReleaseSet of another parent adopts it",
+};
 const BEING_DELETED: Gap = { cause: "Unavailable", message: "It is being deleted. Plan again once that has finished" };
 
 export interface Selection {
@@ -49,10 +53,10 @@ export class SubjectSelector {
       if ("notFetched" in members) unresolved.set(key, members);
       else {
         for (const member of members) {
-          subjects.set(
-            member.key,
-            view.findEdit("Release", member.key) ? { ...member, obstacle: TWO_WRITERS } : member,
-          );
+          // A parent that keeps a removed child leaves it to the set.
+          const written = view.findEdit("Release", member.key)?.merged;
+          const obstacle = written ? TWO_WRITERS : LEAVES_PARENT;
+          subjects.set(member.key, written === undefined ? member : { ...member, obstacle });
         }
       }
     }

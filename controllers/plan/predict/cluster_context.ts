@@ -14,6 +14,8 @@ export interface ClusterContext extends PlanContext, Uses<"release" | "target" |
 }
 
 export interface Rollout {
+  /** The objects of the base, if the Release applies them with the same settings. */
+  baseline: BaseRender | undefined;
   /** The Release at the base, if it exists. */
   before: Release | undefined;
   base: BaseRender | undefined;

@@ -1,5 +1,6 @@
 /** Sends dry runs for the objects that a rollout creates outside of its inventory, such as hooks. @module */
 import {
+  allowsUnknownFields,
   checkOwnership,
   desiredObject,
   formatOwner,
@@ -36,16 +37,19 @@ export async function previewCreation(
     if (!resource) {
       return { cause: "Unserved", error: `kind ${key.kind} in ${manifest.apiVersion} is not served by the cluster` };
     }
-    const options = { ...impersonation(release), signal, dryRun: true, fieldValidation: "Strict" } as const;
+    const warnings: string[] = [];
+    const onWarning = (text: string): void => void warnings.push(text);
+    const fieldValidation = allowsUnknownFields(manifest) ? "Warn" : "Strict";
+    const options = { ...impersonation(release), signal, dryRun: true, fieldValidation, onWarning } as const;
+    const desired = desiredObject(manifest, release, resource);
     try {
-      await target.client.create(resource, desiredObject(manifest, release, resource), options);
-      return {};
+      return { desired: await target.client.create(resource, desired, options), warnings };
     } catch (error) {
       // The server checks the name last, after validation and admission.
       if (!hasReason(error, "AlreadyExists")) throw error;
     }
     const live = await getLive(target, resource, key, signal);
     const owner = live && checkOwnership(live, release) === "other" && formatOwner(live);
-    return owner ? { cause: "Conflict", owner, error: `it belongs to Release ${owner}` } : {};
+    return owner ? { cause: "Conflict", owner, error: `it belongs to Release ${owner}` } : { desired, warnings };
   });
 }

@@ -55,6 +55,8 @@ export async function reportNewRules(
   let policies = planned;
   for (const [key, operation] of requests.filter(([{ group }]) => !goesToHub(release, group))) {
     const request = { ...key, operation, plural: (await findResource(target, key))?.plural ?? "" };
+    const pod: Request = { ...key, group: "", kind: "Pod", plural: "pods", operation: "CREATE" };
+    const caused = POD_KINDS.test(key.kind) && operation !== "DELETE" ? [request, pod] : [request];
     for (const edit of edits) {
       const { apiVersion, kind, metadata: { name, namespace } } = (edit.to ?? edit.from)!;
       const isSelf = kind === key.kind && name === key.name &&
@@ -65,7 +67,7 @@ export async function reportNewRules(
         if (typeof live !== "string") policies = [...planned, ...live];
       }
       const isRbac = /^(Cluster)?Role(Binding)?$/.test(kind);
-      if (mayRestrict(edit, request, policies) || (isRbac && await mayRevoke(ctx, edit, request))) {
+      if (caused.some((one) => mayRestrict(edit, one, policies)) || (isRbac && await mayRevoke(ctx, edit, request))) {
         findings.addGap("Limitation", key, `the dry run succeeds, but the change also affects ${kind} ${name}`);
         break;
       }
@@ -75,6 +77,16 @@ export async function reportNewRules(
       }
     }
   }
+}
+
+/** Returns the edited objects. A new version label, which a chart puts on all of its objects, resolves no rejection. */
+export function listEffectiveEdits(edits: readonly Edit[]): Unstructured[] {
+  const strip = (
+    { metadata: { labels, ...metadata }, ...object }: Unstructured,
+  ): unknown => [object, metadata, Object.entries(labels ?? {}).filter(([key]) => !DESCRIPTIVE_LABEL.test(key))];
+  return edits.filter(({ from, to }) => !from || !to || !equalJson(strip(from), strip(to))).map(({ from, to }) =>
+    (to ?? from)!
+  );
 }
 
 /** Returns how an edit of a policy's parameter may resolve the policy's rejection of the object, if one may. */

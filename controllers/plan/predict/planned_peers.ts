@@ -52,10 +52,6 @@ export class PlannedPeers {
     return listPeerChanges(this.#others);
   }
 
-  listEdits(): Objects {
-    return this.listChanges().map(({ from, to }) => (to ?? from)!);
-  }
-
   listObjects(): Objects {
     return this.#listActive().flatMap(({ objects = [] }) => objects);
   }
@@ -70,10 +66,9 @@ export class PlannedPeers {
     };
   }
 
-  /** Whether `spec.createNamespace` of this Release or of another one creates the namespace. */
-  createsNamespace(name: string): boolean {
-    return [this.release, ...this.#listActive().map(({ release }) => release)]
-      .some(({ spec }) => spec.createNamespace && spec.render.targetNamespace === name);
+  /** Returns this Release with its objects, and the others that deploy after the merge. */
+  listWith(objects: Objects): PlannedPeer[] {
+    return [{ release: this.release, objects }, ...this.#listActive()];
   }
 
   findNamespaceUser(name: string): Release | undefined {

@@ -3,7 +3,7 @@
  * the cluster and the merge, so they include what the Release has not deployed yet.
  * @module
  */
-import { activeRender, getRestoreState, SET_ROLLOUT } from "../../../shared/api/mod.ts";
+import { activeRender, clusterKey, getRestoreState, type Release, SET_ROLLOUT } from "../../../shared/api/mod.ts";
 import { selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -11,7 +11,6 @@ import { computeRenderRef, type StoredRender, tryGetRender } from "../../../shar
 import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { PlanContext, PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
 import { getTarget, isOrphaned } from "../../../shared/release/common/mod.ts";
-import { isTransient } from "../../../shared/release/changes/live.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
@@ -29,9 +28,17 @@ import {
 } from "../../../shared/release/preview/preview_holds.ts";
 import { hasSecretInputs, type RenderFacts } from "../../../shared/masking/mod.ts";
 import { listChartChanges, listImageConsequences } from "../../../shared/release/diff/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
+import { settingsDigest } from "../../../shared/release/desired/mod.ts";
 
-type PredictContext = Omit<ClusterContext, "target"> & { deployed: StoredRender | undefined };
+type PredictContext = Omit<ClusterContext, "target"> & {
+  deployed: StoredRender | undefined;
+  /** The Release without the change, even if its parent or set has yet to create it. */
+  atBase: { release: Release | undefined; render: RenderedSides["base"] };
+};
 
+/** The API versions of custom resources, except those of Convoy. */
+const OPERATOR_API = /\..*(?<!\.k8s\.io|\.kumodo\.io)\//;
 const NO_OBJECTS: RenderFacts = { objects: [], hiddenSpans: "" };
 
 export async function predict(
@@ -40,7 +47,7 @@ export async function predict(
   sides: RenderedSides,
   peers: readonly PlannedPeer[],
 ): Promise<Prediction> {
-  const { before, after } = change;
+  const { before, after, pending } = change;
   const { release } = (after ?? before)!;
   await base.pacer.awaitTurn(base.signal, release.metadata.namespace);
   const active = activeRender(release.status);
@@ -51,6 +58,10 @@ export async function predict(
     findings: new Findings(),
     peers: new PlannedPeers(base, release, peers),
     inventory: () => inventory,
+    atBase: {
+      release: (before ?? pending)?.release,
+      render: (pending ? await renderChange(base, { before: pending }) : sides).base,
+    },
     deployed: active && await tryGetRender(base.client, release.metadata, active.renderRef),
   };
   const settings = before && after ? listChangedSettings(before.release, after.release) : [];
@@ -65,7 +76,7 @@ export async function predict(
       const failure = isOpen
         ? new RenderFailure(read.cause, `the render fails, but ${read.message}: ${merged.message}`)
         : merged;
-      addFailure(ctx.findings, failure, sides.base);
+      addFailure(ctx, failure);
     } else {
       if (read) ctx.findings.addGap(read.cause, undefined, read.message);
       ctx.findings.isDoubtful = read !== undefined || sides.doubts.length > 0;
@@ -85,11 +96,39 @@ export async function predict(
   return ctx.findings.prediction;
 }
 
-function addFailure(findings: Findings, { kind, message }: RenderFailure, base: RenderedSides["base"]): void {
-  if (kind !== "Invalid") findings.addGap(kind, undefined, message);
-  else if (base instanceof RenderFailure && base.message === message) {
-    findings.addGap("Failure", undefined, `the render fails with and without the change: ${message}`);
-  } else findings.add("Reject", undefined, message);
+function addFailure({ findings, peers, atBase: { render } }: PredictContext, failure: RenderFailure): void {
+  const { kind, cause, message, missingInput } = failure;
+  // An operator may create the input, as for an ExternalSecret.
+  const creator = missingInput &&
+    peers.listObjects().find(({ apiVersion, metadata, spec }) =>
+      OPERATOR_API.test(apiVersion) &&
+      [metadata.name, getField(spec, "target", "name"), getField(spec, "secretName")].includes(missingInput)
+    );
+  if (cause === "Failure" && render instanceof RenderFailure && render.message === message) {
+    findings.addGap("Limitation", undefined, `the render fails with and without the change: ${message}`);
+  } else if (creator) {
+    findings.addGap(
+      "Limitation",
+      undefined,
+      `the render fails, unless ${creator.kind} ${creator.metadata.name} creates its input: ${message}`,
+    );
+  } else if (kind === "Invalid") findings.add("Reject", undefined, message);
+  else findings.addGap(cause, undefined, message);
+}
+
+/** Whether the Release sends its requests to the same cluster and in the same way as without the change. */
+function keepsSettings({ release, atBase }: PredictContext): boolean {
+  const select = (
+    side: Release,
+  ): unknown[] => [
+    settingsDigest(side),
+    clusterKey(side),
+    selectMode(side),
+    side.spec.mutations,
+    side.spec.drift,
+    side.spec.prune,
+  ];
+  return atBase.release !== undefined && equalJson(select(atBase.release), select(release));
 }
 
 async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: "Retire" | "Delete"): Promise<void> {
@@ -147,13 +186,15 @@ async function predictUpdate(
   }
   if (!from) return;
 
+  const { render } = ctx.atBase;
+  const baseline = keepsSettings(ctx) && !(render instanceof RenderFailure) ? render : undefined;
   const probe = async () => {
     const { merged } = await renderChange(ctx, change, { isProbe: true });
     return !merged || merged instanceof RenderFailure ? [] : merged.applied;
   };
   await useCluster(
     ctx,
-    (cluster) => predictRollout(cluster, { before: change.before?.release, base, merged, deployed, probe }),
+    (cluster) => predictRollout(cluster, { before: change.before?.release, base, baseline, merged, deployed, probe }),
   );
 }
 
@@ -199,12 +240,14 @@ async function useCluster(ctx: PredictContext, run: (ctx: ClusterContext) => Pro
   }
   try {
     const failure = await catchFailures(release, async () => await run({ ...ctx, target: await getTarget(ctx) }));
-    if (failure) findings.addGap(failure.cause, undefined, failure.message);
+    if (failure?.cause === "Failure" && keepsSettings(ctx)) {
+      findings.addGap("Limitation", undefined, `it fails with and without the change: ${failure.message}`);
+    } else if (failure) findings.addGap(failure.cause, undefined, failure.message);
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     // The message may quote Secret data.
     findings.addGap(
-      isTransient(error) || error.code === 401 ? "Unavailable" : "Failure",
+      "Unavailable",
       undefined,
       `a request failed with status ${error.code}`,
     );

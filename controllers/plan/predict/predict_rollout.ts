@@ -1,13 +1,12 @@
 /** Predicts the rollout from what a cluster runs now to the merged objects. @module */
 import { activeRender, goesToHub } from "../../../shared/api/mod.ts";
-import { equalJson, stringifyJson } from "../../../shared/base/json/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
 import { checkOwnership, OWNER_ANNOTATION } from "../../../shared/cluster/apply/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   computeRenderRef,
   createCounterpartFinder,
   installState,
-  isHook,
   tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import {
@@ -30,13 +29,16 @@ import { checkEdits } from "../../../shared/release/changes/fleet_limit.ts";
 import type { ClusterContext, Rollout } from "./cluster_context.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
 import { type Edit, listEdits } from "./diff.ts";
-import { hasNewOverrides, listGuesses, SUBSTITUTE } from "./guesses.ts";
+import { hasNewOverrides, listGuesses } from "./guesses.ts";
 import { reportNewRules } from "./new_rules.ts";
 import type { MergedRender } from "./render_change.ts";
-import { type ReportContext, reportPreviews } from "./report_previews.ts";
+import { createReportContext } from "./report_context.ts";
+import { type CheckedPreview, type ReportContext, reportPreviews } from "./report_previews.ts";
 import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { createRenderRedactor } from "../../../shared/masking/mod.ts";
+import { awaitsNamespace, previewInNewNamespace } from "./new_namespaces.ts";
+import { checkPodSecurity, previewPods, startsPods } from "./pods.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -54,11 +56,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     );
   }
   const input = await createInput(ctx, rollout);
-  const preview = await previewObjects(input).catch((error) => {
-    if (!(error instanceof BlockedRolloutError)) throw error;
-    findings.add("Reject", undefined, error.message);
-  });
-  if (!preview) return;
+  const preview = await tryPreview(input);
+  if (typeof preview === "string") return await reportBlocked(ctx, rollout, input, preview);
   if (preview.warning) findings.addGap("Limitation", undefined, preview.warning);
   findings.prediction.holds.push(...preview.holds);
   findings.addHold(await findFleetHold(ctx, input, preview.items));
@@ -82,11 +81,23 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   const edits = listOwnEdits(ctx, rollout, preview.results.filter(({ key }) => !ids.has(entryId(key))));
   await reportNewRules(ctx, results, created, { edits, objects: merged.shown });
   const report = createReportContext(ctx, rollout, input, edits);
-  await reportPreviews(report, [
-    ...results,
-    ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key)),
-  ]);
   const findHidden = createManifestFinder(selectHiddenEdits(ctx, rollout, "/spec/template"), release);
+  const findManifest = createManifestFinder([...preview.items, ...started].map(({ object }) => object), release, {
+    hooks: true,
+  });
+  const requests = [...results, ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key))];
+  const checked = await mapLimit(requests, async (result): Promise<CheckedPreview[]> => {
+    const manifest = findManifest(result.key);
+    if (manifest && await awaitsNamespace(report, result)) {
+      return [await previewInNewNamespace(report, result, manifest)];
+    }
+    return startsPods(result, findHidden(result.key) !== undefined)
+      ? [result, await previewPods(report, result)]
+      : [result];
+  });
+  const reported = new Set(results.map(({ key }) => entryId(key)));
+  const withheld = preview.results.map(({ key }) => key).filter((key) => !reported.has(entryId(key)));
+  await reportPreviews(report, [...checked.flat(), ...await checkWithheldPods(report, withheld)]);
   for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
     if (result.effect || result.note) continue;
     findings.prediction.consequences.push(...predictRestart(result, findHidden(result.key) !== undefined));
@@ -100,6 +111,41 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     })
     : [];
   for (const note of notes) findings.add("Note", note, note.message);
+}
+
+/** Returns a message if the rollout would not start. */
+function tryPreview(input: ObjectsInput): Promise<Awaited<ReturnType<typeof previewObjects>> | string> {
+  return previewObjects(input).catch((error) =>
+    error instanceof BlockedRolloutError ? error.message : Promise.reject(error)
+  );
+}
+
+async function reportBlocked(
+  { findings }: ClusterContext,
+  { baseline }: Rollout,
+  input: Required<ObjectsInput>,
+  message: string,
+): Promise<void> {
+  const atBase = baseline &&
+    await tryPreview({
+      ...input,
+      rendered: { ...input.rendered, objects: baseline.shown },
+      plan: { ...input.plan, isChanged: () => false },
+    });
+  if (atBase === message) findings.addGap("Limitation", undefined, `it fails with and without the change: ${message}`);
+  else findings.add("Reject", undefined, message);
+}
+
+/** Uses only the manifests that the author may read, so that the result confirms no guess. */
+async function checkWithheldPods(ctx: ReportContext, keys: readonly EntryKey[]): Promise<CheckedPreview[]> {
+  const findBase = createManifestFinder(ctx.reviewed, ctx.release);
+  const findMerged = createManifestFinder(ctx.shown, ctx.release);
+  const previews = keys.map((key): ObjectPreview => ({ key, live: findBase(key), desired: findMerged(key) }));
+  const results = await mapLimit(
+    previews.filter((one) => startsPods(one)),
+    (workload) => checkPodSecurity(ctx, workload),
+  );
+  return results.filter((result) => result !== undefined);
 }
 
 async function createInput(ctx: ClusterContext, rollout: Rollout): Promise<Required<ObjectsInput>> {
@@ -221,35 +267,4 @@ async function findFleetHold(
     explainEmptyRender: () => Promise.resolve("has allowEmpty, so this applies if it renders no objects"),
   }, items);
   return blocked?.message;
-}
-
-function createReportContext(
-  ctx: ClusterContext,
-  rollout: Rollout,
-  { rendered }: ObjectsInput,
-  ownEdits: readonly Edit[],
-): ReportContext {
-  const { base, merged, probe } = rollout;
-  const find = (objects: Objects) => createManifestFinder(objects, ctx.release, { hooks: true });
-  let edits: Objects | undefined;
-  let finders: Promise<ReturnType<typeof find>[]> | undefined;
-  return {
-    ...ctx,
-    mask: rendered.mask,
-    shown: merged.shown,
-    reviewed: base?.shown ?? [],
-    hasHiddenValues: listHiddenRenders(ctx, rollout).length > 0,
-    // The objects of hooks may have been deleted after their last run.
-    listEdits: () =>
-      edits ??= [
-        ...ownEdits.map(({ from, to }) => (to ?? from)!),
-        ...merged.applied.filter(isHook),
-        ...ctx.peers.listEdits(),
-      ],
-    async isApproximate(key: EntryKey) {
-      if (merged.isExact) return false;
-      const [first, second] = await (finders ??= probe().then((objects) => [find(merged.applied), find(objects)]));
-      return !equalJson(first!(key), second!(key)) || stringifyJson(first!(key) ?? null).includes(SUBSTITUTE);
-    },
-  };
 }

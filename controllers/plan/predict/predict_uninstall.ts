@@ -5,7 +5,7 @@ import { Blocked } from "../../../shared/release/common/mod.ts";
 import { findDeleteHookRender } from "../../../shared/release/changes/delete_hooks.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
-import { reportNewRules } from "./new_rules.ts";
+import { listEffectiveEdits, reportNewRules } from "./new_rules.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { reportPreviews } from "./report_previews.ts";
 import {
@@ -37,7 +37,8 @@ export async function predictUninstall(
     shown: [],
     reviewed: [],
     hasHiddenValues: false,
-    listEdits: () => [...deployed?.objects.filter(isHook) ?? [], ...ctx.peers.listEdits()],
+    listEdits: () => [...deployed?.objects.filter(isHook) ?? [], ...listEffectiveEdits(ctx.peers.listChanges())],
+    isUnedited: () => false,
     isApproximate: () => Promise.resolve(false),
   }, [...previews, ...hooks]);
 }

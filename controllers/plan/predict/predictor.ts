@@ -28,15 +28,19 @@ export class Predictor {
 
   constructor(private readonly role: RoleContext) {}
 
-  /** Whether the spec, the files or the hub objects that the Release reads differ. True if that is unknown. */
-  async hasChangedInputs(before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
+  /** Whether the spec, the files or the hub objects that the Release reads differ. Undefined if the files cannot be loaded. */
+  async hasChangedInputs(before: ReleaseSide, after: ReleaseSide): Promise<boolean | undefined> {
     return await hasChangedInputs(await this.#start(), normalize(before), normalize(after));
   }
 
   /** Bad input and unavailable clusters become part of the prediction. @throws if the hub fails or `signal` aborts */
-  async render({ before, after }: ReleaseChange, signal: AbortSignal): Promise<RenderedChange> {
+  async render({ before, after, pending }: ReleaseChange, signal: AbortSignal): Promise<RenderedChange> {
     const ctx = await this.#start();
-    const change = { before: before && normalize(before), after: after && normalize(after) };
+    const change = {
+      before: before && normalize(before),
+      after: after && normalize(after),
+      pending: pending && normalize(pending),
+    };
     const sides = await renderChange({ ...ctx, signal }, change);
     const [from, to] = [sides.base, sides.merged].map((side) =>
       side instanceof RenderFailure ? undefined : side?.shown
@@ -101,7 +105,11 @@ function normalize(side: ReleaseSide): ReleaseSide {
   return { ...side, release: { ...side.release, metadata: { uid: PLANNED_UID, ...metadata }, spec } };
 }
 
-async function hasChangedInputs(ctx: PlanContext, before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
+async function hasChangedInputs(
+  ctx: PlanContext,
+  before: ReleaseSide,
+  after: ReleaseSide,
+): Promise<boolean | undefined> {
   await ctx.clock.awaitTimeSlice?.();
   if (!equalJson(before.release.spec, after.release.spec)) return true;
   const { helm, substitute } = after.release.spec.render;
@@ -111,6 +119,6 @@ async function hasChangedInputs(ctx: PlanContext, before: ReleaseSide, after: Re
   }
   const from = await findSideSource(ctx, before);
   const to = await findSideSource(ctx, after);
-  if (from instanceof RenderFailure || to instanceof RenderFailure) return true;
+  if (from instanceof RenderFailure || to instanceof RenderFailure) return undefined;
   return from.content !== to.content || from.valuesContent !== to.valuesContent || !equalJson(from.images, to.images);
 }

@@ -22,7 +22,13 @@ import { Placeholders } from "./placeholders/placeholders.ts";
 import { isKnownPure } from "./placeholders/purity.ts";
 import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
 import { haveSameTemplateInputs } from "./placeholders/template_inputs.ts";
-import { countActions, explainHiddenEffect, explainsFailure, hasMatchingPatch } from "./placeholders/uses.ts";
+import {
+  countActions,
+  explainHiddenEffect,
+  explainsFailure,
+  hasMatchingPatch,
+  hasNewConstraint,
+} from "./placeholders/uses.ts";
 import { catchFailures, findSideSource, RenderFailure, type SharedInputs, SideRenderer } from "./side_renderer.ts";
 import { isTemplateSyntaxError } from "../../../shared/render/pipeline/engine/mod.ts";
 import { loadStoredObjects } from "../../../shared/hub/mod.ts";
@@ -116,7 +122,7 @@ export async function renderChange(
     if (!(result instanceof RenderFailure)) return result;
     // Without the revision, the same failure has the same message on both sides.
     const message = result.message.replaceAll(source.artifact.revision, "the source");
-    return new RenderFailure(renderer.reader.hadOutage ? "Unavailable" : result.kind, message);
+    return new RenderFailure(renderer.reader.hadOutage ? "Unavailable" : result.kind, message, result.missingInput);
   }
   let baseHasCharts = false;
   const base = before && await run(before, async (renderer) => {
@@ -302,7 +308,8 @@ async function addDoubts(
   ) {
     doubts.add("the name of an object comes from Secret data or a lookup");
   }
-  if (base && !isChanged && haveSameTemplateInputs(job, base.job) && await base.isRepeatable()) return;
+  const isInvisible = base && !isChanged && haveSameTemplateInputs(job, base.job);
+  if (isInvisible && !hasNewConstraint(placeholders, job, base.job) && await base.isRepeatable()) return;
   const effect = explainHiddenEffect(placeholders, job, base?.job, objects);
   if (effect) doubts.add(effect);
   else if (!isChanged && hasCharts(job)) {

@@ -2,6 +2,7 @@
 import type { Release } from "../../../shared/api/mod.ts";
 import { ArtifactError, ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import {
+  MissingValuesError,
   type ReplaceData,
   ValuesError,
   ValuesPendingError,
@@ -33,7 +34,8 @@ import { isTransient } from "../../../shared/release/changes/live.ts";
 
 /** Why a side has no objects. `Invalid` is a rejection by the render itself. */
 export class RenderFailure {
-  constructor(readonly kind: "Invalid" | GapCause, readonly message: string) {}
+  /** @param missingInput the name of the Secret or ConfigMap that the render lacks */
+  constructor(readonly kind: "Invalid" | GapCause, readonly message: string, readonly missingInput?: string) {}
 
   get cause(): GapCause {
     return this.kind === "Invalid" ? "Failure" : this.kind;
@@ -66,6 +68,7 @@ export async function catchFailures<T>(release: Release, run: () => Promise<T | 
     return result instanceof Blocked ? RenderFailure.from(result) : result;
   } catch (error) {
     if (error instanceof ArtifactPendingError) return new RenderFailure("Unavailable", error.message);
+    if (error instanceof MissingValuesError) return new RenderFailure("Failure", error.message, error.objectName);
     if (error instanceof ValuesError) {
       const isOutage = error.cause instanceof StatusError && isTransient(error.cause);
       return new RenderFailure(

@@ -32,6 +32,8 @@ export interface ReleaseSide {
 export interface ReleaseChange {
   before?: ReleaseSide | undefined;
   after?: ReleaseSide | undefined;
+  /** The base of an install that a parent or a set has yet to make. */
+  pending?: ReleaseSide | undefined;
 }
 
 /** Both sides, rendered with placeholders for Secret data. */
@@ -71,6 +73,8 @@ export interface PlannedFleet {
   releases: Informer<Release>;
   /** The keys of those that the change affects, and that are not going to deploy it by themselves. */
   held: ReadonlySet<string>;
+  /** Lists what the unaffected Releases on the cluster of this one provide once they have deployed the base. */
+  listAwaited(release: Release): Promise<string[]>;
 }
 
 export interface Prediction {

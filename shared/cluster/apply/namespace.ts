@@ -72,6 +72,7 @@ export async function ensureNamespace(
 export async function previewNamespace(
   target: Pick<Target, "client" | "unconfined">,
   release: Release,
+  onWarning: (text: string) => void,
 ): Promise<{ live: Unstructured | undefined; result: Unstructured } | undefined> {
   const name = release.spec.render.targetNamespace;
   if (!release.spec.createNamespace || !name) return undefined;
@@ -80,7 +81,7 @@ export async function previewNamespace(
   const { metadata, needsWrite } = planNamespace(release, live, fieldManager);
   if (!needsWrite || live?.metadata.deletionTimestamp) return undefined;
   const body: Unstructured = { apiVersion: "v1", kind: "Namespace", metadata: { name, ...metadata } };
-  const options = { ...impersonation(release), fieldManager, force: true, dryRun: true };
+  const options = { ...impersonation(release), fieldManager, force: true, dryRun: true, onWarning };
   return { live, result: live ? await target.client.apply(NAMESPACES, body, options) : body };
 }
 

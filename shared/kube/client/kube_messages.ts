@@ -25,9 +25,17 @@ const PATTERNS = {
   /** Captures the quota's name, and the requested, used and allowed amounts. */
   QuotaExceeded: /exceeded quota(?:: (\S+), requested: (\S+), used: (?:(\S+), limited: (\S+))?)?/,
   LimitRangeViolated: /(minimum|maximum) \S+ usage/,
-  PodSecurityViolated: /violates PodSecurity/,
+  /** Captures the level. */
+  PodSecurityViolated: /violates PodSecurity(?: "(\w+))?/,
   NamesServiceAccount: /service ?account/i,
   NamesClass: /(Priority|Runtime|storage)[cC]lass/,
+  /** These three capture the name. */
+  MissingServiceAccount: /error looking up service account .*serviceaccount "([^"]+)" not found/,
+  MissingPriorityClass: /no PriorityClass with name (\S+) was found/,
+  MissingRuntimeClass: /RuntimeClass "([^"]+)" not found/,
+  /** Captures the policy and its binding. */
+  PolicyDenied: /ValidatingAdmissionPolicy '([^']+)' with binding '([^']+)' denied/,
+  PodSecurityWarning: /^would violate PodSecurity/,
   NamesGrant: /\bGrant\b/,
   AlreadyAllocated: /already allocated/,
   /** Another object could be the cause. */

@@ -24,6 +24,7 @@ import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../stat
 import type { Uses } from "../context.ts";
 import type { ChangeSet, ObjectChange } from "./change_set.ts";
 import { loadSetPreview } from "./handover.ts";
+import type { ApplyItem } from "../desired/mod.ts";
 
 export async function waitForUnfinishedSets(
   { release, client, inventory }: Uses<"release" | "client" | "inventory">,
@@ -52,6 +53,33 @@ export async function waitForUnfinishedSets(
   return changes;
 }
 
+/** Predicts which removed Releases are kept once the parent has applied its sets. */
+export async function previewAdoptions(
+  client: KubeClient,
+  items: readonly ApplyItem[],
+  stale: readonly ManagedEntry[],
+): Promise<ChangeSet> {
+  const changes: ChangeSet = new Map();
+  const sets = items.filter(({ group, kind }) => group === GROUP && kind === "ReleaseSet");
+  if (sets.length === 0) return changes;
+  for (const entry of stale.filter(({ group, kind }) => group === GROUP && kind === "Release")) {
+    const removed = await ignoreNotFound(client.get<Release>(RELEASES, entry));
+    const set = removed && sets.find((set) => isMember(removed, set));
+    if (set) {
+      changes.set(entry, {
+        action: "Keep",
+        reason: "Protected",
+        message: `ReleaseSet ${keyOf({ metadata: set })} adopts it`,
+      });
+    }
+  }
+  return changes;
+}
+
+function isMember({ metadata }: Release, set: { namespace?: string | undefined; name: string }): boolean {
+  return metadata.namespace === set.namespace && metadata.labels?.[RELEASE_SET] === setLabel(set.name);
+}
+
 async function decide(
   client: KubeClient,
   set: ReleaseSet,
@@ -64,7 +92,7 @@ async function decide(
   // Deleting a set leaves its Releases in place.
   if (entry.group !== GROUP || entry.kind !== "Release") return entry.kind === "ReleaseSet" ? undefined : wait;
   if (!removed || removed.metadata.deletionTimestamp || entry.namespace !== set.metadata.namespace) return undefined;
-  if (removed.metadata.labels?.[RELEASE_SET] !== setLabel(set.metadata.name)) {
+  if (!isMember(removed, set.metadata)) {
     return wait && await mayNeed(client, set, removed) ? wait : undefined;
   }
   // Without a parent, the Release would follow its source until the set has written it.

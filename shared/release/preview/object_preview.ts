@@ -39,8 +39,10 @@ export interface ObjectPreview {
   owner?: string;
   error?: string;
   /** Why the cluster does not accept the change. An `error` without it means that the object could not be read. */
-  cause?: StatusError | "Conflict" | "Unserved" | "Irreversible";
+  cause?: StatusError | "Conflict" | "Unserved" | "Irreversible" | "PodSecurity";
   note?: string | undefined;
+  /** What the server has said about a request that it accepts. It is not redacted. */
+  warnings?: string[] | undefined;
   added?: string[];
   /** Whether `desired` differs from `live` at most in fields that are not drift. */
   isIgnored?: boolean;

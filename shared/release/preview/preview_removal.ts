@@ -21,6 +21,7 @@ import { mapLimit } from "../../base/runtime/mod.ts";
 import { goesToHub } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
+import { previewAdoptions } from "../changes/unfinished_sets.ts";
 
 export interface PrunePreview {
   changes: ChangeSet;
@@ -48,7 +49,8 @@ export async function previewPrune(
   const rendered = { ...input.rendered, ...!isPinned && { digest: peers.findArtifact(release).digest } };
   const ctx = { ...input, release, status, peers, artifacts, rendered, objects, inventory: () => input.inventory };
   unlessBlocked(checkAllowEmpty(ctx, items, stale));
-  const changes = await decidePrune(ctx, stale);
+  const adoptions = release.spec.hub ? await previewAdoptions(client, items, stale) : [];
+  const changes: ChangeSet = new Map([...await decidePrune(ctx, stale), ...adoptions]);
   const updates = new Map(items.map(({ id, object }) => [id, object]));
   const options: RemoveOptions = {
     cause: "prune",

@@ -168,8 +168,11 @@ async function previewPrerequisites(
   const { release, target } = input;
   const key = { group: "", kind: "Namespace", namespace: "", name: release.spec.render.targetNamespace ?? "" };
   const namespace = await orUnknown(key, async () => {
-    const change = items.some(({ id }) => id === entryId(key)) ? undefined : await previewNamespace(target, release);
-    return { live: change?.live, desired: change?.result };
+    const warnings: string[] = [];
+    const change = items.some(({ id }) => id === entryId(key))
+      ? undefined
+      : await previewNamespace(target, release, (text) => warnings.push(text));
+    return { live: change?.live, desired: change?.result, warnings };
   });
   const manifests = prerequisites.filter((object) => input.plan?.isChanged(object) ?? true).map(unmarkPrerequisite)
     .filter((manifest) => !findSkip(manifest));
@@ -218,7 +221,9 @@ async function dryRunItem(
   const desired = resource ? desiredObject(object, release, resource) : object;
   // Objects in the hub are compared with the user's own permissions.
   const identity = goesToHub(release, group) ? {} : impersonation(release);
-  const options = { ...identity, ...settings, signal, isStrict: plan !== undefined };
+  const warnings: string[] = [];
+  const onWarning = (text: string): void => void warnings.push(text);
+  const options = { ...identity, ...settings, signal, onWarning, isStrict: plan !== undefined };
   let outcome = await previewApply(target, resource!, desired, release, options);
   const giver = outcome.kind === "conflict" && plan?.findGiver(outcome.owner, item);
   if (giver) {
@@ -226,7 +231,7 @@ async function dryRunItem(
     const owner = { ...release, metadata: giver.metadata };
     outcome = await previewApply(target, resource!, desiredObject(object, owner, resource!), owner, options);
   }
-  return describeOutcome(input, desired, outcome, isNew);
+  return { ...describeOutcome(input, desired, outcome, isNew), warnings };
 }
 
 /** Returns the Jobs that their TTL has removed and that the rollout does not create again. */

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
 import { type ChartValues, decodeEntry, decodeVariable, tryGetRender, type Variable } from "../pipeline/mod.ts";
 import { AgeIdentities, CREDENTIAL_KEYS, SopsError } from "../sops/mod.ts";
-import { ValuesError } from "./errors.ts";
+import { MissingValuesError, ValuesError } from "./errors.ts";
 import { hasHashSuffix } from "./generated_names.ts";
 import type { ObjectReference as Reference } from "./object_reference.ts";
 import type { ReferenceWatches } from "./reference_watches.ts";
@@ -107,14 +107,19 @@ function requireGenerated({ name, clusterNamespace, generatedBy }: Reference, ti
 }
 
 /** Returns the referenced key or all keys. Returns nothing if an optional reference is missing. */
-function selectEntries(data: Data | undefined, { key, optional }: Reference, title: string, field: string): Entry[] {
+function selectEntries(
+  data: Data | undefined,
+  { name, key, optional }: Reference,
+  title: string,
+  field: string,
+): Entry[] {
   if (data && key === undefined) return [...data.entries];
   const value = data?.entries.get(key ?? "") ?? data?.binary.get(key ?? "");
   if (value !== undefined) return [[key!, value]];
   if (optional) return [];
   const problem = data ? `${title} has no key "${key}": add it` : `${title} not found: create it`;
   const hint = optional === undefined ? "; it is referenced by" : ", or set optional: true in";
-  throw new ValuesError(`${problem}${hint} spec.render.${field}`);
+  throw new MissingValuesError(`${problem}${hint} spec.render.${field}`, name);
 }
 
 /** @throws ValuesError if the data is not text */

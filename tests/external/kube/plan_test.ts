@@ -50,14 +50,14 @@ spec:
 const APP_ACCOUNT = ACCOUNT.replaceAll("deployer", "app");
 const limit = (kind: string, spec: object): string =>
   JSON.stringify({ apiVersion: "v1", kind, metadata: { name: "limit", namespace: "apps" }, spec });
-const RESTRICTED = namespace().replace("apps}", "apps, labels: {pod-security.kubernetes.io/enforce: restricted}}");
+const BASELINE = namespace().replace("apps}", "apps, labels: {pod-security.kubernetes.io/enforce: baseline}}");
 
 const NEW_RULES: [name: string, file: string, text: string, unchecked: string[]][] = [
   ["a stricter policy", "policy", POLICY.replace("'debug'", "'trace'"), ["ConfigMap"]],
   ["a label on a policy", "policy", POLICY.replace("no-debug}", "no-debug, labels: {a: b}}"), []],
   ["a quota", "limit", limit("ResourceQuota", { hard: { "count/configmaps": "1" } }), ["ConfigMap"]],
   ["a LimitRange", "limit", limit("LimitRange", { limits: [{ type: "Pod", max: { cpu: "1" } }] }), ["Deployment"]],
-  ["a Pod Security label", "namespace", RESTRICTED, ["Deployment"]],
+  ["a Pod Security label", "namespace", BASELINE, ["Deployment"]],
   ["a narrower role", "account", ACCOUNT.replace("configmaps, ", ""), ["ConfigMap"]],
   ["a removed binding", "account", ACCOUNT.split("---")[0]!, ["ConfigMap", "Deployment"]],
   ["a wider role", "account", ACCOUNT.replace("jobs]", "jobs, secrets]"), []],

@@ -104,6 +104,8 @@ const SCRIPTS = {
     "app a; sleep 40; commit a:image; sleep 3; repair a; sleep 18",
   "a set that awaits an approval holds no deletion of another application":
     "app a approval helm; app b c2; sleep 130; plan b:extra; plan b:extra",
+  "a plan passes next to a broken application":
+    "app a; app b; sleep 18; commit a:label; sleep 18; plan b:own; plan a:syntax",
   "a plan lists the wait for a paused dependency": "app a; app b depends; sleep 18; pause a; sleep 8; plan b:own",
   "a sync without a fetch approves nothing":
     "app a; sleep 8; manual a; commit a:own; sleep 8; sync a --no-fetch --wait",

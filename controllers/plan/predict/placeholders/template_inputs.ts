@@ -6,8 +6,9 @@ import { tryParseDocuments } from "../../../../shared/base/yaml/mod.ts";
 
 /** Helm omits these files from `.Files`. */
 const DEFAULT_VALUES = /^(charts\/[^/]+\/)*values\.yaml$/;
+const SCHEMA = /^(charts\/[^/]+\/)*values\.schema\.json$/;
 
-/** Ignores the documentation of a chart, and the comments and formatting of its values. */
+/** Ignores the documentation and the schemas of a chart, and the comments and formatting of its values. */
 export function haveSameTemplateInputs(a: RenderJob, b: RenderJob): boolean {
   return equalJson(listTemplateInputs(a), listTemplateInputs(b));
 }
@@ -24,7 +25,7 @@ function listTemplateInputs(job: RenderJob): unknown {
     job.settings,
     [...job.variables ?? []],
     values.map(({ name, text }) => [name, parseValues(text)]),
-    files.filter(({ path }) => !/^[^/]+\.md$/.test(path))
+    files.filter(({ path }) => !/^[^/]+\.md$/.test(path) && !SCHEMA.test(path))
       .map(({ path, data }) => [path, isOnlyValues(path) ? parseValues(new TextDecoder().decode(data)) : sha256(data)]),
     (job.postRender?.files ?? []).map(({ path, data }) => [path, sha256(data)]),
   ];

@@ -38,7 +38,7 @@ export function explainHiddenEffect(
     return "the change edits how a value from Secret data or a lookup is converted";
   }
   if (hasNewConstraint(placeholders, job, base)) {
-    return "the chart has a new values schema, which was not checked against the values from Secret data";
+    return "the chart's values schema has a new rule for a value from Secret data";
   }
   const patches = listPatches(job, placeholders);
   const oldPatches = base ? listPatches(base, placeholders) : [];
@@ -66,7 +66,7 @@ export function explainsFailure(
     inspected !== traceJob(base, placeholders, placeholders.snippets.base).inspected;
 }
 
-function hasNewConstraint(placeholders: Placeholders, job: RenderJob, base: RenderJob | undefined): boolean {
+export function hasNewConstraint(placeholders: Placeholders, job: RenderJob, base: RenderJob | undefined): boolean {
   const list = (side: RenderJob): string[] => {
     const values = listValues(side).flatMap((text) => tryParseDocuments(text) ?? []);
     return listConstraints(listSchemas(side), values, (text) => placeholders.occursIn(text));

@@ -1,9 +1,10 @@
 /** Finds the stale objects whose deletion makes room in a ResourceQuota. @module */
 import { type ClusterReader, unlessForbidden } from "../../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../../shared/cluster/drift/mod.ts";
-import { parseKubeMessage, type Resource, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import type { Resource, Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { builtinResource } from "../../../../shared/api/mod.ts";
-import { getField, getItems } from "../../../../shared/base/json_fields/mod.ts";
+import { getField } from "../../../../shared/base/json_fields/mod.ts";
+import { parseAmount, parseExceededQuota, totalUsage } from "../../../../shared/release/changes/quota_usage.ts";
 
 const QUOTAS: Resource = builtinResource("", "resourcequotas", "ResourceQuota");
 
@@ -23,11 +24,9 @@ export async function findQuotaBlockers(
   { message, namespace, copies, consumers, terminating = [] }: QuotaRejection,
   reader: ClusterReader,
 ): Promise<Unstructured[]> {
-  const [name, ...lists] = parseKubeMessage(message, "QuotaExceeded");
-  if (!name || lists.includes(undefined)) return [];
-  const [requested, used, hard] = lists.map((list) =>
-    Object.fromEntries(list!.split(",").map((pair) => pair.split("=")))
-  );
+  const exceeding = parseExceededQuota(message);
+  if (!exceeding) return [];
+  const { name, requested, used, hard } = exceeding;
   // Prefer the quota's current status, because the figures in the message may be outdated.
   const status = await unlessForbidden(reader.get(QUOTAS, name, namespace).then((quota) => quota?.status ?? {})) ??
     { used, hard };
@@ -48,32 +47,4 @@ export async function findQuotaBlockers(
     freed.push(...counted);
   }
   return exceeded().length === 0 ? blockers : [];
-}
-
-function totalUsage(objects: readonly Unstructured[], resource: string): bigint {
-  return sum(objects.map((object) => getUsage(object, resource)));
-}
-
-/** Returns how much of a quota resource an object of the rejected kind uses. */
-function getUsage({ kind, spec }: Unstructured, resource: string): bigint {
-  if (resource === "services.nodeports") {
-    return parseAmount(getItems(spec, "ports").filter((port) => port.nodePort).length);
-  }
-  if (resource === "services.loadbalancers") return parseAmount(Number(getField(spec, "type") === "LoadBalancer"));
-  if (resource.endsWith("requests.storage")) return parseAmount(getField(spec, "resources", "requests", "storage"));
-  if (kind !== "Pod" || resource.endsWith("pods")) return parseAmount(1);
-  const [, section = "requests", name = ""] = /^(?:(requests|limits)\.)?(.*)$/.exec(resource)!;
-  const getContainerUsage = (container: unknown) => parseAmount(getField(container, "resources", section, name));
-  const init = getItems(spec, "initContainers");
-  const sidecars = init.filter((c) => c.restartPolicy === "Always");
-  const running = sum([...getItems(spec, "containers"), ...sidecars].map(getContainerUsage));
-  return init.map(getContainerUsage).reduce((a, b) => a > b ? a : b, running);
-}
-
-function parseAmount(quantity: unknown): bigint {
-  return parseQuantity(quantity) ?? 0n;
-}
-
-function sum(amounts: readonly bigint[]): bigint {
-  return amounts.reduce((a, b) => a + b, 0n);
 }

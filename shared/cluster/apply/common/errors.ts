@@ -29,11 +29,20 @@ export function explainRejection(error: StatusError, object: Unstructured): Stat
   const message = explainTypingErrors(error, object) ?? unknownFields(error) ??
     explainInvalidBase64(error.message, object) ??
     (secret && !(error instanceof SafeStatusError) ? formatSecretError(error) : truncateMiddle(error.message));
-  return new StatusError({
+  const Explained = isSchemaError(error) ? SchemaError : StatusError;
+  return new Explained({
     ...status,
     message,
     ...(secret && causes ? { details: { ...status.details, causes: causes.map(redactCause) } } : {}),
   }, secret ? {} : { cause: error });
+}
+
+/** The explanation of typing errors. That of a Secret does not keep the server's message. */
+class SchemaError extends StatusError {}
+
+/** Whether the manifest does not fit the schema, which Server-Side Apply reports as an internal error. */
+export function isSchemaError(error: StatusError): boolean {
+  return error instanceof SchemaError || typingErrors(error) !== undefined;
 }
 
 /** Whether a server warning can be shown without revealing Secret data. */

@@ -62,7 +62,7 @@ export async function dryRunApply(
   resource: Resource,
   desired: Unstructured,
   release: Release,
-  options: Omit<RequestOptions, "onWarning"> & {
+  options: RequestOptions & {
     live?: Unstructured;
     manifests?: readonly Unstructured[] | undefined;
   } = {},

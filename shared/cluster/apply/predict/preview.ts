@@ -16,7 +16,7 @@ import {
   type Recreation,
   withLiveFields,
 } from "../write/recreate.ts";
-import { getLive, objectKey } from "../write/requests.ts";
+import { getLive, objectKey, type RequestOptions } from "../write/requests.ts";
 import { createObject } from "../write/write.ts";
 
 export type ApplyPreview =
@@ -24,10 +24,10 @@ export type ApplyPreview =
   /** The target rejects reverting another manager's change, such as an expanded claim. `object` has the manifest's values. */
   | { kind: "irreversible"; live: Unstructured; object: Unstructured };
 
-type PreviewOptions = Pick<ApplyOptions, "impersonate" | "signal" | "manifests"> & {
+type PreviewOptions = Pick<ApplyOptions, "impersonate" | "signal" | "manifests"> & Pick<RequestOptions, "onWarning"> & {
   /** The rollout changes the kind's CRD first, so the target cannot validate a new object yet. */
   skipsValidation?: boolean;
-  /** Throws every rejection of a new object, because the caller knows which ones the rollout itself resolves. */
+  /** Returns a new object as the server would store it, and throws every rejection, even one that the rollout resolves. */
   isStrict?: boolean;
 };
 
@@ -49,21 +49,24 @@ export async function previewApply(
   try {
     const live = await getLive(target, resource, objectKey(desired), options.signal, options.impersonate);
     if (live) return findObstacle(desired, live, release) ?? await previewUpdate(apply, live);
-    if (isStrict || !skipsValidation) await validateCreation(apply, isStrict);
+    if (isStrict) return { kind: "created", object: await dryRunCreation(apply), adopted: false };
+    if (!skipsValidation) await validateCreation(apply);
     return { kind: "created", object: desired, adopted: false };
   } catch (error) {
     throw error instanceof StatusError ? explainRejection(unwrap(error), desired) : error;
   }
 }
 
+function dryRunCreation({ target, resource, desired, options }: Recreation): Promise<Unstructured> {
+  return createObject({ target, resource, options: { ...options, dryRun: true } }, desired);
+}
+
 /** Only an invalid object counts. Other errors may end when the rollout has created a namespace, a role or a webhook. */
-async function validateCreation({ target, resource, desired, options }: Recreation, isStrict: boolean): Promise<void> {
-  const { impersonate, signal } = options;
-  const request = { ...(impersonate && { impersonate }), ...(signal && { signal }), dryRun: true };
+async function validateCreation(apply: Recreation): Promise<void> {
   try {
-    await createObject({ target, resource, options: request }, desired);
+    await dryRunCreation(apply);
   } catch (error) {
-    if (isStrict || !(error instanceof StatusError)) throw error;
+    if (!(error instanceof StatusError)) throw error;
     // An object that is pruned may still hold the address or port.
     if (typingErrors(error) || (error.code === 422 && !isKubeMessage(error.message, "AlreadyAllocated"))) throw error;
   }

@@ -57,6 +57,13 @@ export function checkReport(world: World, run: PlanRun): void {
   if (code !== 2 && (headCommit !== head || baseCommit !== world.headCommit)) {
     fail("commit", `The plan merges ${headCommit} into ${baseCommit} instead of ${head} into ${world.headCommit}`);
   }
+  const isHarmless = world.apps.every((app) =>
+    !isUnmodeled(world, run, app) && !(run.draft.contents.has(app) && REJECTED.includes(getMerged(run, app).defect)) &&
+    !lacksGeneratedInput(world, app)
+  );
+  if (run.report.verdict === "Failed" ? isHarmless && !isPlanningDisturbed(world) : expected === "Failing") {
+    fail("verdict", `The verdict ${run.report.verdict} is wrong for ${JSON.stringify([releases, notChecked])}`);
+  }
   if (notChecked.length === 0) world.count("plans complete");
   for (const entry of notChecked.filter((entry) => !isExcused(world, run, entry))) {
     fail("incomplete", `Nothing prevents a complete plan, but it has not checked ${JSON.stringify(entry)}`);
@@ -90,6 +97,8 @@ function isExcused(world: World, run: PlanRun, { subject, object }: NotChecked):
   const { defect, lib, override } = getMerged(run, app);
   const isMasked = override !== undefined && lib !== app.head.value.lib;
   const isAmbiguous = app.has("secret") && (REJECTED.includes(defect) || isMasked);
+  // A rejection that the base has too is only a note.
+  if (REJECTED.includes(defect) && defect === app.head.value.defect) return true;
   // Without a base, only a deployed Render without Secret data is left to compare with.
   const lacksBase = !renderDraft(app) && (app.has("secret") || !renderDraft(app, run.draft));
   // A dry run must not compare the change with the value of another client, or the Secret data of another revision.
