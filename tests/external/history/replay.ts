@@ -43,7 +43,15 @@ export async function* replayHistory(options: ReplayOptions): AsyncGenerator<Rep
     for (const [path, since] of broken) {
       if (deployed.has(path) && await source.git("diff", "--name-only", since, sha, "--", path)) broken.delete(path);
     }
-    await repository.git("read-tree", "--reset", "-u", sha);
+    await repository.git("read-tree", "--reset", "-u", sha).catch(async () => {
+      // A partial clone lacks its large files.
+      await repository.git("read-tree", sha);
+      await repository.git("clean", "-dfxq");
+      await repository.git("checkout-index", "--all", "--force").catch(({ message }) => {
+        if (title === first) options.log(`Leaving out files: ${message}`);
+      });
+      await repository.git("add", "--all");
+    });
     for (const replacement of options.replacements) await replaceText(repository, ...replacement);
     applications = (await findApplications(repository, options.paths)).filter(({ path }) => !broken.has(path));
     return await repository.commit(createHubFiles(applications), title);
