@@ -15,6 +15,7 @@ import {
 import {
   DesignedWaits,
   followsSource,
+  formatSetHeadline,
   getRolloutCondition,
   isAtRest,
   listFileInputs,
@@ -114,7 +115,8 @@ async function checkChildren(
   for (const parent of family.values()) {
     const { releases, sets, waiting } = await listChildren(client, parent, signal);
     for (const set of sets) {
-      const { status, message = "not reconciled yet" } = getRolloutCondition(set) ?? {};
+      const status = getRolloutCondition(set)?.status;
+      const message = formatSetHeadline(set);
       const title = `ReleaseSet ${keyOf(set)}`;
       if (!set.spec.suspend && isBehind(set, root, shared?.revision)) {
         pending ??= { pending: `${title} has not read ${shared!.revision}` };

@@ -16,13 +16,17 @@ import {
 } from "../../shared/api/mod.ts";
 import {
   activePin,
+  describeStep,
+  DesignedWaits,
   findReleaseStep,
   findRevisions,
+  getRolloutCondition,
   type Input,
   isCurrent,
   listFileInputs,
   readProgress,
   readReleaseState,
+  readSetHeadline,
   readSetVerdict,
 } from "../../shared/api/state/mod.ts";
 import { keyOf, type Resource } from "../../shared/kube/client/mod.ts";
@@ -117,7 +121,36 @@ export async function planCommitStatus(
     summary = unfinished ?? summary;
   }
   const { state, description } = summary;
-  return state === known?.state ? undefined : { commit: { ...known, sha, state, target }, description };
+  const hold = state === "Pending" ? describeHold(inputs, releases, byProgress.get("Waiting") ?? [], sha) : undefined;
+  if (state === known?.state && hold?.reason === known.hold) return undefined;
+  const { hold: _, ...previous } = known ?? {};
+  return {
+    commit: { ...previous, sha, state, target, ...hold && { hold: hold.reason } },
+    description: hold?.description ?? description,
+  };
+}
+
+/** Says what keeps the commit from a Release until a user acts or a planned time arrives. */
+function describeHold(
+  { findSet }: CommitInputs,
+  releases: readonly Release[],
+  waiting: readonly Release[],
+  sha: string,
+): { reason: string; description: string } | undefined {
+  const waits = new DesignedWaits();
+  const sets = [...new Set(releases.flatMap((release) => findSet(release) ?? []))];
+  const set = sets.find((set) => findRevisions(set, sha).length > 0 && waits.find(set) === "Held");
+  if (set) {
+    // The set's own sentence can quote a commit of another repository.
+    const { reason } = getRolloutCondition(set)!;
+    const { step } = readSetHeadline(set);
+    const place = step ? ` at ${describeStep(set, step.step)}` : "";
+    return { reason, description: `ReleaseSet ${set.metadata.name} waits${place}: ${reason}` };
+  }
+  const release = waiting.find((release) => activePin(release) || waits.find(release) === "Held");
+  if (!release) return undefined;
+  const reason = activePin(release) ? "Pinned" : findCondition(release.status?.conditions, "Applied")!.reason;
+  return { reason, description: `Release ${release.metadata.name} waits: ${reason}` };
 }
 
 function hasApplied(release: Release, groups: readonly Input[][], sha: string): boolean {

@@ -296,7 +296,7 @@ Deno.test("a commit is pending while a Release waits for a sync, and an observe-
     status: { source: { revision: revision("1") }, attemptedRevision },
   });
   await addNotification(h, "GitHub");
-  assert.equal(h.receiver.requests[0]!.body.description, "Rolling out to 1 Release");
+  assert.equal(h.receiver.requests[0]!.body.description, "Release a waits: WaitingForSync");
   await expectStatuses(h, "github", "2 pending");
   await h.setRelease("a", {}, { spec: { syncPolicy: "Manual" }, status: { source: { revision: revision("2") } } });
   await expectStatuses(h, "github", "2 success");

@@ -32,6 +32,8 @@ export async function checkPreconditions(
     );
   }
   const outage = findOutage(cluster);
+  // The message of a failed connection already names the Cluster.
+  if (outage?.reason === "Unreachable") return new Blocked("ClusterUnreachable", outage.message);
   if (outage) return new Blocked("ClusterUnreachable", `Cluster ${name}: ${outage.reason}: ${outage.message}`);
   const target = await getTarget(ctx);
   if (lostClusters.has(key)) {

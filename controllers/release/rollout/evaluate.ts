@@ -6,7 +6,7 @@ import {
   type ReleaseSpec,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
-import { omitBuiltInRule } from "../../../shared/api/state/mod.ts";
+import { hasHealthPrefix, omitBuiltInRule } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
@@ -199,7 +199,7 @@ export function evaluateRollout(input: RolloutInput): RolloutVerdict {
     }`;
   const remainingMs = input.startedAt + input.timeout - input.now;
   if (remainingMs <= 0) {
-    const message = `Timed out after ${Math.round(input.timeout / 1000)}s: ${waiting}${hint}`;
+    const message = `Timed out after ${Math.round(input.timeout / 1000)}s: ${describeCauses(input) ?? waiting}${hint}`;
     return { status: "False", reason: "TimedOut", message };
   }
   if (input.waveDeadline && input.waveDeadline.remainingMs <= 0) {
@@ -210,6 +210,14 @@ export function evaluateRollout(input: RolloutInput): RolloutVerdict {
   }
   const after = Math.min(remainingMs, input.waveDeadline?.remainingMs ?? Infinity);
   return { status: "Unknown", reason: "Progressing", message: waiting, requeueAfter: after };
+}
+
+/** Names the unready objects with their causes, if all of those are known and nothing else is outstanding. */
+function describeCauses({ applied, entries }: RolloutInput): string | undefined {
+  const unready = entries.filter(({ state }) => !isHealthyOrSuspended(state));
+  const isExplained = unready.every(({ cause }) => cause && !hasHealthPrefix(cause, "UnknownCause"));
+  if (applied.status !== "True" || unready.length === 0 || !isExplained) return undefined;
+  return formatList(unready.map((entry) => `${formatObjectRef(entry)} is not ready: ${entry.cause}`));
 }
 
 function describeHealth(entries: readonly RolloutEntry[]): string {

@@ -111,7 +111,10 @@ export const notificationStatus = z.object({
   since: time().optional().describe("Earlier transitions of a newly selected Release are not sent."),
   reported: z.string().optional().describe("The last reported state of each Release, in an internal format."),
   pending: message.optional().describe("The message that has not been delivered yet. Later transitions wait for it."),
-  commit: commit.extend({ pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status.") })
+  commit: commit.extend({
+    hold: z.string().optional().describe("The reason of the hold that the status names, such as WaitingForApproval."),
+    pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status."),
+  })
     .optional().describe("The last commit status that was sent."),
   pullRequests: atomicList(post).optional().describe("The comments and statuses of pull requests."),
   retry: retry.optional().describe("Backoff after a failure."),

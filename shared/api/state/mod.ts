@@ -23,6 +23,7 @@ export * from "../queries/input_revisions.ts";
 export * from "./selected_images.ts";
 export * from "./set_actions.ts";
 export * from "./set_approval.ts";
+export * from "./set_headline.ts";
 export * from "./set_records.ts";
 export * from "./set_rollback.ts";
 export * from "./set_verdict.ts";

@@ -7,6 +7,7 @@ import {
   describeUnhealthy,
   type DesignedWait,
   DesignedWaits,
+  formatSetHeadline,
   getRolloutCondition,
   hasRolledOut,
   isAtRest,
@@ -24,10 +25,11 @@ export function assessReleaseSet(object: JsonObject, ctx: HealthContext): Assess
   if (set.spec.items?.pullRequests && set.status?.revision) return healthy("its pull requests are listed");
   const rollout = getRolloutCondition(set);
   if (!rollout || !isCurrent(rollout, set)) return { ...progressing(NOT_RECONCILED), isUndeployed: true };
-  if (rollout.status === "False") return { ...degraded(rollout.message), isUndeployed: true };
-  if (rollout.status === "True") return healthy(rollout.message);
+  const message = formatSetHeadline(set);
+  if (rollout.status === "False") return { ...degraded(message), isUndeployed: true };
+  if (rollout.status === "True") return healthy(message);
   const wait = new DesignedWaits(ctx.listNeighbors).find(set);
-  return { ...assessWait(wait, rollout.message), isPromoting: isPromotion(wait), isUndeployed: true };
+  return { ...assessWait(wait, message), isPromoting: isPromotion(wait), isUndeployed: true };
 }
 
 export function assessRelease(object: JsonObject, ctx: HealthContext): Assessment {

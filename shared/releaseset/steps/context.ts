@@ -96,6 +96,12 @@ export function findBlockCause(states: readonly ClusterState[]): string | undefi
   return problem && `${problem.reason}: ${problem.message}`;
 }
 
+/** Returns the problem of the first Release that is blocked or has failed. */
+export function findFailureCause(states: readonly ClusterState[]): string | undefined {
+  const failed = states.flatMap(({ members }) => members).find(({ problem }) => problem);
+  return findBlockCause(states) ?? failed?.problem?.message;
+}
+
 export function formatClusters(states: readonly ClusterState[]): string {
   return formatNames(states.map(({ cluster }) => cluster));
 }

@@ -2,7 +2,7 @@
 import { findSkip, type StepPin } from "../../api/state/mod.ts";
 import { formatCount } from "../../base/format/mod.ts";
 import {
-  findBlockCause,
+  findFailureCause,
   formatClusters,
   hasRestore,
   hasRolledOut,
@@ -104,7 +104,7 @@ function describeFailedDeployment(own: readonly ClusterState[]): string | undefi
       !hasRestore(state, "RestoreBlocked"))
   );
   if (failed.length === 0) return undefined;
-  const cause = findBlockCause(failed);
+  const cause = findFailureCause(failed);
   return `failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}${cause ? ` (${cause})` : ""}`;
 }
 
@@ -133,7 +133,8 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   );
   const wanted = input.spec.suspend ? [] : outdated.filter(({ isFrozen }) => overridesFreeze || !isFrozen);
   if (failure) {
-    record.conclude("Failed");
+    // The entry of a rollback keeps the message that says what it undoes.
+    record.conclude("Failed", record.entry?.trigger === "Pin" ? `The pin ${failure}` : "");
     return { wanted, hasFailed: true, detail: `, which ${failure}` };
   }
   if (missing.length === 0) {

@@ -213,7 +213,7 @@ export class StepRecord {
     if (!entry || (entry.result === result && !message)) return;
     if (entry.result !== result) entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
     entry.result = result;
-    if (message || entry.trigger === "Promotion") {
+    if (message || entry.trigger === "Promotion" || entry.trigger === "Pin") {
       entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
     }
   }

@@ -3,6 +3,7 @@ import { isGateEdit } from "../../api/history/mod.ts";
 import { findApproval, findSkip, type StepSkip } from "../../api/state/mod.ts";
 import { formatCount } from "../../base/format/mod.ts";
 import {
+  findFailureCause,
   formatClusters,
   getSoakMs,
   getTimeoutAt,
@@ -127,7 +128,8 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   const waiting = update(context, clusters, active, active.filter(({ current }) => !current));
   if (waiting) return waiting;
   if (healthy.length === 0) {
-    const message = `Failed on ${formatCount(active.length, "cluster")}: ${formatClusters(active)}`;
+    const summary = `Failed on ${formatCount(active.length, "cluster")}: ${formatClusters(active)}`;
+    const message = [summary, findFailureCause(active)].filter(Boolean).join("; ");
     return { reason: "Failed", message, isStuck: true };
   }
   const unproven = checkItems(context, group, healthy, clusters.later);

@@ -1,11 +1,18 @@
 /** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
 import type { StepStatus } from "../../api/mod.ts";
-import { describeStep as formatStep, findApproval, findSkip, formatStepMessage } from "../../api/state/mod.ts";
+import {
+  describeStep as formatStep,
+  findApproval,
+  findSkip,
+  formatStepMessage,
+  selectHeadlineStep,
+} from "../../api/state/mod.ts";
 import { formatCount, formatNames } from "../../base/format/mod.ts";
 import type { Updates } from "./budget.ts";
 import {
   describeRestoreBlock,
   findBlockCause,
+  findFailureCause,
   formatClusters,
   hasRestore,
   hasRolledOut,
@@ -131,20 +138,9 @@ function selectHeadline(
   results: readonly StepResult[],
   unavailable: readonly string[],
 ): Pick<Verdict, "reason" | "message"> {
-  const open = results.filter(({ context }) => context.record.status.state !== "Done");
-  const find = (test: (status: StepStatus) => boolean) => open.find(({ context }) => test(context.record.status));
   const newest = results[0]!.context.input.progress.revisions[0]!.revision;
-  // The pin of an earlier step keeps the fix from such a step.
-  const rolledBack = find(({ state }) => state === "RolledBack");
-  // What needs a user comes first, and a fault before a gate. With `onChange: Queue`, that can be in any step.
-  const headline = find(({ state }) => state === "Failed") ??
-    find(({ state, failedRevision }) => state === "RolledBack" && failedRevision === newest) ??
-    find(({ reason }) => reason === "RestoreBlocked") ??
-    find(({ reason }) => reason === "WaitingForClusters" || reason === "ClustersUnreachable") ??
-    find(({ state, step }) => state === "Pinned" && step < (rolledBack?.context.record.status.step ?? 0)) ??
-    rolledBack ??
-    find(({ state }) => state === "WaitingForApproval") ?? find(({ state }) => state === "Pinned") ??
-    find(({ state }) => state !== "Pending") ?? open[0];
+  const selected = selectHeadlineStep(results.map(({ context }) => context.record.status), newest);
+  const headline = results.find(({ context }) => context.record.status === selected);
   if (!headline) return conclude(results);
   const { reason, message } = selectVerdict(headline) ?? { reason: "Progressing", message: "" };
   const progress = formatProgress(headline, results, new Set(unavailable));
@@ -206,7 +202,7 @@ function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "mes
   ];
   if (failed.length > 0) {
     const message = `Failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}${suffix}`;
-    return { reason: "Failed", message: joinMessages(message, findBlockCause(failed)) };
+    return { reason: "Failed", message: joinMessages(message, findFailureCause(failed)) };
   }
   if (observing > 0) suffix += `; ${formatCount(observing, "cluster")} only observed (observeOnly)`;
   if (active.length === 0) {

@@ -66,6 +66,14 @@ async function readVersion(system: System, cluster: string, name: string): Promi
   return Object(live?.data).v;
 }
 
+async function addNotification(system: System, receiver: Receiver): Promise<void> {
+  const metadata = { namespace: NS, name: "github" };
+  await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData: { token: "dummy" } });
+  const commitStatus = { source: { name: "apps" }, repository: "team/apps", apiURL: receiver.url };
+  const spec = { type: "GitHub", commitStatus, secretRef: { name: "github" } };
+  await system.apply(NOTIFICATIONS, { apiVersion: API_VERSION, kind: "Notification", metadata, spec });
+}
+
 const dependent = (name: string) => ({ dependsOn: [{ name }] });
 const FREEZE = "pause cluster/prod --freeze --for 2h --reason sale";
 
@@ -110,7 +118,10 @@ for (const [name, [before, after, command]] of Object.entries(HOLDS)) {
 Deno.test("a later wave waits for a set that soaks for longer than the root's timeout", async () => {
   await using system = await start(set("web", "v1"));
   await system.repository.commit({ ...set("web", "v2", { staging: { soak: "100s" } }), ...other("v2") });
-  assert.match(await convoy(system, "sync fleet --wait --timeout 30", 1), /ReleaseSet\S* default\/web: Soaking until/);
+  assert.match(
+    await convoy(system, "sync fleet --wait --timeout 30", 1),
+    /ReleaseSet\S* default\/web: Step 1: Soaking until/,
+  );
   await eventually(async () => await readVersion(system, "staging", "other") === "v2", WAIT);
   assert.equal(await readVersion(system, "prod", "web"), "v2");
   assert.doesNotMatch(await convoy(system, "wait fleet"), /still waits/);
@@ -128,7 +139,7 @@ Deno.test("a set whose steps together take longer than the root's timeout does n
 Deno.test("a soak in the last wave delays neither the root nor the removal of another child", async () => {
   await using system = await start(set("web", "v1"));
   await system.repository.commit({ ...set("web", "v2", { staging: { soak: "1h" } }), "hub/other.yaml": null });
-  assert.match(await convoy(system, "sync fleet --wait"), /ReleaseSet default\/web still waits: Soaking until/);
+  assert.match(await convoy(system, "sync fleet --wait"), /ReleaseSet default\/web still waits: Step 1: Soaking until/);
   assert.equal(await readVersion(system, "staging", "other"), undefined);
 });
 
@@ -190,11 +201,7 @@ Deno.test("a commit that edits a set of another source succeeds only once produc
   const web = (version: string, gates = {}) =>
     set("web", version, { template: app("web", version, "fixed"), ...gates });
   await using system = await start(web("v1"), { flags: { notificationHosts: receiver.url } });
-  const metadata = { namespace: NS, name: "github" };
-  await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData: { token: "dummy" } });
-  const commitStatus = { source: { name: "apps" }, repository: "team/apps", apiURL: receiver.url };
-  const spec = { type: "GitHub", commitStatus, secretRef: { name: "github" } };
-  await system.apply(NOTIFICATIONS, { apiVersion: API_VERSION, kind: "Notification", metadata, spec });
+  await addNotification(system, receiver);
   const sha = await system.repository.commit(web("v2", APPROVAL));
   const readStates = () => receiver.requests.filter(({ path }) => path.endsWith(sha)).map(({ body }) => body.state);
   await convoy(system, "sync fleet --wait");
@@ -203,4 +210,41 @@ Deno.test("a commit that edits a set of another source succeeds only once produc
   await convoy(system, "approve web");
   await eventually(() => readStates().includes("success"), WAIT);
   assert.equal(await readVersion(system, "prod", "web"), "v2");
+});
+
+Deno.test("the parent and the commit status name a set's approval, and a failed step or pin has its cause", async () => {
+  await using receiver = new Receiver();
+  await using system = await start(set("web", "v1"), { flags: { notificationHosts: receiver.url } });
+  await addNotification(system, receiver);
+  const commit = (image: string) =>
+    system.repository.commit({
+      "web/app.yaml": deployment("web", { image, namespace: NS }),
+      ...set("web", "v2", { ...APPROVAL, template: { timeout: "10s" } }),
+    }, "Update");
+  const sha = await commit("img:1");
+  const sentence = `Step 2 waits for approval of ${sha.slice(0, 7)} "Update"`;
+  assert.match(await convoy(system, "sync fleet --wait"), new RegExp(`still waits: ${sentence}$`, "m"));
+  const readTexts = () =>
+    receiver.requests.filter(({ path }) => path.endsWith(sha)).map(({ body }) => body.description);
+  await eventually(() => readTexts().length > 1, WAIT);
+  await convoy(system, "approve web");
+  await eventually(() => readTexts().includes("Rolled out to 4 Releases"), WAIT);
+  assert.deepEqual(readTexts().slice(1, -1), [
+    "ReleaseSet web waits at step 2: WaitingForApproval",
+    "Rolling out to 4 Releases",
+  ]);
+
+  const broken = await commit("img:broken");
+  const cause = "Timed out after 10s: Deployment default/web is not ready: container \\w+ cannot pull image img:broken";
+  await eventually(async () => {
+    assert.match(await convoy(system, "get release fleet -o json"), new RegExp(`Step 1 failed on staging: ${cause}`));
+    return true;
+  }, WAIT);
+  await convoy(system, `pin releaseset/web --step 2 --revision ${broken} --reason test --wait`, 1);
+  for (const command of ["status", "history"]) {
+    assert.match(
+      await convoy(system, `${command} releaseset/web`),
+      new RegExp(`failed on 1 cluster: prod \\(${cause}`),
+    );
+  }
 });

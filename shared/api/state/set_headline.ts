@@ -1,0 +1,90 @@
+/** Says in one sentence what a ReleaseSet does or waits for. Its condition adds counts and commands. @module */
+import { formatNames } from "../../base/format/mod.ts";
+import type { StepStatus } from "../kinds/release_set_status.ts";
+import type { ReleaseSet } from "../kinds/types.ts";
+import { listSteps } from "./promotion.ts";
+import { describeStep, findClusterStep, summarizeRevision } from "./set_actions.ts";
+import { getRolloutCondition } from "./set_verdict.ts";
+
+/** These problems hide the cause of an earlier failure. */
+const OUTAGES = ["ClusterUnreachable", "ClusterSuspended"];
+
+export interface SetHeadline {
+  summary: string;
+  /** Why the step has failed. */
+  cause?: string | undefined;
+  /** It is unset if the headline concerns the whole set or its inputs. */
+  step?: StepStatus;
+}
+
+/** Selects the step that the set reports. What needs a user comes first, and a fault before a gate. */
+export function selectHeadlineStep(steps: readonly StepStatus[], newest: string | undefined): StepStatus | undefined {
+  const open = steps.filter(({ state }) => state !== "Done");
+  const rolledBack = open.find(({ state }) => state === "RolledBack");
+  const priorities: ((status: StepStatus) => boolean)[] = [
+    ({ state }) => state === "Failed",
+    ({ state, failedRevision }) => state === "RolledBack" && failedRevision === newest,
+    ({ reason }) => reason === "RestoreBlocked",
+    ({ reason }) => reason === "WaitingForClusters" || reason === "ClustersUnreachable",
+    // The pin keeps a fix from the later step.
+    ({ state, step }) => state === "Pinned" && step < (rolledBack?.step ?? 0),
+    ({ state }) => state === "RolledBack",
+    ({ state }) => state === "WaitingForApproval",
+    ({ state }) => state === "Pinned",
+    ({ state }) => state !== "Pending",
+  ];
+  return priorities.flatMap((matches) => open.filter(matches))[0] ?? open[0];
+}
+
+export function readSetHeadline(set: ReleaseSet): SetHeadline {
+  const { reason, message = "Not reported yet" } = getRolloutCondition(set) ?? {};
+  if (reason === "Suspended") return { summary: "The rollout is paused" };
+  if (reason === "Succeeded" && set.spec.suspend) return { summary: `${message}, and further updates are paused` };
+  const step = selectHeadlineStep(listSteps(set), set.status?.revision);
+  if (!step || step.reason !== reason) return { summary: message };
+  return { ...explainStep(set, step), step };
+}
+
+/** Returns the summary and the cause as one line. */
+export function formatSetHeadline(set: ReleaseSet): string {
+  const { summary, cause } = readSetHeadline(set);
+  return cause ? `${summary}: ${cause}` : summary;
+}
+
+function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
+  const { step, reason, message, revision, nextRevision, failedRevision } = status;
+  const title = describeStep(set, step).replace(/^s/, "S");
+  const entries = set.status?.history?.filter((entry) => entry.step === step) ?? [];
+  const isDeployed = entries.at(-1)?.result === "Deployed";
+  if (reason === "WaitingForApproval") {
+    return { summary: `${title} waits for approval of ${nameRevision(set, nextRevision)}` };
+  }
+  if (reason === "WaitingForSync") return { summary: `${title} waits for a manual sync of its Releases` };
+  if (reason === "Pinned" && isDeployed) return { summary: `${title} is pinned to ${nameRevision(set, revision)}` };
+  if (reason === "RolledBack") {
+    const verb = isDeployed ? "was rolled back" : "is rolling back";
+    const failure = entries.findLast((entry) => entry.revision === failedRevision && entry.result === "Failed");
+    return { summary: `${title} ${verb} from ${nameRevision(set, failedRevision)}`, cause: failure?.message };
+  }
+  const failure = reason === "Failed" ? explainFailure(set, status, title) : undefined;
+  if (failure) return failure;
+  return { summary: message ? `${title}: ${message}` : `${title} is rolling out ${nameRevision(set, revision)}` };
+}
+
+function explainFailure(set: ReleaseSet, status: StepStatus, title: string): SetHeadline | undefined {
+  const { step, trigger, revision, failedClusters = [] } = status;
+  const isPinned = trigger === "Pin";
+  const problem = set.status?.problems?.filter(({ reason }) => !OUTAGES.includes(reason))
+    .find(({ cluster }) => isPinned ? findClusterStep(set, cluster) === step : failedClusters.includes(cluster));
+  if (!problem) return undefined;
+  const summary = isPinned
+    ? `${title} is pinned to ${nameRevision(set, revision)}, which failed on ${problem.cluster}`
+    : `${title} failed on ${formatNames(failedClusters)}`;
+  return { summary, cause: problem.message };
+}
+
+function nameRevision(set: ReleaseSet, id: string | undefined): string {
+  const { version, subject } = summarizeRevision(set, id);
+  if (!version) return `revision ${id}`;
+  return subject ? `${version} "${subject}"` : version;
+}
