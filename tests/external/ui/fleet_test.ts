@@ -29,14 +29,14 @@ Deno.test("the Fleet page", (t) =>
       await putRelease(admin, "web", "west", { Healthy: "<img src=x> crashed" });
       await cell(page, "web-west: Applied True, InSync True, Healthy False, Rollout True").waitFor();
       assert.deepEqual(await page.locator("tbody th a").allInnerTexts(), ["web", "cart", "api"]);
-      assert.match(await page.locator("thead a").first().innerText(), /west/);
+      assert.match(await page.locator("thead a").first().innerText(), /east/);
       await page.getByText("<img src=x> crashed").waitFor();
       await checkAccessibility(page, "fleet");
     });
 
     await t.step("shows the first cluster's cell on a phone without scrolling sideways", async () => {
       await page.setViewportSize({ width: 390, height: 844 });
-      const { x, width } = (await cell(page, "web-west:").boundingBox())!;
+      const { x, width } = (await cell(page, "web-east:").boundingBox())!;
       await page.setViewportSize({ width: 1440, height: 900 });
       assert.ok(x + width <= 390, `the cell ends at ${x + width} px`);
     });
@@ -44,7 +44,7 @@ Deno.test("the Fleet page", (t) =>
     await t.step("is usable by keyboard, and keeps its filters in the URL", async () => {
       await cell(page, "web-west:").focus();
       await page.keyboard.press("ArrowDown");
-      await page.keyboard.press("ArrowRight");
+      await page.keyboard.press("ArrowLeft");
       assert.match((await page.locator(":focus").getAttribute("aria-label"))!, /^cart-east:/);
       await page.keyboard.type("/east");
       await page.getByRole("button", { name: "1 Drifted" }).press("Enter");
@@ -71,7 +71,7 @@ Deno.test("the Fleet page", (t) =>
       await putRelease(admin, "shop", "west", { RolloutSucceeded: "shop crashed" }, "default", { status });
       await page.getByRole("button", { name: "Grid" }).click();
       await cell(page, "shop-west:").locator("s").getByText("shop:1.3").waitFor();
-      assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.1", "shop:1.2"]);
+      assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.2", "shop:1.1"]);
       await checkAccessibility(page, "fleet-versions");
       await page.getByRole("searchbox").fill("shop-0.4 example.com/shop:1.2");
       await cell(page, "shop-west:").waitFor({ state: "detached" });
@@ -83,8 +83,12 @@ Deno.test("the Fleet page", (t) =>
       for (let i = 1; i <= 28; i++) await putRelease(admin, "shop", `prod-${i}`, {}, "default", running);
       const { x, width } = (await cell(page, "shop-prod-28: Applied True").boundingBox())!;
       assert.ok(x + width <= 1440, `the last cell ends at ${x + width} px`);
-      assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.1", "shop:1.2"]);
+      assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.2", "shop:1.1"]);
       await checkAccessibility(page, "fleet-dense");
+
+      // A failure must not be out of sight once the grid scrolls.
+      for (let i = 29; i <= 32; i++) await putRelease(admin, "shop", `prod-${i}`, {}, "default", running);
+      await page.locator("thead a").first().getByText("west").waitFor();
     });
 
     await t.step("remembers the theme", async () => {

@@ -6,7 +6,7 @@ import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { inWave } from "../../harness/simulated_release.ts";
 import { CONFIG_MAPS, hasCondition, NS, startSystem } from "../../harness/system.ts";
 import { checkAccessibility, startBrowser } from "../../support/ui/browser.ts";
-import { adminKubeconfig, confirm, openTab, preview, see } from "../../support/ui/pages.ts";
+import { adminKubeconfig, confirm, openSection, openTab, preview, see } from "../../support/ui/pages.ts";
 
 const MARKUP = "Add <img src=x onerror=alert(1)> to the cart";
 const HOOK = `apiVersion: batch/v1
@@ -82,6 +82,7 @@ Deno.test("the Release page explains a failure, and each action previews its cha
 
   await step("unpin requires another review if a commit arrives after the preview", async () => {
     await see(page, "is pending");
+    await page.getByText("Pinned: Pinned to").getByRole("button", { name: "Unpin" }).waitFor();
     await preview(page, "Unpin", /^\+ .*shop:broken/);
     await system.repository.commit(web("shop:1.1"), "Fix the image");
     await see(page, "The object has changed since this preview.");
@@ -203,8 +204,15 @@ Deno.test("the Release page shows observed objects, and Sync deploys the preview
   await page.getByRole("row", { name: /ConfigMap settings.*Missing.*Missing/ }).waitFor();
 
   await system.addRelease("shop", { spec: { syncPolicy: "Manual" } });
-  await see(page, "Use Sync to review and deploy it.");
+  await page.getByText("needs a manual sync").getByRole("button", { name: "Sync" }).waitFor();
   await preview(page, "Sync", /^\+ .*currency: EUR/);
+  await confirm(page, "Sync");
+  await system.untilRolledOut("shop");
+
+  await system.repository.commit({ "shop/settings.yaml": configMap("settings", { currency: "USD" }, NS) });
+  await openSection(page, "Fleet");
+  await page.getByRole("link", { name: "Sync", exact: true }).click();
+  await see(page, /^\+ .*currency: USD/);
   await confirm(page, "Sync");
   await system.untilRolledOut("shop");
 

@@ -55,7 +55,7 @@ Deno.test("the Fleet page shows and filters flags, and lists a ReleaseSet that w
     assert.deepEqual(await page.locator("tbody a").allInnerTexts(), ["web-east"]);
     await checkAccessibility(page, "fleet-flags-list");
     await page.locator("tbody a").click();
-    await see(page, "convoy unpin web-east -n default");
+    await see(page, "Pinned: Pinned to v1 by ann");
     await see(page, "Revision v2 is pending");
     await see(page, "replcas is not used");
     await checkAccessibility(page, "release-flags");

@@ -12,7 +12,7 @@ export const openSection = (page: Page, name: string): Promise<void> =>
 
 /** Opens an action's dialog with the keyboard, and waits for a text in its preview. */
 export async function preview(page: Page, name: string, text: string | RegExp): Promise<void> {
-  await page.getByRole("button", { name, exact: true }).press("Enter");
+  await page.getByRole("button", { name, exact: true }).first().press("Enter");
   await reviewUntil(page, page.getByRole("dialog").getByText(text).filter({ visible: true }));
 }
 

@@ -1,6 +1,5 @@
 /** The grid of applications by clusters. Only the visible rows and columns are rendered. @module */
 import type { JSX } from "preact";
-import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
 import { Icon, useViewport, visibleRange } from "../components/mod.ts";
 import { objectHref, withQuery } from "../router.ts";
 import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
@@ -49,9 +48,7 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
             {shown.map(({ key, name }, index) => (
               <th key={key} scope="col" aria-colindex={firstColumn + index + 2}>
                 <a class="truncate" href={withQuery({ cluster: name })} title={`Show only the Releases on ${name}`}>
-                  {name === HUB_CLUSTER
-                    ? "Convoy itself"
-                    : <>{density === "wide" && <Icon name="Clusters" />} {name}</>}
+                  {density === "wide" && <Icon name="Clusters" />} {name}
                 </a>
                 {density === "wide" && (
                   <div class="signals" aria-hidden="true">{SIGNAL_TITLES.map((t) => <span key={t}>{t}</span>)}</div>

@@ -6,7 +6,7 @@ import {
   STATE_WORDS,
   type StateWord,
 } from "../../../../shared/api/state/mod.ts";
-import { HUB_CLUSTER, SET_NEXT, SET_ROLLOUT } from "../../../../shared/api/browser/mod.ts";
+import { SET_NEXT, SET_ROLLOUT } from "../../../../shared/api/browser/mod.ts";
 import type { ListFormat } from "../api/list_watch.ts";
 import { GROUP, type KubeObject } from "../api/resources.ts";
 import { conditionTone, SIGNALS, type Tone } from "../components/badge.tsx";
@@ -168,9 +168,17 @@ export function sortByUrgency(releases: FleetRelease[]): FleetRelease[] {
 
 const collator = new Intl.Collator("en", { numeric: true });
 
+/** The number of columns that fit at 1,400 pixels. */
+const VISIBLE_COLUMNS = 33;
+
+/** Returns the step in which a set updates the Release, or 1. */
+export function readStep({ metadata: { annotations } }: KubeObject): number {
+  return parseStepRevision(annotations?.[SET_NEXT] ?? annotations?.[SET_ROLLOUT])?.step ?? 1;
+}
+
 /**
- * Rows appear in the order of their first Release, and so do the columns with a failure. Sorted Releases therefore put
- * the failures at the top left. The other columns follow in the order of promotion, then by name. The hub comes last.
+ * Rows appear in the order of their first Release. Columns are in the order of promotion, then by name. If they do not
+ * all fit, those with a failure come first.
  */
 export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Line[] } {
   const rows = new Map<string, Line>();
@@ -181,20 +189,19 @@ export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Li
     lines.get(key)!.releases.set(crossing, release);
   }
   for (const release of releases) {
-    const { application, cluster, metadata: { namespace, name, annotations } } = release;
+    const { application, cluster, metadata: { namespace, name } } = release;
     // A second Release of an application on the same cluster gets its own row.
     const shared = `${namespace}/${application}`;
     const isTaken = rows.get(shared)?.releases.has(cluster);
     const key = isTaken ? `${shared}/${name}` : shared;
     add(rows, key, application, cluster, release);
     add(columns, cluster, cluster, key, release);
-    const step = parseStepRevision(annotations?.[SET_NEXT] ?? annotations?.[SET_ROLLOUT])?.step ?? 1;
-    steps.set(cluster, Math.max(step, steps.get(cluster) ?? 1));
+    steps.set(cluster, Math.max(readStep(release), steps.get(cluster) ?? 1));
   }
-  const rank = ({ name }: Line): number => name === HUB_CLUSTER ? Infinity : steps.get(name)!;
+  const rank = ({ name }: Line): number => steps.get(name)!;
   const { failing = [], others = [] } = Object.groupBy(
     columns.values(),
-    ({ releases: [first] }) => first![1].state === "Failing" ? "failing" : "others",
+    ({ releases: [first] }) => columns.size > VISIBLE_COLUMNS && first![1].state === "Failing" ? "failing" : "others",
   );
   return {
     rows: [...rows.values()],

@@ -1,8 +1,10 @@
 /** The list of Clusters, and the page of one. @module */
 import type { JSX } from "preact";
-import type { Cluster, ClusterStatus } from "../../../../shared/api/mod.ts";
+import { useMemo } from "preact/hooks";
+import { listSteps } from "../../../../shared/api/state/mod.ts";
+import type { Cluster, ClusterStatus, ReleaseSet } from "../../../../shared/api/mod.ts";
 import { useList, useObject } from "../api/hooks.ts";
-import { CLUSTERS } from "../api/resources.ts";
+import { CLUSTERS, RELEASE_SETS } from "../api/resources.ts";
 import { type Column, PageHeader, Table } from "../components/mod.ts";
 import { useNamespace } from "../namespace.ts";
 import { ConditionBadge, Conditions, findCondition, toneOf } from "./common/conditions.tsx";
@@ -21,16 +23,19 @@ const labelsOf = ({ metadata }: Cluster): string[] =>
 const COLUMNS: Column<Cluster>[] = [
   {
     title: "Status",
-    width: "12rem",
+    width: "10rem",
     cell: (cluster) => <ConditionBadge condition={findCondition(cluster, "Reachable")} />,
   },
-  { title: "Version", width: "9rem", isSecondary: true, cell: ({ status }) => status?.version },
+  { title: "Version", width: "7rem", isSecondary: true, cell: ({ status }) => status?.version },
   { title: "Releases", width: "6rem", isSecondary: true, cell: ({ status }) => status?.releases },
-  { title: "Labels", width: "22%", isSecondary: true, cell: (cluster) => <code>{labelsOf(cluster).join(", ")}</code> },
+  { title: "Labels", width: "16%", isSecondary: true, cell: (cluster) => <code>{labelsOf(cluster).join(", ")}</code> },
   {
     title: "Problem",
     isSecondary: true,
-    cell: ({ status }) => status?.conditions?.find((condition) => toneOf(condition) !== "ok")?.message,
+    cell({ status }) {
+      const message = status?.conditions?.find((condition) => toneOf(condition) !== "ok")?.message;
+      return <span title={message}>{message}</span>;
+    },
   },
 ];
 const UNTRACKED_COLUMNS: Column<Untracked>[] = [
@@ -38,12 +43,30 @@ const UNTRACKED_COLUMNS: Column<Untracked>[] = [
   { title: "Applied by Release", cell: ({ release }) => release },
 ];
 
+/** Returns a function that finds the latest step in which a set updates a Cluster. */
+function indexSteps(sets: readonly ReleaseSet[]): (cluster: Cluster) => number {
+  const steps = new Map<string, number>();
+  for (const set of sets) {
+    const recorded = (set.status?.records ?? []).map(({ step, clusters }) => ({
+      step,
+      clusterNames: Object.keys(clusters),
+    }));
+    for (const { step = 1, clusterNames = [] } of [...recorded, ...listSteps(set)]) {
+      for (const name of clusterNames) steps.set(name, Math.max(step, steps.get(name) ?? 1));
+    }
+  }
+  return ({ metadata }) => steps.get(metadata.name) ?? 1;
+}
+
 export function ClustersPage(): JSX.Element {
-  const clusters = useList<Cluster>(CLUSTERS, { namespace: useNamespace() });
+  const namespace = useNamespace();
+  const clusters = useList<Cluster>(CLUSTERS, { namespace });
+  const { data: sets } = useList<ReleaseSet>(RELEASE_SETS, { namespace });
+  const stepOf = useMemo(() => indexSteps(sets ?? []), [sets]);
   return (
     <>
       <PageHeader title="Clusters" subtitle="The target clusters that Convoy deploys to" />
-      <ObjectList label="Clusters" value={clusters} resourceOf={() => CLUSTERS} columns={COLUMNS}>
+      <ObjectList label="Clusters" value={clusters} resourceOf={() => CLUSTERS} columns={COLUMNS} stepOf={stepOf}>
         Add one with <code>convoy cluster add</code>.
       </ObjectList>
     </>

@@ -1,6 +1,6 @@
 /** The Fleet page: every Release with its signals and its version, problems first. @module */
 import type { JSX } from "preact";
-import { formatCount, formatRevision } from "./common/format.ts";
+import { formatCluster, formatCount, formatRevision } from "./common/format.ts";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { FLAGS, OVERALL_STATES, parseVersionChange, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
@@ -25,6 +25,7 @@ import { useNamespace } from "../namespace.ts";
 import { objectHref, useQuery, withQuery } from "../router.ts";
 import { VersionText } from "./common/version_text.tsx";
 
+const SHOWN_ROOTS = 5;
 const COLUMNS: Column<FleetRelease>[] = [
   {
     title: "Release",
@@ -32,7 +33,7 @@ const COLUMNS: Column<FleetRelease>[] = [
     cell: ({ metadata: { namespace = "", name } }) => <a href={objectHref(RELEASES, namespace, name)}>{name}</a>,
   },
   { title: "Namespace", width: "9%", isSecondary: true, cell: ({ metadata }) => metadata.namespace },
-  { title: "Cluster", width: "12%", isSecondary: true, cell: ({ cluster }) => cluster },
+  { title: "Cluster", width: "12%", isSecondary: true, cell: ({ cluster }) => formatCluster(cluster) },
   { title: "State", width: "16%", cell: (row) => <Badge tone={TONES[row.state]}>{row.words.join(", ")}</Badge> },
   {
     title: "Version",
@@ -116,6 +117,11 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
     (!cluster || release.cluster === cluster) && (!application || release.application === application)
   );
   const shown = state ? found.filter((release) => hasState(release, state)) : found;
+  const { roots = [], deployed = [] } = Object.groupBy(
+    shown,
+    ({ cluster }) => cluster === HUB_CLUSTER ? "roots" : "deployed",
+  );
+  const isList = view === "list" || deployed.length === 0;
   const filters = [["Application", application, setApplication], ["Cluster", cluster, setCluster]] as const;
   const count = (word: StateWord) => found.filter((release) => hasState(release, word)).length;
   const toggle = (word: StateWord) => setState(word === state ? "" : word.toLowerCase());
@@ -165,7 +171,7 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
         {filters.map(([title, value, set]) =>
           value && (
             <button key={title} type="button" title="Remove this filter" onClick={() => set("")}>
-              {title}: {value} <Icon name="bad" />
+              {title}: {formatCluster(value)} <Icon name="bad" />
             </button>
           )
         )}
@@ -174,6 +180,7 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
           <button type="button" aria-pressed={view === "list"} onClick={() => setView("list")}>List</button>
         </div>
       </div>
+      {!isList && roots.length > 0 && <Roots releases={roots} />}
       <div class="fleet-results" key={[query, state, cluster, application].join()}>
         {shown.length === 0
           ? (
@@ -181,11 +188,29 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
               <a href={withQuery({ q: "", state: "", cluster: "", application: "" })}>Clear the filters</a>
             </Empty>
           )
-          : view === "list"
+          : isList
           ? <Table label="Releases" columns={COLUMNS} rows={shown} rowKey={({ metadata }) => metadata.uid!} virtual />
-          : <Grid {...buildGrid(shown)} />}
+          : <Grid {...buildGrid(deployed)} />}
       </div>
     </>
+  );
+}
+
+/** Root Releases deploy to no cluster, so they have no cell in the grid. */
+function Roots({ releases }: { releases: FleetRelease[] }): JSX.Element {
+  return (
+    <div class="toolbar" role="group" aria-label="Root Releases">
+      <span class="muted">Root Releases</span>
+      {releases.slice(0, SHOWN_ROOTS).map(({ metadata: { uid, namespace = "", name }, state, words }) => (
+        <span key={uid}>
+          <a href={objectHref(RELEASES, namespace, name)}>{name}</a>{" "}
+          <Badge tone={TONES[state]}>{words.join(", ")}</Badge>
+        </span>
+      ))}
+      {releases.length > SHOWN_ROOTS && (
+        <a href={withQuery({ cluster: HUB_CLUSTER })}>{releases.length - SHOWN_ROOTS} more</a>
+      )}
+    </div>
   );
 }
 

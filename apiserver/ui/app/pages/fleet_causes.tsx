@@ -2,11 +2,8 @@
 import type { JSX } from "preact";
 import type { Release, ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
-  describeRevision,
-  describeStep,
-  explainHolds,
+  formatSetHeadline,
   getRolloutCondition,
-  listSteps,
   readReleaseState,
   type ReleaseState,
   type ShownCondition,
@@ -14,15 +11,31 @@ import {
 } from "../../../../shared/api/state/mod.ts";
 import { useGet, useList } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
-import { Badge, conditionTone } from "../components/mod.ts";
-import { formatRevision } from "./common/format.ts";
+import { Badge } from "../components/mod.ts";
+import { ActionLink } from "./actions/action_bar.tsx";
+import { releaseActions } from "./actions/release_actions.tsx";
+import { type Condition, ConditionBadge, findCondition } from "./common/conditions.tsx";
+import { formatCount, formatRevision } from "./common/format.ts";
+import { findBlock, listHolds, type Notice } from "./release/notices.tsx";
+import { findRemedy, listSetActions } from "./release_set/set_actions.ts";
 import { causeHref } from "./release/cause_link.ts";
 import { objectHref, withQuery } from "../router.ts";
 import { type FleetRelease, isNotable, TONES } from "../fleet/model.ts";
 
 const SHOWN = 3;
 /** The reasons of a ReleaseSet that is held back, most urgent first. */
-const SET_GATES = ["WaitingForApproval", "PinOutdated", "WaitingForClusters", "WaitingForChecks", "Frozen", "Pinned"];
+const SET_GATES = [
+  "WaitingForApproval",
+  "PinOutdated",
+  "WaitingForClusters",
+  "ClustersUnreachable",
+  "NoClusters",
+  "WaitingForChecks",
+  "WaitingForWindow",
+  "Frozen",
+  "Pinned",
+  "Suspended",
+];
 
 /** Lists one Release for each application and state, because a bad revision fails on many clusters in the same way. */
 export function Causes({ releases }: { releases: FleetRelease[] }): JSX.Element | null {
@@ -53,11 +66,15 @@ function Cause({ release, others }: { release: FleetRelease; others: number }): 
   const { data } = useGet<Release>(apiPath(RELEASES, namespace, name), resourceVersion);
   const model = data && readReleaseState(data);
   const cause = model && findCause(model);
-  const holds = model && (!cause || state === "Paused") ? explainHolds(model) : [];
-  const message = formatRevision(holds.map(({ message }) => message).join(". ") || (cause?.message ?? ""));
-  const word = holds[0]?.hold ?? (state === "Drifted" ? state : undefined);
+  const isHeld = !cause || state === "Paused";
+  const notices = data ? listNotices(data, isHeld, cause) : [];
+  const message = formatRevision(notices.map(({ message }) => message).join(". ") || (cause?.message ?? ""));
+  const word = isHeld ? notices[0]?.title : undefined;
+  const action = data && releaseActions(data, undefined).find(({ id }) => id === notices[0]?.actionId);
   const page = objectHref(RELEASES, namespace, name);
-  const explanation = holds.length > 0 || cause?.type === "InSync" && !word ? page : causeHref(namespace, name, cause);
+  const hasExplanation = notices.length === 0 && (cause?.type !== "InSync" || state === "Drifted");
+  const explanation = hasExplanation ? causeHref(namespace, name, cause) : page;
+  const label = state === "Drifted" ? "View values" : "View log and events";
   return (
     <li>
       <Badge tone={TONES[word ?? state]}>{word ?? cause?.reason ?? state}</Badge>
@@ -68,11 +85,17 @@ function Cause({ release, others }: { release: FleetRelease; others: number }): 
         )}
       </span>
       <span class="cause muted" title={message}>{message}</span>
-      {explanation !== page && (
-        <a class="explanation" href={explanation}>{word === "Drifted" ? "View values" : "View log and events"}</a>
-      )}
+      {action
+        ? <ActionLink page={page} action={action} />
+        : <a class="button compact" href={explanation}>{explanation === page ? "View" : label}</a>}
     </li>
   );
+}
+
+function listNotices(release: Release, isHeld: boolean, cause: ShownCondition | undefined): Notice[] {
+  if (isHeld) return listHolds(release);
+  const block = cause?.type === "Applied" ? findBlock(release) : undefined;
+  return block ? [block] : [];
 }
 
 /** While a rollout waits for an object, the health loop knows why, and `Applied` reports only the progress. */
@@ -88,14 +111,18 @@ function findCause(model: ReleaseState): ShownCondition | undefined {
 export function StoppedSets({ namespace }: { namespace: string }): JSX.Element | null {
   const { data = [] } = useList<ReleaseSet>(RELEASE_SETS, { namespace });
   const stopped = data.flatMap((set) => {
+    const deletion = findCondition(set, "DeletionBlocked");
+    const rows = deletion ? [{ set, condition: deletion, gate: 0 }] : [];
     const condition = getRolloutCondition(set);
     const gate = SET_GATES.indexOf(condition?.reason ?? "");
-    return condition && (condition.status === "False" || gate >= 0) ? [{ set, gate }] : [];
+    return condition && (condition.status === "False" || gate >= 0) ? [...rows, { set, condition, gate }] : rows;
   }).sort((a, b) => a.gate - b.gate);
   if (stopped.length === 0) return null;
   return (
     <ul class="causes" aria-label="ReleaseSets that need attention">
-      {stopped.slice(0, SHOWN).map(({ set }) => <StoppedSet key={set.metadata.uid} set={set} />)}
+      {stopped.slice(0, SHOWN).map(({ set, condition }) => (
+        <StoppedSet key={`${set.metadata.uid} ${condition.type}`} set={set} condition={condition} />
+      ))}
       {stopped.length > SHOWN && (
         <li>
           <a href="/ui/releasesets">{stopped.length - SHOWN} more</a>
@@ -105,24 +132,23 @@ export function StoppedSets({ namespace }: { namespace: string }): JSX.Element |
   );
 }
 
-function StoppedSet({ set }: { set: ReleaseSet }): JSX.Element {
+function StoppedSet({ set, condition }: { set: ReleaseSet; condition: Condition }): JSX.Element {
   const { namespace = "", name } = set.metadata;
-  const condition = getRolloutCondition(set)!;
   const page = objectHref(RELEASE_SETS, namespace, name);
-  const gate = listSteps(set).find(({ state, reason }) =>
-    state === "WaitingForApproval" && reason === condition.reason
-  );
-  const message = gate?.nextRevision
-    ? `Revision ${describeRevision(set, gate.nextRevision)} waits for approval of ${describeStep(set, gate.step)}`
-    : condition.message;
+  const actions = listSetActions(set, Date.now());
+  const deletion = condition.type === "DeletionBlocked" ? actions.find(({ id }) => id === "deletion") : undefined;
+  const remedy = deletion ? { action: deletion, label: "Review" } : findRemedy(set, actions);
+  const message = deletion
+    ? `The deletion of ${formatCount(set.status!.unmatched!.count, "Release")} waits for approval`
+    : formatRevision(formatSetHeadline(set));
   return (
     <li>
-      <Badge tone={conditionTone(condition.type, condition)}>{condition.reason}</Badge>
+      <ConditionBadge condition={condition} />
       <span class="subject">
         <a class="truncate" href={page}>ReleaseSet {name}</a>
       </span>
       <span class="cause muted" title={message}>{message}</span>
-      {gate && <a class="button explanation" href={page}>Review</a>}
+      {remedy ? <ActionLink page={page} {...remedy} /> : <a class="button compact" href={page}>View</a>}
     </li>
   );
 }

@@ -12,7 +12,7 @@ import { ConditionBadge, Conditions, findCondition } from "./common/conditions.t
 import { Events } from "./common/events.tsx";
 import { formatCount, formatRevision } from "./common/format.ts";
 import { Banner, Fields, type ObjectKey, ObjectPage, Section, Tabs } from "./common/layout.tsx";
-import { getSourceRef } from "./common/links.tsx";
+import { getSourceRef, type ObjectRef } from "./common/links.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
 import { Time } from "./common/time.tsx";
@@ -109,11 +109,6 @@ export function SourcesPage(): JSX.Element {
 
 export function SourcePage({ resource, namespace, name }: ObjectKey & { resource: Resource }): JSX.Element {
   const isGit = resource === GIT_REPOSITORIES;
-  function usesSource({ metadata, spec }: Release): boolean {
-    const ref = getSourceRef(spec.source, metadata.namespace!);
-    const followsImage = resource.kind === "OCIRegistry" && !!spec.images?.some(({ registry }) => registry === name);
-    return ref.namespace === namespace && (followsImage || ref.resource === resource && ref.name === name);
-  }
   return (
     <ObjectPage name={name} value={useObject<Source>(resource, namespace, name)}>
       {(source) => (
@@ -129,7 +124,7 @@ export function SourcePage({ resource, namespace, name }: ObjectKey & { resource
           <Tabs
             tabs={{
               Overview: () => <Overview source={source} />,
-              Releases: () => <ReleaseList namespace={namespace} filter={usesSource} />,
+              Releases: () => <SourceReleases resource={resource} namespace={namespace} name={name} />,
               ...source.spec.pullRequests && { "Pull requests": () => <PullRequests repository={source} /> },
               ...isGit && { Plans: () => <RepositoryPlans namespace={namespace} name={name} /> },
               Events: () => <Events kind={resource.kind} namespace={namespace} name={name} />,
@@ -139,6 +134,19 @@ export function SourcePage({ resource, namespace, name }: ObjectKey & { resource
       )}
     </ObjectPage>
   );
+}
+
+/** Includes the Releases of sets, which read copies of a GitRepository. */
+function SourceReleases({ resource, namespace, name }: ObjectRef): JSX.Element {
+  const { data = [] } = useList<Source>(resource, { namespace });
+  const copies = data.filter(({ metadata }) => metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === name);
+  const names = new Set([name, ...copies.map(({ metadata }) => metadata.name)]);
+  function usesSource({ metadata, spec }: Release): boolean {
+    const ref = getSourceRef(spec.source, metadata.namespace!);
+    const followsImage = resource.kind === "OCIRegistry" && !!spec.images?.some(({ registry }) => registry === name);
+    return ref.namespace === namespace && (followsImage || ref.resource === resource && names.has(ref.name));
+  }
+  return <ReleaseList namespace={namespace} filter={usesSource} />;
 }
 
 function Overview({ source }: { source: Source }): JSX.Element {

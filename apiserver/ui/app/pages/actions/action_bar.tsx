@@ -5,6 +5,7 @@ import { request, type RequestOptions } from "../../api/client.ts";
 import { type Access, useCanI } from "../../api/hooks.ts";
 import { apiPath } from "../../api/resources.ts";
 import { Await, Icon } from "../../components/mod.ts";
+import { useQuery } from "../../router.ts";
 import { type DiffRequest, DiffView, useDiff } from "../common/diff.tsx";
 import { Banner, Dialog } from "../common/layout.tsx";
 
@@ -59,9 +60,22 @@ export function ActionBar({ actions }: { actions: Action[] }): JSX.Element {
   );
 }
 
+interface ActionDialogsProps {
+  actions: Action[];
+  /** Postpones the dialog that an `ActionLink` requests, until its preview is complete. */
+  isLoading?: boolean;
+  children: ComponentChildren;
+}
+
 /** Shows the dialog for any `ActionButtons` inside it. A dialog stays open when its button disappears. */
-export function ActionDialogs({ actions, children }: { actions: Action[]; children: ComponentChildren }): JSX.Element {
+export function ActionDialogs({ actions, isLoading, children }: ActionDialogsProps): JSX.Element {
   const [shown, setShown] = useState<Action>();
+  const [requested, setRequested] = useQuery("action");
+  useEffect(() => {
+    if (!requested || isLoading) return;
+    setShown(actions.find((action) => getLinkKey(action) === requested));
+    setRequested("");
+  }, [requested, isLoading]);
   const [notice, setNotice] = useState("");
   useEffect(() => {
     const timer = setTimeout(() => setNotice(""), NOTICE_MS);
@@ -105,7 +119,25 @@ export function ActionButtons({ actions }: { actions: Action[] }): JSX.Element {
   return <>{actions.map((action) => <ActionButton key={action.id} action={action} />)}</>;
 }
 
-function ActionButton({ action }: { action: Action }): JSX.Element | null {
+/** An action that resolves a message, and the label that fits next to it. */
+export interface Remedy {
+  action: Action;
+  label?: string | undefined;
+}
+
+/** Opens a page with the action's dialog, or only the page if the user may not perform the action. */
+export function ActionLink({ page, action, label = action.label }: Remedy & { page: string }): JSX.Element | null {
+  const isAllowed = useCanI(action.access);
+  if (isAllowed === undefined) return null;
+  const href = isAllowed ? `${page}?action=${encodeURIComponent(getLinkKey(action))}` : page;
+  return <a class="button compact" href={href}>{isAllowed ? label : "View"}</a>;
+}
+
+function getLinkKey({ id, label }: Action): string {
+  return `${id}/${label}`;
+}
+
+export function ActionButton({ action, label = action.label }: Remedy): JSX.Element | null {
   const show = useContext(ShowAction);
   if (!useCanI(action.access)) return null;
   return (
@@ -116,7 +148,7 @@ function ActionButton({ action }: { action: Action }): JSX.Element | null {
       aria-haspopup="dialog"
       onClick={() => show(action)}
     >
-      {action.label}
+      {label}
     </button>
   );
 }

@@ -4,7 +4,7 @@ import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
 import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
-import { formatRevision } from "./format.ts";
+import { formatRevision, shortenCommits } from "./format.ts";
 import { Time } from "./time.tsx";
 import { TONES } from "../../fleet/model.ts";
 
@@ -17,6 +17,7 @@ export interface WithConditions {
 
 export const SIGNAL_TITLES: Partial<Record<string, string>> = {
   InSync: "In sync",
+  DeletionBlocked: "Deletion",
   RolloutSucceeded: "Rollout",
   LifecycleSucceeded: "Last action",
   PullRequestsListed: "Pull requests",
@@ -39,6 +40,7 @@ export function findCondition(object: WithConditions, type: string): Condition |
 
 export function toneOf(condition: Condition | undefined): Tone {
   if (!condition) return "unknown";
+  if (condition.type === "Frozen") return "paused";
   if (WARNINGS.includes(condition.type)) return "warn";
   return conditionTone(condition.type, condition);
 }
@@ -47,15 +49,22 @@ export function ConditionBadge({ condition }: { condition: Condition | undefined
   return <Badge tone={toneOf(condition)} title={condition?.message}>{condition?.reason ?? "Unknown"}</Badge>;
 }
 
-/** A failure keeps its full hashes, which may be needed to fix it. */
 function describe(condition: Condition | undefined): string {
   if (!condition) return "Not reported yet";
-  return toneOf(condition) === "bad" ? condition.message : formatRevision(condition.message);
+  return toneOf(condition) === "bad" ? shortenCommits(condition.message) : formatRevision(condition.message);
+}
+
+interface ConditionsProps {
+  object: WithConditions;
+  types: readonly string[];
+  stale?: StaleCauses;
+  /** Replaces the messages of these types. */
+  messages?: Record<string, JSX.Element>;
 }
 
 /** Shows a card for each of `types`, even if it is not reported yet, and then for any other condition. */
 export function Conditions(
-  { object, types, stale = {} }: { object: WithConditions; types: readonly string[]; stale?: StaleCauses },
+  { object, types, stale = {}, messages = {} }: ConditionsProps,
 ): JSX.Element {
   const all = new Set([...types, ...object.status?.conditions?.map(({ type }) => type) ?? []]);
   return (
@@ -78,7 +87,7 @@ export function Conditions(
                 : <ConditionBadge condition={condition} />}
             </div>
             <p class="message">
-              {stale[type] ? `This result is stale: ${stale[type]}` : describe(condition)}
+              {stale[type] ? `This result is stale: ${stale[type]}` : messages[type] ?? describe(condition)}
             </p>
             {condition && (
               <p class="muted small">

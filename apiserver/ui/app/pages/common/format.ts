@@ -1,8 +1,18 @@
 /** Formats names and revisions. @module */
+import { HUB_CLUSTER } from "../../../../../shared/api/browser/mod.ts";
 
 /** Shortens the hash in a revision such as `main@sha1:…`, also within a message. */
 export function formatRevision(revision: string): string {
-  return revision.replace(/(?<=^|@)sha\d+:([0-9a-f]{7})[0-9a-f]+/g, "$1");
+  return shortenCommits(revision).replace(/(?<=^|@)sha\d+:([0-9a-f]{7})[0-9a-f]+/g, "$1");
+}
+
+/** Shortens only commits. The digest of an image or a chart may be needed to fix a failure. */
+export function shortenCommits(text: string): string {
+  return text.replace(/\bsha1:([0-9a-f]{7})[0-9a-f]*/g, "$1");
+}
+
+export function formatCluster(name: string): string {
+  return name === HUB_CLUSTER ? "Convoy itself" : name;
 }
 
 export function formatRenderRef(renderRef: string): string {

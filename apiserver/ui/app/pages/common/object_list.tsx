@@ -17,6 +17,8 @@ export interface ObjectListProps<T> {
   columns: Column<T>[];
   /** Lower ranks come first. By default, the worst condition decides. */
   rankOf?(object: T): number;
+  /** The step of the promotion, which orders objects of equal rank. */
+  stepOf?(object: T): number;
   /** Further text that the search matches. */
   keywordsOf?(object: T): string;
   /** Explains an empty list. */
@@ -34,15 +36,15 @@ function describe({ metadata: { namespace, name, labels = {} } }: KubeObject): s
 }
 
 export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectListProps<T>): JSX.Element {
-  const { label, value, resourceOf, columns, rankOf = rank, keywordsOf, children } = props;
+  const { label, value, resourceOf, columns, rankOf = rank, stepOf, keywordsOf, children } = props;
   const [search] = useQuery("q");
   const href = (object: T) => objectHref(resourceOf(object), object.metadata.namespace!, object.metadata.name);
   const rows = useMemo(
     () =>
       (value.data ?? []).filter((object) => matchesSearch(search, `${describe(object)} ${keywordsOf?.(object) ?? ""}`))
-        .map((object) => ({ object, rank: rankOf(object), name: object.metadata.name }))
-        .sort((a, b) => a.rank - b.rank || (a.name < b.name ? -1 : 1)).map(({ object }) => object),
-    [value.data, search],
+        .map((object) => ({ object, rank: rankOf(object), step: stepOf?.(object) ?? 0, name: object.metadata.name }))
+        .sort((a, b) => a.rank - b.rank || a.step - b.step || (a.name < b.name ? -1 : 1)).map(({ object }) => object),
+    [value.data, search, stepOf],
   );
   const all: Column<T>[] = [
     {

@@ -6,8 +6,9 @@ import { formatVersionChange, readImages, summarizeVersion } from "../../../../.
 import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts";
 import { RELEASES } from "../../api/resources.ts";
 import { type Column, SignalBadge, SIGNALS } from "../../components/mod.ts";
+import { readStep } from "../../fleet/model.ts";
 import { findCondition, SIGNAL_TITLES, StateBadge } from "./conditions.tsx";
-import { formatRevision } from "./format.ts";
+import { formatCluster, formatRevision } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
 import { VersionText } from "./version_text.tsx";
 
@@ -25,10 +26,10 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
     namespace: filter && canListAll ? "" : namespace,
     skip: filter !== undefined && canListAll === undefined,
   });
-  const selected = useMemo(() => filter ? data?.filter(filter) : data, [data]);
+  const selected = useMemo(() => filter ? data?.filter(filter) : data, [data, filter]);
   const columns: Column<Release>[] = [
-    { title: "Cluster", width: "10%", isSecondary: true, cell: ({ spec }) => spec.cluster.name },
-    { title: "State", width: "12%", cell: (release) => <StateBadge release={release} stale={stale} /> },
+    { title: "Cluster", width: "11%", isSecondary: true, cell: ({ spec }) => formatCluster(spec.cluster.name) },
+    { title: "State", width: "16%", cell: (release) => <StateBadge release={release} stale={stale} /> },
     {
       title: "Version",
       cell: (release) => (
@@ -53,7 +54,14 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
     },
   ];
   return (
-    <ObjectList label="Releases" value={{ data: selected, error }} resourceOf={() => RELEASES} columns={columns}>
+    <ObjectList<Release>
+      label="Releases"
+      value={{ data: selected, error }}
+      resourceOf={() => RELEASES}
+      columns={columns}
+      stepOf={readStep}
+      keywordsOf={({ spec }) => spec.cluster.name}
+    >
       None of the Releases that you may read belongs here.
     </ObjectList>
   );

@@ -49,10 +49,9 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
     return action && <ActionButtons actions={[action]} />;
   }
   const columns: Column<HistoryRow>[] = [
-    { title: "Result", width: "8rem", cell: ({ result }) => result && <Badge tone={TONES[result]}>{result}</Badge> },
+    { title: "Result", cell: ({ result }) => result && <Badge tone={TONES[result]}>{result}</Badge> },
     {
       title: "Revision",
-      width: "9rem",
       cell: ({ revision, valuesRevision, images = {} }) => (
         <>
           <code title={revision}>{formatRevision(revision)}</code>
@@ -65,7 +64,7 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
     },
     {
       title: "Commit",
-      width: "22%",
+      width: "20%",
       cell: ({ commit }) => (
         <>
           <strong class="message">{commit?.subject}</strong>
@@ -75,6 +74,7 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
     },
     {
       title: "Trigger",
+      width: "36%",
       cell: (row) => (
         <>
           <span class="message">{describeTrigger(row)}</span>
@@ -82,15 +82,13 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
         </>
       ),
     },
-    { title: "Started", width: "8rem", cell: ({ startedAt }) => <Time at={startedAt} /> },
+    { title: "Started", cell: ({ startedAt }) => <Time at={startedAt} /> },
     {
       title: "Duration",
-      width: "6rem",
       cell: ({ startedAt, finishedAt, result }) => result && formatElapsed(startedAt, finishedAt),
     },
     {
       title: "Actions",
-      width: "10rem",
       cell: (row) => <div class="row-actions">{diffLink(row)} {rollbackButton(row)}</div>,
     },
   ];

@@ -17,7 +17,8 @@ import {
 } from "../../../../../shared/api/state/mod.ts";
 import type { Loaded, StaleCauses } from "../../api/hooks.ts";
 import { Failure, SIGNALS } from "../../components/mod.ts";
-import { withQuery } from "../../router.ts";
+import { RELEASE_SETS, RELEASES } from "../../api/resources.ts";
+import { objectHref, withQuery } from "../../router.ts";
 import { Conditions } from "../common/conditions.tsx";
 import { formatObject, formatRenderRef, formatRevision } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
@@ -37,7 +38,11 @@ export function Overview(
   return (
     <>
       {inventory.data && (
-        <Problems inventory={inventory.data} stale={readInventoryStaleness(readReleaseState(release, stale))} />
+        <Problems
+          isParent={release.spec.hub !== undefined}
+          inventory={inventory.data}
+          stale={readInventoryStaleness(readReleaseState(release, stale))}
+        />
       )}
       <Conditions object={release} types={SIGNALS} stale={stale} />
       <Overrides release={release} />
@@ -93,7 +98,7 @@ export function Overview(
 }
 
 function Problems(
-  { inventory: { entries, hooks }, stale }: { inventory: Inventory; stale: StaleCauses },
+  { inventory: { entries, hooks }, stale, isParent }: { inventory: Inventory; stale: StaleCauses; isParent: boolean },
 ): JSX.Element | null {
   const objects = entries.filter((entry) => rankProblem(entry) > 0).sort((a, b) => rankProblem(b) - rankProblem(a));
   const failedHooks = hooks.filter(isHookFailing);
@@ -116,6 +121,7 @@ function Problems(
             <div class="toolbar">
               <a class="problem-name" href={selectionHref(entry)}>{formatObject(entry)}</a>
               <EntryBadges entry={entry} stale={stale} />
+              {isParent && <ChildLink entry={entry} />}
               {rankProblem(entry) === 4 && canOwnPods(entry, entry.cause) && <ViewLink object={entry} view="logs" />}
               {entry.drift?.state === "Drifted" && <ViewLink object={entry} view="difference" />}
             </div>
@@ -130,6 +136,11 @@ function Problems(
       )}
     </Section>
   );
+}
+
+function ChildLink({ entry: { group, kind, namespace, name } }: { entry: LiveKey }): JSX.Element | null {
+  const resource = [RELEASES, RELEASE_SETS].find((one) => one.group === group && one.kind === kind);
+  return resource ? <a class="button compact" href={objectHref(resource, namespace, name)}>Open {kind}</a> : null;
 }
 
 function ViewLink({ object, view }: { object: LiveKey; view: "logs" | "difference" }): JSX.Element {

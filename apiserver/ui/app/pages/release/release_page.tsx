@@ -1,29 +1,32 @@
 /** The page of one Release. @module */
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { isHubOnly, monitoredEntries } from "../../../../../shared/api/browser/mod.ts";
+import { isHubOnly, monitoredEntries, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
+import { listConditions, readInventoryStaleness, readReleaseState } from "../../../../../shared/api/state/mod.ts";
+import { type Loaded, type StaleCauses, useGet, useObject, useStale } from "../../api/hooks.ts";
 import {
-  explainHolds,
-  listConditions,
-  listWarnings,
-  readInventoryStaleness,
-  readReleaseState,
-} from "../../../../../shared/api/state/mod.ts";
-import { type Loaded, type StaleCauses, useObject, useStale } from "../../api/hooks.ts";
-import { CLUSTERS, GROUP, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
+  apiPath,
+  CLUSTERS,
+  GROUP,
+  type KubeObject,
+  RELEASE_INVENTORIES,
+  RELEASE_SETS,
+  RELEASES,
+} from "../../api/resources.ts";
 import { Await, Empty, PageHeader, SignalBadge, SIGNALS } from "../../components/mod.ts";
-import { ActionBar } from "../actions/action_bar.tsx";
+import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { releaseActions } from "../actions/release_actions.tsx";
 import { findCondition, SIGNAL_TITLES, StateBadge } from "../common/conditions.tsx";
 import { Events } from "../common/events.tsx";
-import { formatCount, formatRevision } from "../common/format.ts";
-import { Banner, type ObjectKey, ObjectPage, SearchBox, Tabs } from "../common/layout.tsx";
-import { getSourceRef, ObjectLink } from "../common/links.tsx";
+import { formatCount } from "../common/format.ts";
+import { type ObjectKey, ObjectPage, SearchBox, Tabs } from "../common/layout.tsx";
+import { getSourceRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
 import { FieldOwners } from "./field_owners.tsx";
 import { History } from "./history.tsx";
 import { Hooks } from "./hooks.tsx";
+import { Notices } from "./notices.tsx";
 import { Overview } from "./overview.tsx";
 import { buildTree, findWorstProblem, type Inventory, listRows, selectionHref } from "./tree_model.ts";
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
@@ -57,12 +60,13 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
   const value = useObject<Release>(RELEASES, namespace, name);
   const inventory = useInventory({ namespace, name });
   const stale = useStale(namespace, name);
+  const actions = value.data ? releaseActions(value.data, inventory.data?.entries) : [];
   return (
     <ObjectPage name={name} value={value}>
       {(release) => (
-        <>
+        <ActionDialogs actions={actions} isLoading={!inventory.data && !inventory.error}>
           <PageHeader title={name} subtitle={<Origin release={release} />}>
-            <ActionBar actions={releaseActions(release, inventory.data?.entries)} />
+            <ActionButtons actions={actions} />
           </PageHeader>
           <ul class="signal-strip" aria-label="Signals">
             <li>
@@ -80,7 +84,7 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
               </li>
             ))}
           </ul>
-          <Holds release={release} />
+          <Notices release={release} actions={actions} />
           <Tabs
             tabs={{
               "Overview": () => <Overview release={withShownConditions(release)} inventory={inventory} stale={stale} />,
@@ -102,7 +106,7 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
               "Status writers": () => <FieldOwners release={release} stale={stale} />,
             }}
           />
-        </>
+        </ActionDialogs>
       )}
     </ObjectPage>
   );
@@ -120,9 +124,7 @@ function Origin({ release: { metadata: { namespace = "", labels }, spec } }: { r
           <ObjectLink resource={CLUSTERS} namespace={spec.cluster.namespace ?? namespace} name={spec.cluster.name} />
         </span>
       )}
-      <span>
-        {source.resource.kind} <ObjectLink {...source} />
-      </span>
+      <SourceLink source={source} mayBeCopy={set !== undefined && spec.source.git !== undefined} />
       {set && (
         <span>
           ReleaseSet <ObjectLink resource={RELEASE_SETS} namespace={namespace} name={set} />
@@ -132,36 +134,16 @@ function Origin({ release: { metadata: { namespace = "", labels }, spec } }: { r
   );
 }
 
-/** Explains why the Release does not follow its source, and what ends that. */
-function Holds({ release }: { release: Release }): JSX.Element {
-  const { namespace, deletionTimestamp } = release.metadata;
-  const holds = explainHolds(readReleaseState(release));
-  const warnings = listWarnings(release);
+/** A set's Release reads an internal copy of the GitRepository. The link leads to the original. */
+function SourceLink({ source, mayBeCopy }: { source: ObjectRef; mayBeCopy: boolean }): JSX.Element | null {
+  const { resource, namespace, name } = source;
+  const { data } = useGet<KubeObject>(mayBeCopy ? apiPath(resource, namespace, name) : undefined);
+  if (mayBeCopy && !data) return null;
   return (
-    <>
-      {deletionTimestamp && <Banner tone="paused">This Release is being deleted.</Banner>}
-      {holds.length > 0 && (
-        <Banner tone="paused">
-          {holds.map(({ hold, message, end }, index) => (
-            <span key={hold} class="line">
-              <strong>{hold}:</strong> {formatRevision(message)}.
-              {end && holds.findIndex((other) => other.end?.command === end.command) === index && (
-                <>
-                  {" "}
-                  <code>{end.command} -n {namespace}</code> ({end.purpose})
-                </>
-              )}
-            </span>
-          ))}
-        </Banner>
-      )}
-      {findCondition(release, "Applied")?.reason === "WaitingForSync" && (
-        <Banner tone="progress">A new Render waits for approval. Use Sync to review and deploy it.</Banner>
-      )}
-      {warnings.length > 0 && (
-        <Banner tone="warn">{warnings.map((warning) => <span key={warning} class="line">{warning}</span>)}</Banner>
-      )}
-    </>
+    <span>
+      {resource.kind}{" "}
+      <ObjectLink {...source} name={data?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? name} />
+    </span>
   );
 }
 

@@ -9,15 +9,18 @@ import type {
 } from "../../../../../shared/api/mod.ts";
 import { Badge, type Column, Icon, Table, type Tone } from "../../components/mod.ts";
 import { Conditions } from "../common/conditions.tsx";
-import { formatRevision } from "../common/format.ts";
+import { formatRevision, shortenCommits } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
 import { CLUSTER_STATES, ClusterBar } from "./cluster_bar.tsx";
 import type { SetAction } from "./set_action.ts";
-import { getRevision, listShownSteps } from "../../../../../shared/api/state/mod.ts";
+import { getRevision, listShownSteps, readSetHeadline } from "../../../../../shared/api/state/mod.ts";
 import { useList } from "../../api/hooks.ts";
 import { CLUSTERS } from "../../api/resources.ts";
 import { getSourceRef, ObjectLink } from "../common/links.tsx";
+import { withQuery } from "../../router.ts";
+import { ActionButton } from "../actions/action_bar.tsx";
+import { findRemedy } from "./set_actions.ts";
 import { Revision } from "./revision.tsx";
 import { getStepTone, StepCard } from "./step_card.tsx";
 import { formatStepName } from "./steps.ts";
@@ -30,12 +33,15 @@ const PROBLEM_COLUMNS: Column<Problem>[] = [
     width: "12rem",
     cell: ({ cluster, item }) => (
       <>
-        <strong>{cluster}</strong> {item}
+        <a href={withQuery({ tab: "releases", q: cluster })}>
+          <strong>{cluster}</strong>
+        </a>{" "}
+        {item}
       </>
     ),
   },
   { title: "Reason", width: "12rem", cell: ({ reason }) => <Badge tone="warn">{reason}</Badge> },
-  { title: "Cause", cell: ({ message }) => <span class="message">{message}</span> },
+  { title: "Cause", cell: ({ message }) => <span class="message">{shortenCommits(message)}</span> },
 ];
 
 export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): JSX.Element {
@@ -44,7 +50,11 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
   return (
     <>
       <div class="set-conditions">
-        <Conditions object={set} types={["RolloutSucceeded"]} />
+        <Conditions
+          object={set}
+          types={["RolloutSucceeded"]}
+          messages={{ RolloutSucceeded: <Headline set={set} actions={actions} /> }}
+        />
       </div>
       <Pipeline set={set} actions={actions} />
       {problems && (
@@ -72,7 +82,7 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
               Releases: status.releases && `${status.releases.succeeded} of ${status.releases.total} succeeded`,
               Started: status.startedAt && <Time at={status.startedAt} />,
               Finished: status.finishedAt && <Time at={status.finishedAt} />,
-              "Rolling out": status.sources?.map((s, i) => (
+              Sources: status.sources?.map((s, i) => (
                 <div key={i}>
                   {s.name} <code>{formatRevision(s.revision ?? "")}</code>
                 </div>
@@ -101,6 +111,18 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
           />
         </Section>
       </div>
+    </>
+  );
+}
+
+function Headline({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): JSX.Element {
+  const { summary, cause } = readSetHeadline(set);
+  const remedy = findRemedy(set, actions);
+  return (
+    <>
+      {shortenCommits(summary)}
+      {remedy && <ActionButton {...remedy} />}
+      {cause && <span class="line muted">{shortenCommits(cause)}</span>}
     </>
   );
 }

@@ -1,8 +1,14 @@
 /** Lists the actions on a ReleaseSet, and defines those that concern no step. @module */
 import type { ReleaseSet, ReleaseSetStatus } from "../../../../../shared/api/mod.ts";
-import { describeRevision, describeStep, listSteps } from "../../../../../shared/api/state/mod.ts";
+import {
+  describeRevision,
+  describeStep,
+  listActivePins,
+  listSteps,
+  readSetHeadline,
+} from "../../../../../shared/api/state/mod.ts";
 import { RELEASE_SETS } from "../../api/resources.ts";
-import type { Action } from "../actions/action_bar.tsx";
+import type { Action, Remedy } from "../actions/action_bar.tsx";
 import { suspendAction } from "../actions/suspend_action.ts";
 import { findCondition } from "../common/conditions.tsx";
 import { formatCount, formatRevision } from "../common/format.ts";
@@ -29,6 +35,20 @@ export function listSetActions(set: ReleaseSet, now: number): SetAction[] {
     }),
   ].filter((action) => !!action).map((action): SetAction => ({ ...action, location: "header" }));
   return [...general, ...listGateActions(set, now), ...listPinActions(set, now)];
+}
+
+/** Returns the action that resolves the set's headline. */
+export function findRemedy(set: ReleaseSet, actions: readonly SetAction[]): Remedy | undefined {
+  const offer = (id: string, label?: string): Remedy | undefined => {
+    const action = actions.find((action) => action.id === id);
+    return action && { action, label };
+  };
+  if (set.spec.suspend) return offer("suspend");
+  const { step, state, nextRevision } = readSetHeadline(set).step ?? {};
+  if (state === "WaitingForApproval") return offer(`approve/${step}/${nextRevision}`, "Review");
+  if (state === "RolledBack") return offer("sync", "Retry");
+  if (listActivePins(set, Date.now()).some((pin) => pin.step === step)) return offer(`pin/${step}`);
+  return state === "Failed" ? offer(`rollback/${step}`) : undefined;
 }
 
 function listSources({ status }: ReleaseSet): { title: string; items: string[] } {

@@ -1,6 +1,7 @@
 /** The list of ReleaseSets. @module */
 import type { JSX } from "preact";
 import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
+import { formatSetHeadline, readSetHeadline } from "../../../../../shared/api/state/mod.ts";
 import { useList } from "../../api/hooks.ts";
 import { RELEASE_SETS } from "../../api/resources.ts";
 import { type Column, PageHeader } from "../../components/mod.ts";
@@ -13,7 +14,7 @@ import { StaleBanner } from "./stale_banner.tsx";
 const ROLLOUT = "RolloutSucceeded";
 
 const COLUMNS: Column<ReleaseSet>[] = [
-  { title: "Rollout", width: "13rem", cell: (set) => <ConditionBadge condition={findCondition(set, ROLLOUT)} /> },
+  { title: "Rollout", width: "12rem", cell: (set) => <ConditionBadge condition={findCondition(set, ROLLOUT)} /> },
   {
     title: "Clusters",
     width: "16rem",
@@ -29,7 +30,7 @@ const COLUMNS: Column<ReleaseSet>[] = [
   {
     title: "Status",
     isSecondary: true,
-    cell: (set) => <span class="muted">{findCondition(set, ROLLOUT)?.message}</span>,
+    cell: (set) => <span class="muted" title={formatSetHeadline(set)}>{readSetHeadline(set).summary}</span>,
   },
 ];
 

@@ -61,14 +61,14 @@ function History({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): J
   if (rows.length === 0) return <Empty title="No history">An entry appears when a step starts a revision.</Empty>;
   const columns: Column<SetHistoryEntry>[] = [
     { title: "Step", cell: (entry) => <bdi>{formatStepName(set, entry)}</bdi> },
-    { title: "Revision", width: "30%", cell: (entry) => <DeployedRevision set={set} entry={entry} /> },
+    { title: "Revision", width: "26%", cell: (entry) => <DeployedRevision set={set} entry={entry} /> },
     { title: "Result", cell: ({ result }) => <Badge tone={TONES[result]}>{result}</Badge> },
     { title: "Started", cell: ({ startedAt }) => <Time at={startedAt} /> },
     { title: "Trigger", cell: ({ trigger }) => trigger },
     { title: "By", width: "9rem", cell: ({ by }) => <bdi>{by}</bdi> },
     {
       title: "Message",
-      width: "18%",
+      width: "32%",
       cell: ({ reason, message }) => <div class="message">{[reason, message].filter(Boolean).join("\n")}</div>,
     },
     {

@@ -10,6 +10,7 @@ import {
   listActivePins,
   parseStepNotes,
   readFreeze,
+  readSetHeadline,
   type StepPin,
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
@@ -72,7 +73,7 @@ export function StepCard(
       )}
       {pin && <PinNote set={set} pin={pin} />}
       <FreezeNote clusters={clusters.filter(({ metadata }) => clusterNames.includes(metadata.name))} />
-      {message && <p class="message step-message">{message}</p>}
+      {message && <StepMessage set={set} step={step} text={message} />}
       {state === "Progressing" && (
         <Progress tone={tone} done={updated} total={total}>
           {`${updated} of ${total} updated`}
@@ -100,6 +101,19 @@ export function StepCard(
         <ActionButtons actions={selectActions(actions, `step/${step.step}`)} />
       </div>
     </div>
+  );
+}
+
+/** The message is collapsed if the page's headline already has the cause. */
+function StepMessage({ set, step, text }: StepProps & { text: string }): JSX.Element {
+  const headline = readSetHeadline(set);
+  const paragraph = <p class="message step-message">{text}</p>;
+  if (headline.step !== step || !headline.cause) return paragraph;
+  return (
+    <details>
+      <summary>Details</summary>
+      {paragraph}
+    </details>
   );
 }
 

@@ -1,0 +1,78 @@
+/** Says what holds a Release back, and offers the action that ends it. @module */
+import type { JSX } from "preact";
+import type { Release } from "../../../../../shared/api/mod.ts";
+import { explainHolds, type Hold, listWarnings, readReleaseState } from "../../../../../shared/api/state/mod.ts";
+import type { Tone } from "../../components/mod.ts";
+import { type Action, ActionButton } from "../actions/action_bar.tsx";
+import { formatRevision, shortenCommits } from "../common/format.ts";
+import { Banner } from "../common/layout.tsx";
+
+export interface Notice {
+  title: Hold | "Waiting" | "Failing";
+  tone: Tone;
+  message: string;
+  /** The ID of the action that resolves it. */
+  actionId?: string | undefined;
+  /** The command that resolves it, if the UI has no such action. */
+  command?: string | undefined;
+}
+
+const ENDING_ACTIONS: Partial<Record<Hold, string>> = {
+  Paused: "suspend",
+  Stopped: "resume",
+  Retired: "resume",
+  Pinned: "pin",
+};
+
+/** Returns why nothing is applied, if a user must act. */
+export function findBlock(release: Release): Notice | undefined {
+  const { status, reason, message = "" } = readReleaseState(release).conditions.Applied.current ?? {};
+  if (reason === "WaitingForSync") {
+    return { title: "Waiting", tone: "progress", message: "The pending change needs a manual sync", actionId: "sync" };
+  }
+  if (reason === "PruneBlocked") {
+    const message =
+      "The source has dropped more objects than the prune limit allows, so their deletion needs a confirmation";
+    return { title: "Unpruned", tone: "warn", message, actionId: "prune" };
+  }
+  return status === "False" || reason === "ClusterUnreachable" ? { title: "Failing", tone: "bad", message } : undefined;
+}
+
+export function listHolds(release: Release): Notice[] {
+  return explainHolds(readReleaseState(release)).map(({ hold, message, end }) => {
+    const actionId = ENDING_ACTIONS[hold];
+    const needsCommand = end !== undefined && actionId === undefined && hold !== "Behind";
+    const command = needsCommand ? `${end.command} -n ${release.metadata.namespace}` : undefined;
+    return { title: hold, tone: "paused", message, actionId, command };
+  });
+}
+
+export function Notices({ release, actions }: { release: Release; actions: Action[] }): JSX.Element {
+  const block = findBlock(release);
+  const holds = listHolds(release).filter(({ title }) => title !== block?.title);
+  const warnings = listWarnings(release);
+  function renderLine({ title, tone, message, actionId, command }: Notice): JSX.Element {
+    const action = actions.find(({ id }) => id === actionId);
+    return (
+      <span key={title} class="line">
+        <strong>{title}:</strong> {tone === "bad" ? shortenCommits(message) : formatRevision(message)}
+        {command && (
+          <>
+            . To end that, run <code>{command}</code>
+          </>
+        )}
+        {action && <ActionButton action={action} />}
+      </span>
+    );
+  }
+  return (
+    <>
+      {release.metadata.deletionTimestamp && <Banner tone="paused">This Release is being deleted.</Banner>}
+      {block && <Banner tone={block.tone}>{renderLine(block)}</Banner>}
+      {holds.length > 0 && <Banner tone="paused">{holds.map(renderLine)}</Banner>}
+      {warnings.length > 0 && (
+        <Banner tone="warn">{warnings.map((warning) => <span key={warning} class="line">{warning}</span>)}</Banner>
+      )}
+    </>
+  );
+}
