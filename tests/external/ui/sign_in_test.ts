@@ -280,7 +280,7 @@ Deno.test("exact scopes are requested, whichever the issuer lists", () =>
       });
       await page.goto(server.uiUrl!);
       await signInWithOidc(page);
-      await page.getByText("oidc:ann").waitFor();
+      await page.getByText("oidc:ann", { exact: true }).waitFor();
       assert.equal(issuer.authorization.get("scope"), "openid offline_access");
     });
   }));
