@@ -20,7 +20,7 @@ import { poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait
 import { createWaveReporter } from "../wait/waves.ts";
 import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "./change.ts";
 import { addOverrideOption } from "./freeze.ts";
-import { printRequestPreview, printRestartPreview } from "./preview/preview_request.ts";
+import { listRestarted, printRequestPreview, printRestartPreview } from "./preview/preview_request.ts";
 import { formatUninstallPlan, planUninstall } from "./preview/uninstall_plan.ts";
 import { warnIfInactive, warnIfMutated, warnIfRestored, warnIfUnfinished } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
@@ -42,6 +42,7 @@ const HELP: Record<Action, CommandHelp> = {
     summary: "Restart workloads",
     examples: {
       "Restart a Release and wait for it": "convoy restart web --wait",
+      "Restart one of its workloads": "convoy restart web --workload deployment/api",
       "Restart several Releases": 'convoy restart -l app=web --reason "new certificates"',
     },
   },
@@ -104,6 +105,7 @@ const DRY_RUN_OUTCOMES: Record<Exclude<Action, "Rollback">, string> = {
 interface Options extends ChangeOptions, SelectOptions, StepOptions {
   for?: string;
   output: string;
+  workload?: string;
   yes?: boolean;
 }
 
@@ -119,10 +121,31 @@ export function addLifecycle(program: Command, io: CommandIo): void {
     addChangeOptions(command, { wait: "wait for the action to finish; exit with code 1 and the cause if it fails" });
     addOverrideOption(command);
     if (CONSEQUENCES[action]) command.option("-y, --yes", "do not ask for confirmation on a terminal");
+    if (action === "Restart") {
+      command.option(
+        "--workload <name>",
+        "the only workload to restart, as NAME, KIND/NAME or KIND/NAMESPACE/NAME",
+        parseWorkload,
+      );
+    }
     if (action !== "Rollback") continue;
     addStepOption(command, "to roll back")
       .option("--for <duration>", "duration after which a ReleaseSet's pin expires, such as 2h (default: no expiry)");
   }
+}
+
+/** @throws UsageError if the flag is repeated, because only the last workload would be restarted */
+function parseWorkload(name: string, previous: string | undefined): string {
+  if (previous !== undefined) {
+    throw new UsageError("Cannot repeat --workload: run the command with --wait for each workload");
+  }
+  return name;
+}
+
+function describeOutcome(action: Action, release: Release): string {
+  const { pin, lifecycle } = release.spec;
+  if (action === "Rollback") return `return to ${findRender(release, pin!.renderRef!).revision}`;
+  return lifecycle?.workload ? `restart ${lifecycle.workload}` : DRY_RUN_OUTCOMES[action];
 }
 
 function listKinds(action: Action): typeof RELEASES_OR_SETS {
@@ -144,7 +167,13 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         options.yes || options.dryRun ? undefined : await confirmAction(api.client, action, targets, io),
       async request({ namespace, name }) {
         const path = `${releasePath(namespace, name)}/lifecycle`;
-        const body = { action, reason: options.reason || undefined };
+        const { workload } = options;
+        if (workload !== undefined) {
+          // A mistyped name must fail without --wait too. The controller checks it for users who may not read the Release.
+          const release = await ignoreForbidden(api.client.get<Release>(RELEASES, { namespace, name }));
+          if (release) await ignoreForbidden(listRestarted(api, release, workload));
+        }
+        const body = { action, workload, reason: options.reason || undefined };
         const requested = await sendAction<Release>(api.client, { method: "POST", path, body }, options, io.printError);
         // Users of other tools type suspend to pause, and a script gets no confirmation prompt.
         if (action === "Suspend" && !options.dryRun && (options.yes || !io.confirm)) {
@@ -190,11 +219,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
       },
       describe: (release, title) =>
         options.dryRun
-          ? `${title} would ${
-            action === "Rollback"
-              ? `return to ${findRender(release, release.spec.pin!.renderRef!).revision}`
-              : DRY_RUN_OUTCOMES[action]
-          } (dry run)`
+          ? `${title} would ${describeOutcome(action, release)} (dry run)`
           : `${title}: ${options.wait ? getLifecycleCondition(release)!.message : `${action} was requested`}`,
     }));
 }

@@ -4,6 +4,8 @@
 export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
 /** Changing this annotation triggers a fetch of the source. Push webhooks, /sync and users set it. */
 export const FETCH_REQUESTED_AT = "convoy.kumodo.io/fetch-requested-at";
+/** If this Release annotation equals the sync request, that request only restarts one workload and applies nothing. */
+export const RESTART_REQUESTED_AT = "convoy.kumodo.io/restart-requested-at";
 /** Release annotation with a `RestoreState`. The controller removes it when the Release has caught up. */
 export const RESTORED = "convoy.kumodo.io/restored";
 /** Annotation of a restored Release or ReleaseSet: the time of its last history entry, revision or step pin in the backup. */

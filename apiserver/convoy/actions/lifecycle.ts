@@ -1,18 +1,18 @@
 /** The `releases/lifecycle` subresource, which restarts, suspends, resumes, rolls back or retires a Release. @module */
-import { activeRender, type ReleaseStatus, rollbackRender } from "../../../shared/api/mod.ts";
+import { activeRender, type Release, type ReleaseStatus, rollbackRender } from "../../../shared/api/mod.ts";
 import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
 import { invalidRequest, readBody } from "./body.ts";
-import { ensureSpec, requestSync } from "./requested_at.ts";
+import { ensureSpec, requestRestart, requestSync } from "./requested_at.ts";
 
 const ACTIONS = ["Restart", "Suspend", "Resume", "Rollback", "Retire"] as const;
 const DESIRED_STATES: Readonly<Record<string, string>> = { Suspend: "Suspended", Resume: "Running", Retire: "Retired" };
 
 /**
- * Records the body `{action, id?, reason?, renderRef?}` in `spec.lifecycle`. Requests with the same ID and action are idempotent.
+ * Records the body `{action, id?, reason?, renderRef?, workload?}` in `spec.lifecycle`. Requests with the same ID and action are idempotent.
  * The same write sets `spec.desiredState` for Suspend, Resume and Retire, or `spec.pin` for Rollback.
  * `renderRef` is a precondition. It must be the Render that a Rollback returns to, or else the active Render.
  * An observe-only Release rejects every action.
@@ -20,16 +20,18 @@ const DESIRED_STATES: Readonly<Record<string, string>> = { Suspend: "Suspended",
 export const lifecycle: ActionHandler = {
   methods: ["POST"],
   run(ctx) {
-    const { action, id, reason, expected } = readBody(ctx, (fields) => ({
+    const { action, id, reason, expected, workload } = readBody(ctx, (fields) => ({
       action: fields.enum("action", ACTIONS)!,
       id: fields.text("id", { max: 128 }),
       reason: fields.text("reason"),
       expected: fields.text("renderRef", { max: 253 }),
+      workload: fields.text("workload", { max: 600 }),
     }));
     const request: JsonObject = {
       action,
       id: id ?? crypto.randomUUID(),
       ...(reason === undefined ? {} : { reason }),
+      ...(workload === undefined ? {} : { workload }),
       by: ctx.user.name,
       at: rfc3339(ctx.now),
     };
@@ -52,6 +54,7 @@ export const lifecycle: ActionHandler = {
           }, not ${expected}; review it again`;
           throw failure(409, "Conflict", message, { name: ctx.name });
         }
+        if (workload !== undefined) requireRestartFinished(release as unknown as Release, workload);
         if (action === "Rollback") {
           spec["pin"] = {
             renderRef: renderRef!,
@@ -64,7 +67,8 @@ export const lifecycle: ActionHandler = {
         const desired = DESIRED_STATES[action];
         if (desired !== undefined) spec["desiredState"] = desired;
       }
-      requestSync(release, ctx.now);
+      if (workload === undefined) requestSync(release, ctx.now);
+      else requestRestart(release, ctx.now);
     });
   },
 };
@@ -75,4 +79,14 @@ function findRollbackTarget(status: ReleaseStatus, name: string): string {
   if (target) return target.renderRef;
   const message = `Invalid value: "Rollback": no earlier successful Render is retained; pin one of status.renders`;
   throw invalidRequest(name, [{ field: "action", type: "FieldValueInvalid", message }]);
+}
+
+/** A Release has one action at a time. @throws StatusError 409 if the new one would cancel the restart of another workload */
+function requireRestartFinished({ metadata: { name }, spec: { lifecycle }, status }: Release, workload: string): void {
+  if (lifecycle?.action !== "Restart" || lifecycle.workload === workload) return;
+  if (status?.lifecycle?.id === lifecycle.id && status.lifecycle.finishedAt) return;
+  const message =
+    `Cannot restart ${workload} of Release "${name}": the restart of ${lifecycle.workload ?? "all workloads"} ` +
+    "has not finished; try again when it has, or restart all workloads";
+  throw failure(409, "Conflict", message, { name });
 }

@@ -5,6 +5,7 @@ import {
   findNewApproval,
   pendingFetchRequest,
   type Release,
+  RESTART_REQUESTED_AT,
   SYNC_APPROVES,
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
@@ -58,6 +59,15 @@ export function requestSync(
   else annotations[SYNC_APPROVES] = `${annotations[SYNC_REQUESTED_AT]} ${approval?.target ?? ""}`.trim();
   metadata["annotations"] = annotations;
   release["metadata"] = metadata;
+}
+
+/** Like {@link requestSync}, but nothing is applied again, unless the request replaces an unhandled sync. */
+export function requestRestart(release: JsonObject, nowMs: number): void {
+  const before = getObject(release, "metadata", "annotations")[SYNC_REQUESTED_AT];
+  requestSync(release, nowMs);
+  const annotations = getObject(release, "metadata", "annotations");
+  const settled = [undefined, getObject(release, "status")["handledSyncRequest"], annotations[RESTART_REQUESTED_AT]];
+  if (settled.includes(before)) annotations[RESTART_REQUESTED_AT] = annotations[SYNC_REQUESTED_AT]!;
 }
 
 /** Passes a request's reason on to admission, which records it with the user. Call it after {@link requestSync}. */

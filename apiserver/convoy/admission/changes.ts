@@ -166,7 +166,8 @@ function listReleaseCauses(
   const lifecycle = getObject(spec, "lifecycle");
   const isRequested = !equalJson(lifecycle, getObject(before, "lifecycle"));
   const action = LIFECYCLE_TRIGGERS.find((trigger) => isRequested && trigger === lifecycle["action"]);
-  if (action) causes.push({ trigger: action, reason: getString(lifecycle, "reason") });
+  const detail = getString(lifecycle, "workload");
+  if (action) causes.push({ trigger: action, reason: getString(lifecycle, "reason"), ...detail && { detail } });
   const state = Object.entries(STATE_TRIGGERS).find(([state]) => state === spec["desiredState"]);
   if (state && state[0] !== (before["desiredState"] ?? "Running") && state[1] !== action) {
     causes.push({ trigger: state[1] });

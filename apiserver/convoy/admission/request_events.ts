@@ -60,8 +60,11 @@ const DESCRIBE: Readonly<Record<string, Describe>> = {
   },
   lifecycle(before, { lifecycle }) {
     if (!isObject(lifecycle) || equalJson(lifecycle, before["lifecycle"] ?? null)) return undefined;
-    const { action } = lifecycle;
-    return { reason: `${action}Requested`, summary: `requested ${action}${formatReason(lifecycle)}` };
+    const { action, workload } = lifecycle;
+    return {
+      reason: `${action}Requested`,
+      summary: `requested ${action}${workload ? ` of ${workload}` : ""}${formatReason(lifecycle)}`,
+    };
   },
 };
 

@@ -1,8 +1,8 @@
 /** Previews a request that changes a Release, such as a rollback or a mutation. @module */
-import { Blocked, isRestartable } from "../../../shared/release/common/mod.ts";
+import { Blocked, selectRestarted } from "../../../shared/release/common/mod.ts";
 import { activeRender, PRUNE_CONFIRMED, type Release, RELEASES, type RenderRow } from "../../../shared/api/mod.ts";
 import { activePin, pickRevisions, readReleaseState } from "../../../shared/api/state/mod.ts";
-import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { type EntryKey, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { TargetError } from "../../../shared/cluster/target/mod.ts";
 import { hasReason, ignoreForbidden, StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
@@ -188,14 +188,21 @@ export async function readHolds(
 
 /** Lists the workloads that a restart covers. @throws Error if there are none, because the restart would fail */
 export async function printRestartPreview(api: ApiConnection, release: Release, io: CommandIo): Promise<void> {
-  const workloads = managedEntries(await readInventory(api.client, release))
-    .filter((entry) => !entry.stale && isRestartable(entry)).sort((a, b) => (a.wave ?? 0) - (b.wave ?? 0));
-  if (workloads.length === 0) {
-    throw new Error(
-      `Cannot restart release "${release.metadata.name}": it has no Deployment, StatefulSet or DaemonSet`,
-    );
+  for (const entry of await listRestarted(api, release, release.spec.lifecycle?.workload)) {
+    io.print(`${formatObjectRef(entry)} would be restarted`);
   }
-  for (const entry of workloads) io.print(`${formatObjectRef(entry)} would be restarted`);
+}
+
+/** @throws Error if the restart would fail for lack of a workload */
+export async function listRestarted(
+  api: ApiConnection,
+  release: Release,
+  workload: string | undefined,
+): Promise<EntryKey[]> {
+  const entries = managedEntries(await readInventory(api.client, release)).filter((entry) => !entry.stale);
+  const selected = selectRestarted(entries, workload);
+  if ("failed" in selected) throw new Error(`Cannot restart release "${release.metadata.name}": ${selected.failed}`);
+  return selected;
 }
 
 export function printPreview({ text, warnings = [] }: Pick<DiffResult, "text" | "warnings">, io: CommandIo): void {

@@ -12,6 +12,7 @@ import {
   type ConnectedCluster,
   hasSucceeded,
   isActionRunning,
+  isReapplyRequested,
   isSyncRequested,
 } from "../../../shared/release/common/mod.ts";
 import { appliedCandidate, type CandidateContext, fallbackCandidate, preferredCandidate } from "./candidates.ts";
@@ -39,13 +40,12 @@ export async function selectRender(
   ctx: SelectContext,
   cluster: ConnectedCluster,
 ): Promise<Selection<DesiredState | SettledState>> {
-  const { release, status, wallTime } = ctx;
+  const { release, wallTime } = ctx;
   const found = currentArtifact(ctx);
   const failedPolls = found instanceof Blocked ? [] : found.failedPolls;
   // Read before the values, so that they are never older than these revisions.
   const attemptedGenerators = getGeneratorRevisions(ctx, release);
-  const isReapplied = isSyncRequested(ctx) || cluster.change !== undefined ||
-    release.metadata.generation !== (status.appliedGeneration ?? release.status?.observedGeneration);
+  const isReapplied = isReapplyRequested(ctx) || cluster.change !== undefined || hasNewSpec(ctx);
   const select = async (candidate: Candidate | Blocked) => ({
     subject: candidate instanceof Blocked
       ? candidate
@@ -74,6 +74,14 @@ export async function selectRender(
       attempt: { failedPolls, rereadAfter: error.retryMs },
     };
   }
+}
+
+/** The request to restart one workload does not count. A new render after a password rotation could restart the others. */
+function hasNewSpec(ctx: SelectContext): boolean {
+  const { release, status } = ctx;
+  const known = status.appliedGeneration ?? release.status?.observedGeneration ?? 0;
+  const isRestart = isSyncRequested(ctx) && !isReapplyRequested(ctx);
+  return release.metadata.generation !== (isRestart ? known + 1 : known);
 }
 
 /**

@@ -12,7 +12,7 @@ import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.
 import { entryId, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { createHealthContext } from "../apply/recheck_health.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { isRestartable, requeueDelay, toObjectKey } from "../../../shared/release/common/mod.ts";
+import { requeueDelay, selectRestarted, toObjectKey } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { ActionProgress } from "./progress.ts";
@@ -36,8 +36,9 @@ export type RestartContext = Uses<
 /** Restarts the next workload, or checks the one that is restarting. */
 export async function restartWorkloads(ctx: RestartContext, items: readonly ApplyItem[]): Promise<ActionProgress> {
   const { status, restartCache } = ctx;
-  const workloads = items.filter(isRestartable).sort((a, b) => a.wave - b.wave);
-  if (workloads.length === 0) return { failed: "the Release has no Deployment, StatefulSet or DaemonSet" };
+  const selector = ctx.release.spec.lifecycle?.workload;
+  const workloads = selectRestarted(items, selector);
+  if ("failed" in workloads) return workloads;
   const { id, requestedAt = "" } = status.lifecycle!;
   const requestId = `${requestedAt} ${id}`.trim();
   const { finished } = restartCache;
@@ -58,6 +59,7 @@ export async function restartWorkloads(ctx: RestartContext, items: readonly Appl
   );
   const restarted = workloads.length - skipped.length;
   if (restarted === 0) return { failed: `no workload was restarted: ${formatList(skipped)}` };
+  if (selector) return { done: `${formatObjectRef(workloads[0]!)} restarted` };
   return {
     done: `${formatCount(restarted, "workload")} restarted${
       skipped.length > 0 ? `; skipped: ${formatList(skipped)}` : ""
@@ -106,7 +108,8 @@ async function restartWorkload(
   const cause = managedEntries(ctx.inventory()).find((entry) => entryId(entry) === item.id)?.cause;
   const message = cause && !ctx.healthOutage ? `${summary}; ${cause}` : summary;
   if (state === "Degraded") {
-    return { failed: `${text} is degraded after its restart: ${message}; the remaining workloads were not restarted` };
+    const rest = release.spec.lifecycle?.workload ? "" : "; the remaining workloads were not restarted";
+    return { failed: `${text} is degraded after its restart: ${message}${rest}` };
   }
   if (state === "Progressing" || state === "Unknown") {
     return { pending: `${text} is restarting: ${message}`, after: requeueDelay(restartCache.polls++ + 2, 10_000) };

@@ -71,10 +71,20 @@ export const mutation = withRules(
   oneOf(["jsonPatch", "mergePatch", "strategicMergePatch"], 1),
 );
 
-export const lifecycle = z.object({
-  action: z.enum(["Restart", "Suspend", "Resume", "Rollback", "Retire"]).describe("The requested action."),
-  id: z.string().min(1).max(128).describe("Unique ID of the request. Each ID runs once."),
-  reason: reason(),
-  by: by(),
-  at: at(),
-});
+export const lifecycle = withRules(
+  z.object({
+    action: z.enum(["Restart", "Suspend", "Resume", "Rollback", "Retire"]).describe("The requested action."),
+    id: z.string().min(1).max(128).describe("Unique ID of the request. Each ID runs once."),
+    workload: text(600, forbidPattern("^$", "must not be empty: omit the field instead")).optional().describe(
+      "The only workload that a Restart affects, as NAME, KIND/NAME or KIND/NAMESPACE/NAME.",
+    ),
+    reason: reason(),
+    by: by(),
+    at: at(),
+  }),
+  {
+    rule: "!has(self.workload) || self.action == 'Restart'",
+    message: "workload is allowed only for the action Restart",
+    ok: (value) => value.workload === undefined || value.action === "Restart",
+  },
+);

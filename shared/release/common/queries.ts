@@ -1,7 +1,15 @@
 /** Read-only queries on a Release's spec and status. @module */
-import { getRestoreState, type HealthState, type Release, type ReleaseStatus } from "../../api/mod.ts";
+import {
+  getRestoreState,
+  type HealthState,
+  type Release,
+  type ReleaseStatus,
+  RESTART_REQUESTED_AT,
+} from "../../api/mod.ts";
 import { selectMode } from "../../api/state/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
+import type { EntryKey } from "../../status/inventory/mod.ts";
+import { formatNames } from "../../base/format/mod.ts";
 
 /** The conditions that the Release controller owns. */
 export type ControllerCondition = "Applied" | "RolloutSucceeded" | "LifecycleSucceeded" | "Delayed";
@@ -30,6 +38,13 @@ export function isHealthUnreachable(status: ReleaseStatus): boolean {
 
 export function isActionRunning(status: ReleaseStatus): boolean {
   return conditionStatus(status, "LifecycleSucceeded") === "Unknown";
+}
+
+/** Whether a sync request applies all objects again. For the restart of one workload, that could restart a drifted other one. */
+export function isReapplyRequested(
+  ctx: { release: Release; syncRequest: string | undefined; status: ReleaseStatus },
+): boolean {
+  return isSyncRequested(ctx) && ctx.syncRequest !== ctx.release.metadata.annotations?.[RESTART_REQUESTED_AT];
 }
 
 export function isSyncRequested(
@@ -77,10 +92,35 @@ export function isPruneFrozen(status: ReleaseStatus): boolean {
   return isFrozen(status) && !status.freeze!.continuesRollout;
 }
 
-const RESTARTABLE_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet"]);
+/** The kinds of the group `apps` that can be restarted, with kubectl's short names. */
+const RESTARTABLE_KINDS = new Map([["Deployment", "deploy"], ["StatefulSet", "sts"], ["DaemonSet", "ds"]]);
 
 export function isRestartable({ group, kind }: { group?: string | undefined; kind: string }): boolean {
-  return RESTARTABLE_KINDS.has(`${group}/${kind}`);
+  return group === "apps" && RESTARTABLE_KINDS.has(kind);
+}
+
+/**
+ * Returns the workloads that a restart affects in wave order, or the reason why it cannot run.
+ * @param workload `NAME`, `KIND/NAME` or `KIND/NAMESPACE/NAME`, which must match exactly one
+ */
+export function selectRestarted<T extends EntryKey & { wave?: number | undefined }>(
+  objects: readonly T[],
+  workload: string | undefined,
+): T[] | { failed: string } {
+  const all = objects.filter(isRestartable).sort((a, b) => (a.wave ?? 0) - (b.wave ?? 0));
+  if (all.length === 0) return { failed: "the Release has no Deployment, StatefulSet or DaemonSet" };
+  if (workload === undefined) return all;
+  const text = workload.toLowerCase().replace(/^(\w+)(\.v1)?\.apps\//, "$1/");
+  const found = all.filter(({ kind, namespace, name }) => {
+    const types = [kind.toLowerCase(), `${kind.toLowerCase()}s`, RESTARTABLE_KINDS.get(kind)];
+    return [name, ...types.flatMap((type) => [`${type}/${name}`, `${type}/${namespace}/${name}`])].includes(text);
+  });
+  if (found.length === 1) return found;
+  const choices = (found.length > 0 ? found : all).map(({ kind, namespace, name }) =>
+    `${kind.toLowerCase()}/${namespace}/${name}`
+  );
+  const problem = found.length > 0 ? "several workloads" : "no Deployment, StatefulSet or DaemonSet";
+  return { failed: `"${workload}" matches ${problem} of the Release; use one of ${formatNames(choices, 10)}` };
 }
 
 /**

@@ -7,7 +7,7 @@ import {
   type ClusterChange,
   isActionRunning,
   isHealthUnreachable,
-  isSyncRequested,
+  isReapplyRequested,
   rolloutStatus,
 } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
@@ -73,7 +73,7 @@ export function planApply(
   const isRunning = release.spec.desiredState === "Running";
   const newAction = status.lifecycle?.id === release.status?.lifecycle?.id ? undefined : status.lifecycle?.action;
   const overridesChanged = status.appliedOverrides !== overridesDigest(release, wallTime);
-  const sync = isSyncRequested(ctx) || cluster === "Restored";
+  const sync = isReapplyRequested(ctx) || cluster === "Restored";
   const isResumeRequested = isActionRunning(status) && status.lifecycle?.action === "Resume" &&
     (sync || overridesChanged);
   if (

@@ -208,8 +208,9 @@ export const REQUESTS: Record<string, Action> = {
     weight: 2,
     group: "lifecycle",
     suits: ({ live, requests }) => live.replicas === 1 && requests.suspended === undefined,
-    vary: maybeWait,
-    async run(world, release, flags) {
+    vary: (random) => [...maybeWait(random), ...random.chance(0.4) ? ["one"] : []],
+    async run(world, release, words) {
+      const flags = words.map((word) => word === "one" ? `--workload=${release.app.name}-web` : word);
       const before = release.live;
       const isDue = isSteady(world, release);
       await expectResult(world, release, ["restart", ...flags], () => {}, {

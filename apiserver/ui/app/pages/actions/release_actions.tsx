@@ -312,9 +312,7 @@ function resume(release: Release): Action {
 }
 
 function restart(release: Release, { renderRef }: RenderRow, entries: InventoryEntry[] | undefined): Action {
-  const items = (entries ?? []).filter(({ group, kind }) =>
-    group === "apps" && ["Deployment", "StatefulSet", "DaemonSet"].includes(kind)
-  )
+  const items = (entries ?? []).filter(isWorkload)
     .sort((a, b) => (a.wave ?? 0) - (b.wave ?? 0)).map(formatObject);
   return {
     id: "restart",
@@ -331,4 +329,28 @@ function restart(release: Release, { renderRef }: RenderRow, entries: InventoryE
     }),
     body: ({ reason }) => ({ action: "Restart", renderRef, reason }),
   };
+}
+
+function isWorkload({ group, kind }: InventoryEntry): boolean {
+  return group === "apps" && ["Deployment", "StatefulSet", "DaemonSet"].includes(kind);
+}
+
+/** Returns the actions for one object of the Release. */
+export function objectActions(release: Release, entry: InventoryEntry): Action[] {
+  const { metadata, spec, status } = release;
+  const active = activeRender(status);
+  if (!active || metadata.deletionTimestamp || spec.observeOnly || spec.desiredState !== "Running") return [];
+  if (!isWorkload(entry) || entry.stale) return [];
+  const workload = `${entry.kind.toLowerCase()}/${entry.namespace}/${entry.name}`;
+  const action: Action = {
+    ...restart(release, active, [entry]),
+    label: "Restart workload",
+    title: `Restart ${formatObject(entry)}`,
+    preview: () => ({
+      summary: "Replaces the pods of this workload. No other workload is restarted.",
+      warning: warnings(release),
+    }),
+    body: ({ reason }) => ({ action: "Restart", workload, renderRef: active.renderRef, reason }),
+  };
+  return [withFreezeOverride(action, release)];
 }

@@ -4,6 +4,8 @@ import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { LiveObject } from "../../../../../shared/api/live/mod.ts";
 import { Empty, Icon, Loading } from "../../components/mod.ts";
 import { navigate, useQuery, withQuery } from "../../router.ts";
+import { ActionBar } from "../actions/action_bar.tsx";
+import { objectActions } from "../actions/release_actions.tsx";
 import { Banner } from "../common/layout.tsx";
 import { EntryBadges } from "./entry_state.tsx";
 import { useLive } from "./live_api.ts";
@@ -82,6 +84,7 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
     return <Empty title="No live object">It does not exist, cannot be read, or is not owned by this Release.</Empty>;
   }
 
+  const actions = node?.entry ? objectActions(release, node.entry) : [];
   const recorded = view === "Difference" && node?.entry && recordedDifference(node.entry);
   return (
     <section
@@ -90,7 +93,7 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
       aria-label="Object details"
       tabIndex={-1}
       onKeyDown={({ key, target }) =>
-        key === "Escape" && !(target as Element).matches("input[type=search], select") && close()}
+        key === "Escape" && !(target as Element).matches("input[type=search], select, dialog, dialog *") && close()}
     >
       <div class="panel-head">
         <h2>
@@ -99,6 +102,11 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
         {node?.entry
           ? <EntryBadges entry={node.entry} stale={stale} />
           : node && <NodeHealth node={node} context={context} />}
+        {actions.length > 0 && (
+          <div>
+            <ActionBar key={id} actions={actions} />
+          </div>
+        )}
         <button
           type="button"
           class="maximize"
@@ -148,7 +156,7 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
 }
 
 /** Shows an object as YAML. */
-function Manifest({ label, manifest }: { label: string; manifest: JsonObject }): JSX.Element {
+export function Manifest({ label, manifest }: { label: string; manifest: JsonObject }): JSX.Element {
   const [limit, setLimit] = useState(LINES_PER_PAGE);
   const lines = useMemo(() => toYaml(manifest).split("\n").slice(0, -1), [manifest]);
   return (
