@@ -249,7 +249,7 @@ rules:
     resources: [renders, plans]
     verbs: [get, list, watch]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/render, releases/diff, releasesets/diff, plans/diff]
+    resources: [releases/render, releases/values, releases/diff, releasesets/diff, plans/diff]
     verbs: [get]
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/objects, releases/log]

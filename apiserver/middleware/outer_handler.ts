@@ -154,6 +154,7 @@ const SUBRESOURCES = new Set([
   "mutations",
   "lifecycle",
   "render",
+  "values",
   "diff",
   "objects",
   "log",

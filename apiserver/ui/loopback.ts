@@ -116,7 +116,7 @@ export function isUsedByUi(method: string, url: URL): boolean {
   }
   // Renders and the other readable subresources can contain Secret values.
   if (resource === RENDERS.plural) return false;
-  if (method === "GET") return !subresource || ["diff", "source", "objects", "log"].includes(subresource);
+  if (method === "GET") return !subresource || ["diff", "values", "source", "objects", "log"].includes(subresource);
   if (subresource) return ["releases", "releasesets"].includes(resource) && ACTIONS.includes(subresource);
   return method === "PATCH" || (method === "POST" && resource === PLANS.plural);
 }

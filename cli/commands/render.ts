@@ -5,6 +5,7 @@ import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import {
   applyOrder,
+  createChartInfo,
   createEngines,
   describeHook,
   describeProblem,
@@ -21,12 +22,13 @@ import { addMissingDependencies, readRegistries, type Registries } from "../loca
 import { connect, type ConnectOptions } from "../common/connect.ts";
 import { DiskFiles } from "../local/disk_files.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
-import { parseFormat, serializeManifests, UsageError } from "../common/output.ts";
+import { parseFormat, serialize, serializeManifests, UsageError } from "../common/output.ts";
 import { completeNames } from "../common/targets.ts";
 import { readVariables } from "../local/variables.ts";
 import { checkRenderedObjects } from "../validate/rendered_objects.ts";
 import { type CommandIo, KUBECONFIG_HELP, releasePath } from "./shared.ts";
 import { collect } from "../common/flags.ts";
+import type { ChartInfo } from "../../shared/masking/mod.ts";
 
 const TYPES = { helm: "Helm", kustomize: "Kustomize", manifests: "Manifests" } as const;
 
@@ -48,6 +50,7 @@ interface RenderOptions extends ConnectOptions {
   allowUnsetVars?: boolean;
   ageKeyFile: string[];
   pgpKeyFile: string[];
+  show?: keyof ChartInfo;
   output: string;
 }
 
@@ -57,6 +60,7 @@ const HELP: CommandHelp = {
   examples: {
     "Render a local chart": "convoy render ./charts/web -f prod.yaml",
     "Print a Release's previous Render": "convoy render release/web --revision previous",
+    "Print the effective values of a Release's chart": "convoy render release/web --show values",
   },
 };
 
@@ -107,16 +111,24 @@ export function addRender(program: Command, { print, printError, clock }: Comman
       "Render of the Release to print: applied, latest, previous, next, a commit, a version or a Render name (default: applied)",
     )
     .addOption(new Option("--ref <revision>").hideHelp().conflicts("revision"))
+    .addOption(
+      new Option("--show <part>", "part of a chart to print instead of the manifests, with Secret data masked").choices(
+        ["values", "notes"],
+      ),
+    )
     .option("--kubeconfig <file>", KUBECONFIG_HELP)
     .option("--context <name>", "kubeconfig context for reading a Release (default: the current context)")
     .option("-o, --output <format>", "output format: yaml|json", "yaml")
     .action(async (dir: string, options: RenderOptions) => {
       const format = parseFormat(options.output, ["yaml", "json"]);
       const isFolder = !dir.startsWith(RELEASE_PREFIX) && new DiskFiles().isFolder(resolve(dir).slice(1));
-      const { objects, notes, hooks } = isFolder
+      const { objects, notes, hooks, chart } = isFolder
         ? await renderDirectory(dir, options, clock)
         : await fetchStoredRender(dir, options, clock);
       for (const note of notes) printError(`warning: ${describeProblem(relativize(note))}`);
+      if (chart && options.show === "values") return print(serialize(chart.values, format));
+      if (chart && format === "json") return print(serialize({ notes: chart.notes }, format));
+      if (chart) return chart.notes.trim() ? print(chart.notes.trimEnd()) : printError("note: the chart has no notes");
       for (const hook of hooks) printError(`note: ${describeProblem(relativize(hook))}`);
       print(serializeManifests(objects, format));
     });
@@ -130,6 +142,8 @@ interface RenderOutput {
   notes: readonly RenderProblem[];
   /** Notes about hooks and other objects that are not managed as ordinary objects. */
   hooks: readonly RenderProblem[];
+  /** Set with `--show`. */
+  chart?: ChartInfo | undefined;
 }
 
 async function fetchStoredRender(argument: string, options: RenderOptions, clock: Clock): Promise<RenderOutput> {
@@ -146,7 +160,10 @@ async function fetchStoredRender(argument: string, options: RenderOptions, clock
   try {
     const { revision = options.ref } = options;
     const query = revision ? `?ref=${encodeURIComponent(revision)}` : "";
-    const path = `${releasePath(namespace, name)}/render${query}`;
+    const path = `${releasePath(namespace, name)}/${options.show ? "values" : "render"}${query}`;
+    if (options.show) {
+      return { objects: [], notes: [], hooks: [], chart: await client.raw<ChartInfo>({ method: "GET", path }) };
+    }
     const { items } = await client.raw<{ items: Unstructured[] }>({ method: "GET", path });
     return { objects: items, notes: [], hooks: [] };
   } finally {
@@ -200,16 +217,17 @@ async function renderDirectory(dir: string, options: RenderOptions, clock: Clock
         capabilities: () => Promise.resolve(capabilities),
       },
     );
-    if (values.length > 0 && job.type !== "Helm") {
-      throw new UsageError(`Cannot use --values: "${dir}" is not a Helm chart`);
+    if ((values.length > 0 || options.show) && job.type !== "Helm") {
+      throw new UsageError(`Cannot use ${options.show ? "--show" : "--values"}: "${dir}" is not a Helm chart`);
     }
-    const { objects, hooks, notes } = await renderObjects(job, { engines, limits: { timeoutMs: 120_000 } });
+    const { objects, hooks, notes, outputs } = await renderObjects(job, { engines, limits: { timeoutMs: 120_000 } });
     // This call only validates the objects as a set. They are printed as rendered.
     finishObjects([...objects, ...hooks], { targetNamespace: namespace });
     const mayHaveSecrets = varsFile.length > 0 || ageKeys !== undefined || pgpKeys !== undefined;
     const unwrap = (located: readonly LocatedObject[]) => located.map((p) => p.object);
     return {
       objects: [...(job.type === "Helm" ? applyOrder(unwrap(objects)) : unwrap(objects)), ...unwrap(hooks)],
+      chart: options.show && createChartInfo(outputs[0]!, unwrap([...objects, ...hooks]), job),
       notes: [...notes, ...await checkRenderedObjects([...objects, ...hooks], mayHaveSecrets, clock)],
       hooks: [...objects, ...hooks].flatMap(({ object, file, line }): RenderProblem[] => {
         const description = describeHook(object);

@@ -20,7 +20,7 @@ export interface ReleaseTree {
 }
 
 const PHASES_BEFORE = ["PreApply", "Sync"];
-const PHASES_AFTER = ["PostApply", "OnFailure", "PreDelete", "PostDelete"];
+const PHASES_AFTER = ["PostApply", "Test", "OnFailure", "PreDelete", "PostDelete"];
 
 /** @param workloads undefined if the target cluster cannot be read */
 export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads: Workloads | undefined): ReleaseTree {

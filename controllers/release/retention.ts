@@ -1,15 +1,32 @@
 /** Stores a Release's Renders, and deletes each one when the status stops referring to it. @module */
-import { durationMs, type Release, type ReleaseStatus, type RenderRow } from "../../shared/api/mod.ts";
-import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
+import { activeRender, durationMs, type Release, type ReleaseStatus, type RenderRow } from "../../shared/api/mod.ts";
+import { deleteRender, putRender, replaceChartRecord } from "../../shared/render/pipeline/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import type { Uses } from "./context.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import type { Rendered } from "../../shared/release/render/renderer.ts";
+import type { DesiredState } from "../../shared/release/desired/mod.ts";
 
 type References = Pick<ReleaseStatus, "renders" | "next" | "setPreview">;
 
 export function storeRender(client: KubeClient, release: Release, rendered: Rendered): ReturnType<typeof putRender> {
   return putRender(client, release, rendered.revision, rendered.objects, rendered);
+}
+
+/** Updates the values and notes of a Render that may have been stored earlier, from other inputs or without them. */
+export async function updateChartRecord(
+  { release, status, client }: Uses<"release" | "status" | "client">,
+  { rendered: { renderRef, digests, chartRecord }, plan }: DesiredState,
+): Promise<void> {
+  if (!chartRecord || !digests) return;
+  const isRepeated = plan.scope !== "All" && activeRender(status)?.inputs?.source === digests.source;
+  if (isRepeated) return;
+  await replaceChartRecord(
+    client,
+    { namespace: release.metadata.namespace ?? "", name: renderRef },
+    digests.source,
+    chartRecord,
+  );
 }
 
 /** Deletes the Renders that lose their last reference with this change of the status. */

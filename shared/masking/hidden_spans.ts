@@ -19,7 +19,7 @@ import {
 import { isVocabulary } from "./vocabulary.ts";
 import type { RenderFacts } from "./level.ts";
 
-interface RenderOrigin {
+export interface RenderOrigin {
   /** The values from Secrets, encrypted files and lookups. */
   secrets: readonly string[];
   /** All values of the Secrets that were looked up. They count like those of the rendered Secrets. */
@@ -78,7 +78,8 @@ export function listHiddenTexts({ objects, hiddenSpans, lookedUpSecrets = [] }: 
   return [...lookedUpSecrets, ...lines.flatMap(([line, spans]) => spans.map((span) => line.slice(...span)))];
 }
 
-function createSpanFinder(
+/** Returns a function that finds the hidden text in any of the `lines`, which the same render has produced as the objects. */
+export function createSpanFinder(
   objects: readonly Unstructured[],
   lines: readonly string[],
   { secrets, lookedUp = [], hasUnknownText, listPlainTexts }: RenderOrigin,

@@ -9,7 +9,7 @@ import { createRenderRedactor, type Redact } from "./redactor.ts";
 import { findForms, listForms, mergeSpans, replaceSpans, type Span } from "./search.ts";
 import { isVocabulary } from "./vocabulary.ts";
 
-const MASK = "***";
+export const MASK = "***";
 /** The annotation in which kubectl stores a copy of the object. */
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 /** The fields with arbitrary text, in which even an ordinary word may be a password. */

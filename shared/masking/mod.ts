@@ -3,6 +3,7 @@
  * `level.ts` decides how to treat all other text, and `mask.ts` and `redactor.ts` apply both to objects and to messages.
  * @module
  */
+export { type ChartInfo, maskChartInfo } from "./chart_info.ts";
 export { readHiddenSpans, recordHiddenSpans } from "./hidden_spans.ts";
 export { hasSecretInputs, type RenderFacts, UNKNOWN_RENDER } from "./level.ts";
 export { isSecret, listSecretValues } from "./manifests.ts";

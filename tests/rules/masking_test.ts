@@ -64,7 +64,7 @@ type PlainOrigin =
   | "commonAnnotations" | "commonLabels" | "exclude" | "helm" | "ignoreMissingValuesFiles" | "include" | "includeCRDs"
   | "jsonnet" | "kustomize" | "overrideNamespace" | "recurse" | "releaseName" | "strict" | "substitute" | "targetNamespace"
   | "type" | "upgradeCRDs" | "values" | "valuesRepository" | "variables" | "checksums" | "crds" | "random" | "snippets"
-  | "warnings";
+  | "warnings" | "runTests" | "hookSamples" | "notes";
 
 const INPUTS: Record<Exclude<Origin, PlainOrigin> | "clusterNamespace", Input> = {
   valuesFrom: inChart(".Values.p", { helm: { valuesFrom: [VALUE] } }),
@@ -116,7 +116,14 @@ spec:
         args: [pg_isready -d ${database} -p 5432]
         env: [${env.replaceAll("name: V", `name: V${memory}`)}]
         resources: {limits: {memory: ${memory}}}`;
-  const entries = Object.entries({ ...files, "templates/all.yaml": all });
+  const chart = files["Chart.yaml"] && {
+    "values.yaml": `{memory: ${memory}, probe: pg_isready -d ${database} -p 5432}`,
+    "templates/NOTES.txt": ["{{ .Values.memory }}", "{{ .Values.probe }}", ...uses.map((use) => `Example: ${use}`)]
+      .join(
+        "\n",
+      ),
+  };
+  const entries = Object.entries({ ...files, ...chart, "templates/all.yaml": all });
   return Object.fromEntries(entries.map(([path, text]) => [`db/${path}`, text]));
 }
 
@@ -133,6 +140,7 @@ interface Output {
   when: "Pending" | "Deployed";
   read(scene: Scene): Promise<string>;
   shows: RegExp[];
+  needsChart?: boolean;
 }
 
 const CHANGE = [/2Gi/, /pg_isready -d orders -p 5432/];
@@ -143,6 +151,10 @@ function pending(read: Output["read"] | string, shows = CHANGE): Output {
 
 function deployed(read: Output["read"] | string, shows = CHANGE): Output {
   return { ...pending(read, shows), when: "Deployed" };
+}
+
+function ofChart(read: Output["read"] | string, shows = CHANGE): Output {
+  return { ...deployed(read, shows), needsChart: true };
 }
 
 async function readLiveObjects({ reads }: Pick<Scene, "reads">): Promise<string> {
@@ -173,7 +185,7 @@ type Subresource =
   | `releasesets/${keyof ReturnType<typeof releaseSetReads>}`
   | `plans/${keyof ReturnType<typeof planReads>}`;
 /** These return their data in full, and each needs a permission of its own. */
-type Unmasked = "releases/render" | "releases/log" | "render" | "logs" | "backup" | "api";
+type Unmasked = "releases/render" | "releases/log" | "logs" | "backup" | "api";
 /** These print the same preview as `sync`, or what a subresource returns. */
 type Relaying = "approve" | "unpause" | "unpin" | "suspend" | "resume" | "switch" | "plan" | "ui";
 // deno-fmt-ignore
@@ -191,6 +203,12 @@ const OUTPUTS: Record<Exclude<Subresource | CommandName, Unmasked | Relaying | W
     pending(({ reads }) => reads.text("diff", { from: "live", to: "next", values: "true", review: "true" })),
     pending(({ reads }) => reads.text("diff", { from: "none", to: "next", output: "text" })),
     pending(({ reads }) => reads.text("diff", { from: "live", to: "next", values: "true" })),
+  ],
+  "releases/values": [ofChart(({ reads }) => reads.text("values", {}))],
+  // Without --show, it prints releases/render. A value that the notes generate is in no object, so the pattern checks it.
+  render: [
+    ofChart("render release/db --show values"),
+    ofChart("render release/db --show notes", [...CHANGE, /5432(\n(Example: )?\*\*\*)+\n$/]),
   ],
   "releases/objects": [deployed(readLiveObjects)],
   "releasesets/diff": [deployed(readInstallPreview)],
@@ -268,7 +286,8 @@ async function checkOutputs(input: Input, isRecorded: boolean): Promise<void> {
   for (const phase of ["Pending", "Deployed"]) {
     if (phase === "Deployed") await convoy("sync db --wait");
     for (const [name, outputs] of Object.entries(OUTPUTS)) {
-      for (const { when, read, shows } of outputs) {
+      for (const { when, read, shows, needsChart } of outputs) {
+        if (needsChart && !input.files?.["Chart.yaml"]) continue;
         if (when === phase) results.push({ name, shows, text: await read(scene) });
       }
     }

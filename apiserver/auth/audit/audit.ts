@@ -35,6 +35,7 @@ const SENSITIVE_RESOURCES = new Set([
   "convoy.kumodo.io/restores",
   "convoy.kumodo.io/clusters/kubeconfig",
   "convoy.kumodo.io/releases/render",
+  "convoy.kumodo.io/releases/values",
   "convoy.kumodo.io/releases/diff",
   "convoy.kumodo.io/releases/objects",
   "convoy.kumodo.io/releases/log",

@@ -197,7 +197,7 @@ export const CLUSTER_ROLES: readonly JsonObject[] = [
     convoy(WITH_STATUS, WRITE),
     convoy(["renders"], READ),
     convoy(["plans"], [...READ, ...WRITE]),
-    convoy(["releases/render", "releases/diff", "releasesets/diff", "plans/diff"], ["get"]),
+    convoy(["releases/render", "releases/values", "releases/diff", "releasesets/diff", "plans/diff"], ["get"]),
     convoy(["releases/objects", "releases/log"], ["get"]),
     ...ACTION_RULES,
     // A user who may edit a Cluster could also end its freeze.

@@ -1,20 +1,25 @@
-/** The read-only `releases/render`, `releases/diff`, `releasesets/diff` and `plans/diff` subresources. @module */
+/** The read-only `releases/render`, `releases/values`, `releases/diff`, `releasesets/diff` and `plans/diff` subresources. @module */
 import {
   API_VERSION,
   GROUP,
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
+  VERSION,
 } from "../../../shared/api/mod.ts";
 import { assessBase, findRender, isDeployedRender, readRender } from "../../../shared/release/diff/mod.ts";
-import { createKubeClient, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { createKubeClient, failure, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { type ApiHandler, type Authorizer, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
 import { checkMask, explainRollout, NO_RENDER, respondWithDiff, withAwaitedSettings } from "./diff.ts";
-import { negotiateFormat, respondWithRender } from "./output_format.ts";
+import { negotiateFormat, respondWithRender, streamResponse } from "./output_format.ts";
 import { respondWithLiveDiff } from "./live_diff.ts";
 import { createPlanDiffRead } from "./plan_diff.ts";
 import { createSetDiffRead } from "./set_diff.ts";
+import { stringifyJson } from "../../../shared/base/json/mod.ts";
+import { toYaml } from "../../../shared/base/yaml/mod.ts";
+import type { ChartInfo } from "../../../shared/masking/mod.ts";
+import { MAX_CHART_RECORD_LENGTH, readChartRecord } from "../../../shared/render/pipeline/mod.ts";
 
 export { findRender } from "../../../shared/release/diff/mod.ts";
 
@@ -38,7 +43,7 @@ export function releaseReads(
   api: () => ApiHandler,
   authorizer: Authorizer,
   describeStaleDrift?: (release: Release) => string | undefined,
-): Record<"render" | "diff", ReadHandler> {
+): Record<"render" | "values" | "diff", ReadHandler> {
   const client = connectLazily(api);
   return {
     render: {
@@ -55,6 +60,15 @@ export function releaseReads(
           hiddenSpans,
         };
         return respondWithRender(objects, format, ctx.query.get("lookedUpSecrets") === "true" ? facts : {});
+      },
+    },
+    values: {
+      kind: { group: GROUP, version: VERSION, kind: "ReleaseValues" },
+      async run(ctx) {
+        const format = negotiateFormat(ctx, ["json", "yaml"]);
+        const found = await readChartValues(client(), ctx.object as unknown as Release, ctx.query.get("ref") ?? "");
+        const body = { apiVersion: API_VERSION, kind: "ReleaseValues", ...found };
+        return await streamResponse(format, [format === "json" ? stringifyJson(body) : toYaml(body)]);
       },
     },
     diff: {
@@ -93,4 +107,29 @@ export function releaseReads(
 
 function getInventory(client: KubeClient, { metadata }: Release): Promise<ReleaseInventory | undefined> {
   return ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata));
+}
+
+/** @throws StatusError 404 with the reason why the Render has no values */
+async function readChartValues(
+  client: KubeClient,
+  release: Release,
+  ref: string,
+): Promise<ChartInfo & { renderRef: string }> {
+  const { namespace = "", name } = release.metadata;
+  const { renderRef } = findRender(release, ref);
+  const fail = (cause: string): Error =>
+    failure(404, "NotFound", `Cannot show the values and notes of Release "${name}": ${cause}`, { name });
+  const row = release.status?.renders?.find((row) => row.renderRef === renderRef);
+  if (!row) throw fail("the rollout of this Render has not started");
+  if (!row.inputs) throw fail("its source path is not a Helm chart");
+  const info = await readChartRecord(client, { namespace, name: renderRef }, name, row.inputs.source);
+  if (info === "TooLarge") {
+    throw fail(`they exceed the limit of ${MAX_CHART_RECORD_LENGTH / 1024} KiB after compression`);
+  }
+  if (info === "Missing") {
+    throw fail(
+      `this Render was stored without them; "convoy sync ${name}" adds them to the Render of the newest revision`,
+    );
+  }
+  return { renderRef, ...info };
 }

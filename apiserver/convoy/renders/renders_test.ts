@@ -210,7 +210,7 @@ Deno.test("GET /diff?to=live reports the recorded drift and marks unchecked obje
     assert.deepEqual([rejected.code, /convoy diff shop/.test(message(rejected))], [400, true]);
   }));
 
-Deno.test("releases/render and releases/diff require separate permissions and appear in discovery", () =>
+Deno.test("the render, diff and values subresources require separate permissions and appear in discovery", () =>
   withServer({}, async (server, as) => {
     const admin = await as("root", "system:masters");
     await createRenders(admin, [first, second]);
@@ -233,17 +233,22 @@ Deno.test("releases/render and releases/diff require separate permissions and ap
     await allow("renderers", ["releases/render"]);
     await server.settled();
     const codes = async (group: string) =>
-      await Promise.all(["", "/render", "/diff"].map(async (path) => (await get(server, path, {}, [group])).code));
-    assert.deepEqual(await codes("readers"), [200, 403, 403]);
-    assert.deepEqual(await codes("differs"), [403, 403, 200]);
-    assert.deepEqual(await codes("renderers"), [403, 200, 403]);
+      await Promise.all(
+        ["", "/render", "/diff", "/values"].map(async (path) => (await get(server, path, {}, [group])).code),
+      );
+    assert.deepEqual(await codes("readers"), [200, 403, 403, 403]);
+    assert.deepEqual(await codes("differs"), [403, 403, 200, 403]);
+    assert.deepEqual(await codes("renderers"), [403, 200, 403, 403]);
     const { resources } = await admin.raw<{ resources: { name: string; kind: string; verbs: string[] }[] }>({
       method: "GET",
       path: "/apis/convoy.kumodo.io/v1alpha1",
     });
-    const found = resources.filter((r) => /render$|diff$/.test(r.name)).map((r) => [r.name, r.kind, ...r.verbs]);
+    const found = resources.filter((r) => /render$|values$|diff$/.test(r.name)).map((
+      r,
+    ) => [r.name, r.kind, ...r.verbs]);
     assert.deepEqual(found, [
       ["releases/render", "List", "get"],
+      ["releases/values", "ReleaseValues", "get"],
       ["releases/diff", "ReleaseDiff", "get"],
       ["releasesets/diff", "ReleaseDiff", "get"],
       ["plans/diff", "PlanReport", "get"],

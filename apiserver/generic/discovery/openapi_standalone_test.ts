@@ -24,6 +24,7 @@ Deno.test("the standalone server's OpenAPI documents list every subresource of R
           mutations: ["delete", "put"],
           lifecycle: ["post"],
           render: ["get"],
+          values: ["get"],
           diff: ["get"],
           source: ["get"],
           objects: ["get"],

@@ -232,9 +232,9 @@ function listHooks(
   const { renderRef, objects } = rendered;
   const hooks = selectRolloutHooks(release, inventory, objects, { renderRef, action, isPinned: false }, now);
   if (renderRef === NEW_RENDER) return hooks;
-  // A rollout during a suspension leaves its PostApply hooks until the Release is resumed.
+  // A rollout during a suspension leaves its PostApply hooks and tests until the Release is resumed.
   return release.status?.history?.at(-1)?.result === "Suspended"
-    ? hooks.filter(({ phase }) => phase === "PostApply")
+    ? hooks.filter(({ phase }) => phase === "PostApply" || phase === "Test")
     : [];
 }
 

@@ -20,7 +20,7 @@ import type { Outcome } from "../status/outcome.ts";
 import { recordStart } from "../status/start.ts";
 import { withRenderReports } from "../status/waiting.ts";
 import { continueObservation } from "./observe.ts";
-import { storeRender } from "../retention.ts";
+import { storeRender, updateChartRecord } from "../retention.ts";
 import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/release/gates/gates.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
@@ -83,6 +83,7 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   const stored = plan.rollout === "Start"
     ? await storeRender(client, { ...release, status: ctx.status }, rendered)
     : undefined;
+  await updateChartRecord(ctx, desired);
   if (stored && rendered.notes?.length) events.event(release, "Normal", "RenderNotes", formatList(rendered.notes));
   const outcome: Outcome = {
     blocked,

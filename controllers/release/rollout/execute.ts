@@ -119,6 +119,7 @@ function describeObjects(
       isHealthy: isAssessed && isHealthyOrSuspended(discountRepair(ctx, entry).state),
       ...isAssessed &&
         {
+          hasOutdatedPods: entry.hasOutdatedPods,
           isPromoting: entry.isPromoting,
           cause: entry.isPromoting ? omitBuiltInRule(entry.message ?? "") : entry.cause,
         },

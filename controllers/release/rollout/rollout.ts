@@ -116,7 +116,7 @@ function describeApplied(
   { next, hooks }: Execution,
   { blocked, pending, held }: Pick<PruneResult, "blocked" | "pending" | "held">,
 ): RolloutResult["applied"] {
-  if (next.do === "fail" && next.phase !== "PostApply") {
+  if (next.do === "fail" && next.phase !== "PostApply" && next.phase !== "Test") {
     return { reason: "HookFailed", message: formatHooks(next.hooks) };
   }
   // Sync hooks are part of the apply, so higher cluster waves wait for them.
@@ -147,6 +147,11 @@ function evaluateHooks(next: Step, all: readonly HookState[]): HooksVerdict | un
   if (next.for === "hooks") return { pending: `Waiting for ${formatHooks(next.hooks)}` };
   const pending = all.filter((hook) => hook.phase !== "OnFailure" && hook.state !== "succeeded");
   if (pending.length === 0) return undefined;
+  // `spec.postHooks` does not affect tests, so the hint below would mislead.
+  if (pending.every(({ phase }) => phase === "Test")) {
+    const objects = formatList(next.objects.map(formatObjectRef));
+    return { upcoming: `Waiting for the new Pods of ${objects} before ${formatHooks(pending)}` };
+  }
   const hint = `Not run until all objects are healthy: ${formatHooks(pending)}. ` +
     "If the objects need a hook to become healthy, set spec.postHooks: AfterApply";
   return { upcoming: `Waiting for ${formatHooks(pending)}`, hint };

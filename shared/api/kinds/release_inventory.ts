@@ -96,7 +96,7 @@ const hook = z.object({
   name: z.string().min(1).describe(
     "Name of the hook's object. An ambiguous name is prefixed with the kind, and if needed the group and namespace.",
   ),
-  phase: z.enum(["PreApply", "Sync", "PostApply", "PreDelete", "PostDelete", "OnFailure"]).describe(
+  phase: z.enum(["PreApply", "Sync", "PostApply", "Test", "PreDelete", "PostDelete", "OnFailure"]).describe(
     "The phase in which the hook runs.",
   ),
   group: z.string().optional().describe("API group of the hook's object. Omitted for the core group."),

@@ -146,6 +146,9 @@ export const render = withRules(
       upgradeCRDs: z.boolean().optional().describe(
         "Whether existing objects from crds/ are updated. By default only those that this Release owns are.",
       ),
+      runTests: z.boolean().optional().describe(
+        "Runs the chart's test hooks in each rollout, once it is healthy. A failed test fails the rollout.",
+      ),
       keepGenerated: z.boolean().optional().describe(
         "Preserves generated values (passwords, certificates, times) from the last Render, or else from the live objects.",
       ),

@@ -19,8 +19,8 @@ export function areHooksDisabled({ metadata }: Pick<Release, "metadata">): boole
 /** Returns the phases of an unfinished rollout. */
 export function rolloutPhases(release: Release): HookPhase[] {
   if (areHooksDisabled(release)) return [];
-  // PostApply hooks expect running pods, so they wait until the Release is resumed.
-  const post: HookPhase[] = release.spec.desiredState === "Suspended" ? [] : ["PostApply"];
+  // PostApply hooks and tests expect running pods, so they wait until the Release is resumed.
+  const post: HookPhase[] = release.spec.desiredState === "Suspended" ? [] : ["PostApply", "Test"];
   return ["PreApply", "Sync", ...post, "OnFailure"];
 }
 

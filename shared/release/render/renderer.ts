@@ -11,7 +11,9 @@ import { NotReadyError } from "../../kube/controller/mod.ts";
 import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts";
 import {
   computeRenderRef,
+  createChartInfo,
   createEngines,
+  encodeChartRecord,
   EngineFailure,
   type Engines,
   evictRender,
@@ -20,6 +22,7 @@ import {
   type InstallState,
   installState,
   nextRevision,
+  readChartRecord,
   readChartVersion,
   type ReadLog,
   type RenderContent,
@@ -50,6 +53,8 @@ type VersionInputs = Pick<RenderRow, "chart" | "publicImageParts">;
 /** The objects of one revision. They are shared and must not be modified. */
 export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
   renderRef: string;
+  /** A chart's masked values and notes, if this process has rendered it recently. */
+  chartRecord?: string | undefined;
   /** Digest of the artifact. Unset for a pinned Render. */
   digest?: string;
   /** Whether this is the active Render, used because a newer one is blocked. */
@@ -94,7 +99,7 @@ export class Renderer {
   /** The latest result of each Release, by UID. Older results are dropped, because their lookups may be stale. */
   readonly #latest = new LRUCache<string, CachedRender>(limitEntries(50_000));
   /** Rendered objects by `renderRef`. Evicted entries are read from the Render store. */
-  readonly #contents = new LRUCache<string, RenderContent & { secretInputs: boolean }>({
+  readonly #contents = new LRUCache<string, RenderContent & Pick<Rendered, "chartRecord"> & { secretInputs: boolean }>({
     maxSize: CACHE_BYTES,
     max: 4096,
   });
@@ -237,27 +242,32 @@ export class Renderer {
       const job = await prepareJob(this.#artifacts, release, source, { ...values, keyService, capabilities }, meter);
       const { size } = job.secrets;
       if (size > 0) this.#secrets.set(inputs, job.secrets, { size: size + inputs.length });
-      const result = await renderRelease(release, source, {
+      const { chartOutput, ...result } = await renderRelease(release, source, {
         job,
         engines: meter.engines(this.#engines),
         reader,
         load: (renderRef) => this.loadContent(release, renderRef),
         isClusterReplaced,
         isReapplied,
+        // Earlier versions stored no values. Adding them only on request spares an upgrade one render for each Release.
+        needsChartOutput: async (digest) =>
+          isReapplied && await readChartRecord(this.#client, { namespace, name: active }, name, digest) === "Missing",
       });
       const resolved = withHiddenSpans(result, job, reader);
       const { objects, lookedUpSecrets, hiddenSpans, ...outcome } = resolved;
       const renderRef = computeRenderRef({ namespace, name }, objects);
       const secretInputs = rendersSecrets(release);
-      const content = { objects, lookedUpSecrets, hiddenSpans, inputs: resolved.inputs, secretInputs };
-      this.#contents.set(renderRef, content, { size: stringifyJson(objects).length });
+      const chartRecord = chartOutput &&
+        encodeChartRecord(resolved.digests!.source, createChartInfo(chartOutput, objects, job, reader));
+      const content = { objects, lookedUpSecrets, hiddenSpans, chartRecord, inputs: resolved.inputs, secretInputs };
+      this.#contents.set(renderRef, content, { size: stringifyJson(objects).length + (chartRecord?.length ?? 0) });
       const hasSecrets = secretInputs || lookedUpSecrets !== undefined || objects.some(isSecret);
       const versionInputs: VersionInputs = {
         chart: readChartVersion(job),
         publicImageParts: hasSecrets ? findPublicImageParts(objects, hiddenSpans) : undefined,
       };
       await cacheOutcome({ ...outcome, ...versionInputs, renderRef });
-      return await this.#toRendered(release, source, inputs, { ...resolved, ...versionInputs, renderRef });
+      return await this.#toRendered(release, source, inputs, { ...resolved, ...versionInputs, renderRef, chartRecord });
     } catch (error) {
       // A canceled read of a file can surface as a problem of that file.
       turn.signal.throwIfAborted();
@@ -300,7 +310,7 @@ export class Renderer {
     release: Release,
     source: Source,
     inputs: string,
-    resolved: ResolvedRender & VersionInputs & { renderRef: string },
+    resolved: ResolvedRender & VersionInputs & Pick<Rendered, "renderRef" | "chartRecord">,
   ): Promise<Rendered | Blocked> {
     const empty = checkEmptyRender(release, source, resolved.objects);
     if (empty) return empty;

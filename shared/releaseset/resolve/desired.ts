@@ -11,7 +11,7 @@ import {
   type SpecOverride,
   usesExpressions,
 } from "../../api/releaseset/mod.ts";
-import { parseYaml } from "../../base/yaml/mod.ts";
+import { findSyntaxHint, parseYaml } from "../../base/yaml/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import { sha256, truncateName } from "../../hub/mod.ts";
 import type { Item } from "./items.ts";
@@ -206,7 +206,10 @@ export class ResolvedReleaseSet {
     const value = this.#parse(source.name, key, data[key]!);
     if (value instanceof Error) throw new Error(`Cannot parse entry "${key}" of ${title}: ${value.message}`);
     if (value === null) return undefined;
-    if (!isObject(value)) throw new Error(`Entry "${key}" of ${title} must be a YAML map, such as "replicas: 3"`);
+    if (!isObject(value)) {
+      const hint = findSyntaxHint(data[key]!);
+      throw new Error(`Entry "${key}" of ${title} must be a YAML map, such as "replicas: 3"${hint ? `; ${hint}` : ""}`);
+    }
     return source.as === "HelmValues" ? { render: { helm: { values: value } } } : value;
   }
 

@@ -56,7 +56,20 @@ export { ignoresOverlay, overlayIgnoredGeneration } from "./kustomize/ignored_ov
 export { listArtifact } from "./files/read_cache.ts";
 export { listValuesPaths } from "./helm/values_files.ts";
 export { decodeEntry } from "./common/text_encoding.ts";
-export { createMask, loadRedactor, loadRenderFacts, recordSourceSecrets, withHiddenSpans } from "./render_masks.ts";
+export {
+  encodeChartRecord,
+  MAX_CHART_RECORD_LENGTH,
+  readChartRecord,
+  replaceChartRecord,
+} from "./store/chart_record.ts";
+export {
+  createChartInfo,
+  createMask,
+  loadRedactor,
+  loadRenderFacts,
+  recordSourceSecrets,
+  withHiddenSpans,
+} from "./render_masks.ts";
 export { findPublicImageParts, redactImages } from "./versions/public_images.ts";
 export { readChartVersion } from "./versions/chart_version.ts";
 export { type ChartValues, SecretTexts } from "./secrets/secret_texts.ts";

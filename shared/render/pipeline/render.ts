@@ -15,9 +15,10 @@ import {
   isEncodingError,
   type KustomizeJob,
   omitAnchorNames,
+  RejectedValuesError,
 } from "./engine/mod.ts";
 import { createFileError, createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./common/error.ts";
-import { findUnmatchedEntries } from "./job/ignored_settings.ts";
+import { findMissingTests, findUnmatchedEntries } from "./job/ignored_settings.ts";
 import { normalizeImageName } from "./images/image_name.ts";
 import { replaceImages } from "./images/replace_images.ts";
 import type { ChartJob, RenderJob } from "./job/job.ts";
@@ -30,6 +31,9 @@ import { type RenderTools, runChart, runChartOffline } from "./run_chart.ts";
 import { substituteObjects } from "./substitute/mod.ts";
 import { MAX_SOURCE_BYTES } from "./files/source_files.ts";
 import { findEncodingProblems } from "./common/text_encoding.ts";
+import { stabilizeTestNames } from "./helm/test_names.ts";
+import { enableTest } from "./annotations/hooks.ts";
+import { explainRejectedValues, ValuesSyntaxError } from "./helm/values_syntax.ts";
 
 /** Objects as the files, Helm or Kustomize produce them, each with its location. */
 interface RenderedObjects {
@@ -45,7 +49,7 @@ interface RenderedObjects {
 }
 
 /** The objects of a Release, including hooks and prerequisites. */
-export interface RenderedRelease extends Pick<RenderedObjects, "notes" | "isDeterministic"> {
+export interface RenderedRelease extends Pick<RenderedObjects, "notes" | "isDeterministic" | "outputs"> {
   objects: Unstructured[];
   /** Whether the chart called `lookup` or earlier generated values were preserved. */
   dependsOnTarget: boolean;
@@ -110,7 +114,8 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
   }
   return {
     objects: preserved ? preserved.objects : objects,
-    notes: maskAll(job, tools, notes),
+    notes: [...maskAll(job, tools, notes), ...findMissingTests(job.settings, objects)],
+    outputs,
     isDeterministic,
     looksUpSecrets: outputs.some(({ lookups }) => lookups.some(({ kind }) => kind === "Secret")),
     dependsOnTarget: Boolean(preserved?.hasEarlier || (job.type === "Helm" && outputs[0]?.lookups.length)),
@@ -119,7 +124,7 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
 
 /** See {@link runChartOffline}. @throws RenderError if the chart cannot be loaded */
 export function renderOffline(job: ChartJob, tools: RenderTools): Promise<string> {
-  return withMaskedErrors(job, tools, () => runEngine("Chart.yaml", job.job.files, () => runChartOffline(job, tools)));
+  return withMaskedErrors(job, tools, () => runHelm("Chart.yaml", job, () => runChartOffline(job, tools)));
 }
 
 async function renderFiles(job: RenderJob, tools: RenderTools): Promise<RenderedObjects> {
@@ -151,11 +156,13 @@ async function renderPlainFolder(job: RenderJob & { type: "Manifests" }, tools: 
 async function renderChart(job: ChartJob, tools: RenderTools): Promise<RenderedObjects> {
   const problems: RenderProblem[] = [];
   const notes: RenderProblem[] = [];
-  const output = await runEngine("Chart.yaml", job.job.files, () => runChart(job, tools));
-  const options = { includeCRDs: job.settings.helm?.includeCRDs ?? true, namespace: job.namespace };
+  const { includeCRDs = true, runTests = false } = job.settings.helm ?? {};
+  const sampled = { ...job, job: { ...job.job, sampleHooks: runTests } };
+  const output = stabilizeTestNames(await runHelm("Chart.yaml", job, () => runChart(sampled, tools)), job.job);
+  const options = { includeCRDs, runTests, namespace: job.namespace };
   const { objects, hooks } = readChart(output, options, problems, notes);
   if (problems.length > 0) throw new RenderError(problems);
-  // Templates that hold only tests are not deployed, so their generated values do not matter.
+  // The generated values of tests that do not run have no effect.
   const deployed = new Set([...objects, ...hooks].map(({ file }) => file));
   const random = output.random.filter((file) => file === "" || deployed.has(file));
   notes.push(...chartNotes(job, { ...output, random }, tools).slice(0, MAX_PROBLEMS));
@@ -222,9 +229,10 @@ async function inflateCharts(
   const outputs: HelmOutput[] = [];
   let isDeterministic = true;
   let bytes = 0;
-  for (const { path, chart: { entry, file, job } } of inputs.filter(isChartFile)) {
+  for (const { path, chart: { entry, file, folder, job } } of inputs.filter(isChartFile)) {
     const label = `${file}: chart ${entry.name}`;
-    const output = await runEngine(label, job.files, () => engines.helm(job, limits));
+    const run = () => engines.helm({ ...job, sampleHooks: settings.helm?.runTests ?? false }, limits);
+    const output = stabilizeTestNames(await runHelm(label, { folder, job }, run), job);
     const documents = selectDocuments(output, entry);
     const data = new TextEncoder().encode(documents.map(({ text }) => text).join("\n---\n"));
     if ((bytes += data.length) > MAX_SOURCE_BYTES) {
@@ -246,8 +254,10 @@ async function inflateCharts(
 
 function finish(job: RenderJob, { objects, hooks }: RenderedObjects, tools: ReleaseTools): Promise<RenderResult> {
   const { commonLabels, commonAnnotations, overrideNamespace = false } = job.settings;
+  let all = [...objects, ...hooks];
+  if (job.settings.helm?.runTests) all = all.map((located) => ({ ...located, object: enableTest(located.object) }));
   return withMaskedErrors(job, tools, async () =>
-    finishObjects([...objects, ...hooks], {
+    finishObjects(all, {
       targetNamespace: job.namespace,
       overrideNamespace,
       ...(commonLabels ? { commonLabels } : {}),
@@ -260,7 +270,7 @@ async function withMaskedErrors<T>(job: RenderJob, tools: RenderTools, run: () =
   try {
     return await run();
   } catch (error) {
-    if (!(error instanceof RenderError)) throw error;
+    if (!(error instanceof RenderError) || error instanceof ValuesSyntaxError) throw error;
     const { problems, cause } = error;
     throw new RenderError(maskAll(job, tools, problems), cause instanceof EngineError ? {} : { cause });
   }
@@ -332,6 +342,18 @@ async function runEngine<T>(
       cause: error,
     });
   }
+}
+
+/** Like {@link runEngine}, but reports invalid values as a problem of their own file. */
+function runHelm<T>(
+  file: string,
+  { folder, job }: Pick<ChartJob, "folder" | "job">,
+  run: () => Promise<T>,
+): Promise<T> {
+  return runEngine(file, job.files, () =>
+    run().catch((error) => {
+      throw error instanceof RejectedValuesError ? explainRejectedValues(error, folder) : error;
+    }));
 }
 
 function chartNotes(

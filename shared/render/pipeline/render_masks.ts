@@ -1,8 +1,10 @@
 /** Connects the masks to render jobs and stored Renders. @module */
 import { GROUP, type Release, rendersSecrets, toRenderName } from "../../api/mod.ts";
 import {
+  type ChartInfo,
   createRenderRedactor,
   Mask,
+  maskChartInfo,
   recordHiddenSpans,
   type Redact,
   type RedactorOptions,
@@ -17,6 +19,8 @@ import { readChartVersion } from "./versions/chart_version.ts";
 import { listPublicImages } from "./versions/public_images.ts";
 import type { TargetReader } from "./helm/target_reader.ts";
 import { tryGetRender } from "./store/store.ts";
+import type { HelmOutput } from "./engine/mod.ts";
+import { type JsonObject, parseJson } from "../../base/json/mod.ts";
 
 /** Adds the record of the text that masks hide. It affects neither the Render's name nor its objects. */
 export function withHiddenSpans(
@@ -38,6 +42,22 @@ export function withHiddenSpans(
 export function recordSourceSecrets(objects: readonly Unstructured[], job: RenderJob): string {
   const listTexts = (): string[] => [...listPlainTexts(job), ...job.secrets];
   return recordHiddenSpans(objects, { secrets: [], hasUnknownText: false, listPlainTexts: listTexts });
+}
+
+/** Returns the masked values and notes of a chart that has rendered these objects. */
+export function createChartInfo(
+  { values, notes, generated, lookups }: HelmOutput,
+  objects: readonly Unstructured[],
+  job: RenderJob,
+  reader?: TargetReader,
+): ChartInfo {
+  const secrets = job.secrets.listAll();
+  return maskChartInfo({ values: parseJson(values) as JsonObject, notes }, objects, {
+    secrets,
+    lookedUp: reader?.secrets ?? [],
+    hasUnknownText: rendersSecrets({ spec: { render: job.settings } }) || generated.length + lookups.length > 0,
+    listPlainTexts: () => listPlainTexts(job),
+  });
 }
 
 function* listPlainTexts(job: RenderJob): Generator<string> {

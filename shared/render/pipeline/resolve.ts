@@ -13,7 +13,7 @@ import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
-import { EngineFailure, type Engines } from "./engine/mod.ts";
+import { EngineFailure, type Engines, type HelmOutput } from "./engine/mod.ts";
 import { describeProblem, RenderError } from "./common/error.ts";
 import { type InstallState, installState, newestRender, nextRevision } from "./helm/install_state.ts";
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
@@ -41,6 +41,8 @@ export interface ResolvedRender extends RenderContent {
   notes: readonly string[] | undefined;
   /** The digests to record in `status.renders[].inputs`. Set only for charts. */
   digests?: RenderRow["inputs"];
+  /** Set if a chart was rendered. It is not masked. */
+  chartOutput?: HelmOutput | undefined;
   /** Set if the target cluster was checked for an existing installation. */
   action?: "Install" | "Upgrade";
 }
@@ -57,6 +59,8 @@ export interface ResolveContext {
   artifactDigest?: string;
   /** Whether the active Render is about to be applied again, because of a sync request or a spec change. */
   isReapplied?: boolean;
+  /** Whether `chartOutput` is needed even if the active Render is reused. */
+  needsChartOutput?(sourceDigest: string): Promise<boolean>;
   /** The objects of the active Render, if `load` withholds it. Only their namespaces affect the result. */
   deployed?: readonly Unstructured[] | undefined;
   /** Loads a stored Render. Returns undefined if it no longer exists. */
@@ -168,7 +172,9 @@ class Resolver {
     const recorded = active.row.inputs;
     if (this.#isSameJob(active) || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
       const result = await this.#toResult(active, active.rollout, { recorded });
-      return { ...result, notes: await this.#findNotes(active) };
+      const isNeeded = job.type === "Helm" && await this.context.needsChartOutput?.(shorten(job.sourceDigest));
+      const repeated = isNeeded ? await this.#tryRender(active.rollout) : undefined;
+      return { ...result, notes: await this.#findNotes(active), chartOutput: repeated?.outputs[0] };
     }
     // The render below repeats the install, so it would miss a change that only applies if `.Release.IsUpgrade`.
     if (job.type === "Helm" && recorded?.upgrade && recorded.source !== shorten(job.sourceDigest)) {
@@ -297,7 +303,7 @@ class Resolver {
     // A pure chart can simply be rendered again when the capabilities change.
     if (job.job.apiVersions && !(rendered && isPure(rendered))) digests.offline = hash(await this.#renderOffline(job));
     if (job.isPerRollout && rollout === 1) digests.upgrade = hash(await this.#renderOffline(job, 2));
-    return { ...result, digests };
+    return { ...result, digests, chartOutput: rendered?.outputs[0] };
   }
 
   async #findLookedUpSecrets(rendered: RenderedRelease): Promise<string[] | undefined> {

@@ -91,3 +91,55 @@ Deno.test("Helm values", async (t) => {
     engines.close();
   }
 });
+
+Deno.test("invalid values name their file, line and cause, and no value", async () => {
+  const engines = createEngines({ workers: 1 });
+  using _ = { [Symbol.dispose]: () => engines.close() };
+  const chart = "apiVersion: v2\nname: web\nversion: 1.0.0\n";
+  const kustomization = (entry: object) => ({
+    "site/kustomization.yaml": JSON.stringify({ helmCharts: [{ name: "web", ...entry }] }),
+    "site/charts/web/Chart.yaml": chart,
+  });
+  const faults: [text: string, problem: RegExp][] = [
+    ["a: Xq7zebra\nb:\n\tc: Xq7zebra\n", /^3:\d+: tab /],
+    ["a: Xq7zebra\nb:\u00a0Xq7zebra\n\nc: 1\n", /^2:3: found a no-break space \(U\+00A0\)/],
+    ["b:\u00a0Xq7zebra\n", /^1:3: found a no-break space/],
+    ["# list\n- Xq7zebra\n", /^2: values must be a YAML map, not a list/],
+    ["a: 1\r\n---\r\nb: *Xq7zebra\r\n", /^3:\d+: the alias has no anchor/],
+    ["a: !!int Xq7zebra\n", /^1:\d+: the value cannot be read as !!int/],
+    ["a: 1\n? [Xq7zebra]\n: 1\n", /^2:\d+: a key must be a string/],
+  ];
+  const secret = 'the key "v" of Secret default/s';
+  async function render(files: Record<string, string>, helm: object = {}, context: Partial<RenderContext> = {}) {
+    const folder = files["site/kustomization.yaml"] ? "site" : "web";
+    const settings = { helm: { valuesFrom: [{ kind: "Secret", name: "s" }], ...helm } } as RenderSettings;
+    const all = source({ "web/Chart.yaml": chart, ...files });
+    await renderJob(await prepareRender(all, folder, settings, { releaseName: "r", ...context }), { engines });
+  }
+  const ways: Record<string, (text: string) => Promise<void>> = {
+    "web/values.yaml": (text) => render({ "web/values.yaml": text }),
+    "web/charts/db/values.yaml": (text) =>
+      render({ "web/charts/db/Chart.yaml": chart, "web/charts/db/values.yaml": text }),
+    "prod.yaml": (text) =>
+      render({ "web/ok.yaml": "a: 1", "prod.yaml": text }, { valuesFiles: ["ok.yaml", "../prod.yaml"] }),
+    "$values/v.yaml": (text) =>
+      render({}, { valuesFiles: ["$values/v.yaml"] }, { valuesRepository: source({ "v.yaml": text }) }),
+    [secret]: (text) => render({}, {}, { values: [{ name: secret, text, isSecret: true }] }),
+    "site/v.yaml": (text) => render({ ...kustomization({ valuesFile: "v.yaml" }), "site/v.yaml": text }),
+    "site/more.yaml": (text) =>
+      render({ ...kustomization({ additionalValuesFiles: ["more.yaml"] }), "site/more.yaml": text }),
+    "site/base.yaml": (text) =>
+      render({ ...kustomization({ valuesFile: "base.yaml", valuesInline: { a: 1 } }), "site/base.yaml": text }),
+    "site/charts/web/values.yaml": (text) => render({ ...kustomization({}), "site/charts/web/values.yaml": text }),
+  };
+  for (const [file, run] of Object.entries(ways)) {
+    for (const [text, problem] of faults) {
+      const message: string = await run(text).then(() => "accepted", (error) => error.message);
+      assert.match(message.replace(`Cannot render: ${file}:`, ""), problem, `${file}: ${message}`);
+      assert.doesNotMatch(message, /zebra/);
+    }
+  }
+  // Only Helm rejects this.
+  await assert.rejects(ways[secret]!("a: 1\n--- {b: Xq7zebra}\n"), /default\/s:2: invalid Yaml document separator$/);
+  await ways[secret]!("a: |\n  b:\u00a0c\n  \td\n---\n");
+});

@@ -23,8 +23,11 @@ Deno.test("the Release page explains a failure, and each action previews its cha
   const web = (image: string) => ({ "shop/web.yaml": inWave(deployment("web", { image }), 1) });
   await system.repository.commit({
     "shop/namespace.yaml": namespace(),
-    "jobs/hook.yaml": HOOK,
-    "jobs/c.yaml": configMap("jobs", {}, "default"),
+    "jobs/Chart.yaml": "{apiVersion: v2, name: jobs, version: 1.0.0}",
+    "jobs/values.yaml": "{host: jobs.example, password: Xq7zebra}",
+    "jobs/templates/NOTES.txt": "Open <b>{{ .Values.host }}</b> with {{ .Values.password }}",
+    "jobs/templates/hook.yaml": HOOK,
+    "jobs/templates/c.yaml": configMap("jobs", {}, "default"),
     "shop/settings.yaml": configMap("settings", { currency: "EUR" }),
     "shop/old.yaml": configMap("old", { a: "1" }),
     ...web("shop:1.0"),
@@ -119,6 +122,29 @@ Deno.test("the Release page explains a failure, and each action previews its cha
       (r) => r.status?.lifecycle?.action === "Restart" && !!r.status.lifecycle.finishedAt,
       "the restart",
     );
+  });
+
+  await step("restart one workload", async () => {
+    await openTab(page, "Objects");
+    await page.getByRole("row", { name: /^Deployment web/ }).click();
+    await preview(page, "Restart workload", "No other workload is restarted");
+    await checkAccessibility(page, "action-restart-workload");
+    await confirm(page, "Restart workload");
+    await system.until(
+      "shop",
+      ({ status }) => status!.conditions!.some(({ message }) => message?.includes("Deployment apps/web restarted")),
+      "the restart",
+    );
+  });
+
+  await step("a chart's values and notes are masked", async () => {
+    await page.goto(new URL("/ui/releases/default/jobs", page.url()).href);
+    await openTab(page, "Values");
+    await see(page, "Open <b>jobs.example</b> with ***");
+    await see(page, "host: jobs.example");
+    assert.doesNotMatch(await page.content(), /zebra/);
+    await checkAccessibility(page, "release-values");
+    await page.goto(new URL("/ui/releases/default/shop", page.url()).href);
   });
 
   await step("pause, unpause and confirm a prune", async () => {

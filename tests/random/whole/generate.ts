@@ -16,6 +16,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   secret: 0.3,
   unverified: 0.15,
   hook: 0.35,
+  tested: 0.1,
   tagged: 0.2,
   keep: 0.1,
   orphan: 0.1,

@@ -36,6 +36,7 @@ Deno.test("the oracle reads the successes of every reporter", async () => {
 const PLANNED = {
   "inputs outside the path, hooks and deletions":
     "app a kustomize hook; app b jsonnet keep; sleep 8; plan a:lib b:override; plan a:extra b:extra",
+  "a chart's tests": "app a tested set; sleep 30; plan a:own; sleep 30; commit a:hook; sleep 18",
   "a moved object": "app a annex; sleep 8; plan a:move",
   "a child that is edited, removed and added":
     "app a child; sleep 18; plan a:tag; plan a:remove; confirm; sleep 8; plan a:add",

@@ -182,3 +182,34 @@ func (j job) findRandomTemplates(files []wire.File, first map[string]string) []s
 	}
 	return names
 }
+
+// otherPlaceholders replace the generators that charts use in names. Each differs from its entry in generators.
+var otherPlaceholders = map[string]any{
+	"now":          func() time.Time { return time.Date(2012, 11, 12, 13, 14, 15, 987654321, time.UTC) },
+	"randAlpha":    repeatText("b"),
+	"randAlphaNum": repeatText("1"),
+	"randAscii":    repeatText("b"),
+	"randBytes":    func(count int) string { return base64.StdEncoding.EncodeToString([]byte(repeatText("b")(count))) },
+	"randNumeric":  repeatText("1"),
+	"randInt":      func(_, limit int) int { return limit - 1 },
+	"shuffle":      func(text string) string { return strings.Repeat("1", len(text)) },
+	"uuidv4":       func() string { return "11111111-1111-4111-9111-111111111111" },
+}
+
+// sampleHooks shows which text of the hooks is random, with the same result for a job with and without placeholders.
+func (j job) sampleHooks(files []wire.File) map[string][2]string {
+	functions := placeholderFunctions()
+	_, first, firstErr := j.render(files, functions, &lookups{responses: j.Lookups})
+	maps.Copy(functions, otherPlaceholders)
+	_, second, secondErr := j.render(files, functions, &lookups{responses: j.Lookups})
+	if firstErr != nil || secondErr != nil {
+		return nil
+	}
+	samples := map[string][2]string{}
+	for path, text := range first {
+		if text != second[path] && strings.Contains(text, "helm.sh/hook") {
+			samples[path] = [2]string{text, second[path]}
+		}
+	}
+	return samples
+}

@@ -40,11 +40,8 @@ type job struct {
 	Placeholders bool `json:"placeholders"`
 	// Requests the texts that templates pass to `tpl`.
 	ListSnippets bool `json:"listSnippets"`
-}
-
-type values struct {
-	Name string `json:"name"`
-	Text string `json:"text"`
+	// Requests HookSamples in the result.
+	SampleHooks bool `json:"sampleHooks"`
 }
 
 type result struct {
@@ -60,6 +57,20 @@ type result struct {
 	MissingKeys []string `json:"missingKeys"`
 	// A template's error. It is part of the result because a missing lookup response or CRD may have caused it.
 	Error string `json:"error,omitempty"`
+	// The values as JSON, including the defaults, before a template could modify them.
+	Values string `json:"values"`
+	// The output of NOTES.txt. As in Helm, those of subcharts are omitted.
+	Notes string `json:"notes"`
+	// Two outputs of each template that has hooks and random text, by path. They have different placeholders.
+	HookSamples map[string][2]string `json:"hookSamples"`
+	// If set, nothing was rendered, and the only output file is the one that Helm has rejected.
+	InvalidValues *invalidValues `json:"invalidValues,omitempty"`
+}
+
+// loadedChart is a chart with its effective values as JSON.
+type loadedChart struct {
+	*chart.Chart
+	valuesJSON []byte
 }
 
 // Template renders a chart.
@@ -81,10 +92,14 @@ func Template(body json.RawMessage, files []wire.File) (any, []wire.File, error)
 		}
 	}
 	ch, texts, err := j.render(files, functions, cluster)
+	if invalid, ok := errors.AsType[*invalidValues](err); ok {
+		return result{InvalidValues: invalid}, []wire.File{invalid.file}, nil
+	}
 	if ch == nil {
 		return nil, nil, err
 	}
 	out := result{Lookups: cluster.requests, Generated: recorder.generated, Checksums: recorder.checksums}
+	out.Values, out.Notes = string(ch.valuesJSON), texts[ch.Name()+"/templates/NOTES.txt"]
 	out.Snippets = slices.Sorted(maps.Keys(snippets))
 	willRunAgain := j.Lookups != nil && cluster.incomplete
 	// The chart may not need a new key once its lookups succeed.
@@ -96,6 +111,9 @@ func Template(body json.RawMessage, files []wire.File) (any, []wire.File, error)
 	} else if len(recorder.generated) > 0 && !willRunAgain && out.MissingKeys == nil {
 		out.Random = j.findRandomTemplates(files, texts)
 	}
+	if j.SampleHooks && err == nil && !willRunAgain && (j.Placeholders || out.Random != nil) {
+		out.HookSamples = j.sampleHooks(files)
+	}
 	var crds []wire.File
 	for _, crd := range ch.CRDObjects() {
 		crds = append(crds, wire.File{Path: crd.Filename, Data: crd.File.Data})
@@ -106,7 +124,7 @@ func Template(body json.RawMessage, files []wire.File) (any, []wire.File, error)
 
 // render loads the chart, validates the values and executes the templates. It returns the chart even if a template
 // fails.
-func (j job) render(files []wire.File, functions map[string]any, cluster *lookups) (*chart.Chart, map[string]string, error) {
+func (j job) render(files []wire.File, functions map[string]any, cluster *lookups) (*loadedChart, map[string]string, error) {
 	ch, err := load(files)
 	if err != nil {
 		return nil, nil, err
@@ -133,6 +151,8 @@ func (j job) render(files []wire.File, functions map[string]any, cluster *lookup
 	if err := checkValues(ch, all); err != nil {
 		return nil, nil, err
 	}
+	// Values that cannot be shown must not fail the render.
+	valuesJSON, _ := json.Marshal(all)
 	accessor, err := charts.NewAccessor(ch)
 	if err != nil {
 		return nil, nil, err
@@ -153,7 +173,7 @@ func (j job) render(files []wire.File, functions map[string]any, cluster *lookup
 	}
 	functions["lookup"] = cluster.lookup
 	texts, err := engine.Engine{CustomTemplateFuncs: functions}.Render(ch, top)
-	return ch, texts, err
+	return &loadedChart{ch, valuesJSON}, texts, err
 }
 
 func load(files []wire.File) (*chart.Chart, error) {
@@ -163,6 +183,12 @@ func load(files []wire.File) (*chart.Chart, error) {
 	}
 	ch, err := loader.LoadFiles(included)
 	if err != nil {
+		// LoadFiles names no path, and its error may quote a decrypted value.
+		if strings.Contains(err.Error(), "cannot load values.yaml") {
+			if invalid := findInvalidDefaults("", included); invalid != nil {
+				return nil, invalid
+			}
+		}
 		return nil, err
 	}
 	if kind := ch.Metadata.Type; kind != "" && kind != "application" {
@@ -187,19 +213,6 @@ func load(files []wire.File) (*chart.Chart, error) {
 			strings.Join(missing, ", "))
 	}
 	return ch, nil
-}
-
-func (j job) values() (map[string]any, error) {
-	all := map[string]any{}
-	for _, item := range j.Values {
-		more, err := loader.LoadValues(strings.NewReader(item.Text))
-		if err != nil {
-			// The parser's error is dropped because it may quote Secret data.
-			return nil, errors.New(item.Name + " is not a valid YAML map")
-		}
-		all = loader.MergeMaps(all, more)
-	}
-	return all, nil
 }
 
 func (j job) capabilities() (*common.Capabilities, error) {

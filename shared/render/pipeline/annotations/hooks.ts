@@ -18,6 +18,8 @@ const HOOK_ANNOTATION = "convoy.kumodo.io/hook";
 const WEIGHT = `${HOOK_ANNOTATION}-weight`;
 const TIMEOUT = `${HOOK_ANNOTATION}-timeout`;
 const DELETE_POLICY = `${HOOK_ANNOTATION}-delete-policy`;
+/** Marks a Helm test that runs. As a part of the Render, it makes enabling the tests start a rollout. */
+const RUNS_AS_TEST = `${HOOK_ANNOTATION}-test`;
 const ARGO = "argocd.argoproj.io/hook";
 const HELM = "helm.sh/hook";
 const WAVE = "convoy.kumodo.io/wave";
@@ -51,6 +53,8 @@ const TRIGGERS: Readonly<Record<string, Readonly<Record<string, Trigger>>>> = {
     "post-rollback": ["PostApply", "Rollback"],
     "pre-delete": ["PreDelete"],
     "post-delete": ["PostDelete"],
+    "test": ["Test"],
+    "test-success": ["Test"],
   },
 };
 const ACTIONS: readonly RolloutAction[] = ["Install", "Upgrade", "Rollback"];
@@ -86,7 +90,8 @@ function parseHook(object: Unstructured): HookDeclaration | undefined {
   const text = annotation === HELM ? annotations[annotation]!.toLowerCase() : annotations[annotation]!;
   const values = splitList(text);
   const known = TRIGGERS[annotation]!;
-  const triggers = values.flatMap((value) => Object.hasOwn(known, value) ? [known[value]!] : []);
+  const triggers = values.flatMap((value) => Object.hasOwn(known, value) ? [known[value]!] : [])
+    .filter(([phase]) => phase !== "Test" || annotations[RUNS_AS_TEST] === "true");
   // Sync is also put on long-lived objects just to order them. Recreating those in every rollout would lose data.
   const isRegular = triggers.every(([phase]) => phase === "Sync") && !runsToCompletion(getGroupVersionKind(object)) &&
     !deletePolicy(annotations, annotation);
@@ -111,6 +116,13 @@ export function isHook(object: Unstructured): boolean {
   return found !== undefined && (found.annotation === HOOK_ANNOTATION || found.triggers.length > 0);
 }
 
+/** Makes a Helm test a hook of the phase Test. Returns any other object as it is. */
+export function enableTest(object: Unstructured): Unstructured {
+  const annotations = { ...object.metadata.annotations, [RUNS_AS_TEST]: "true" };
+  const marked = { ...object, metadata: { ...object.metadata, annotations } };
+  return hookPhases(marked, "Install").includes("Test") ? marked : object;
+}
+
 /** Whether the object is an Argo CD hook that runs in its wave. */
 export function isSyncHook(object: Unstructured): boolean {
   return hookPhases(object, "Upgrade").includes("Sync");
@@ -122,7 +134,7 @@ function isSkipped(object: Unstructured): boolean {
   if (!found || found.annotation === HOOK_ANNOTATION || found.values.length === 0) return false;
   return found.annotation === ARGO
     ? found.values.includes("Skip")
-    : found.values.every((value) => TEST_HOOKS.has(value));
+    : found.triggers.length === 0 && found.values.every((value) => TEST_HOOKS.has(value));
 }
 
 /** Returns the objects that the inventory lists: all except hooks, skipped objects and prerequisites. */

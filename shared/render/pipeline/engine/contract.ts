@@ -56,6 +56,8 @@ export interface HelmJob {
   placeholders?: boolean;
   /** Requests `snippets` in the output. @default false */
   listSnippets?: boolean;
+  /** Requests `hookSamples` in the output. @default false */
+  sampleHooks?: boolean;
 }
 
 /** One rendered file. `path` begins with the chart's name, as in Helm's `# Source:` lines. */
@@ -80,6 +82,12 @@ export interface HelmOutput {
   random: readonly string[];
   /** The distinct texts with actions that `tpl` has run, if the job requests them. */
   snippets: readonly string[];
+  /** The values that the templates received, including the defaults of the chart and its subcharts, as JSON. */
+  values: string;
+  /** The output of the top-level chart's NOTES.txt. */
+  notes: string;
+  /** Two outputs of each template with hooks and random text, by path. They have different, fixed placeholders. */
+  hookSamples: Readonly<Record<string, readonly [string, string]>>;
   /** Helm's warnings, for example about a deprecated chart or a value of the wrong type. */
   warnings: readonly string[];
 }

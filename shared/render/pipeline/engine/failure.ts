@@ -1,5 +1,5 @@
 /** The errors of the engines, and the classification of their messages. @module */
-import type { HelmOutput } from "./contract.ts";
+import type { EngineFile, HelmOutput } from "./contract.ts";
 
 /** An error that Helm or Kustomize reported about its input. The message may contain Secret data. */
 export class EngineError extends Error {
@@ -12,6 +12,32 @@ export class TemplateError extends EngineError {
     super(message);
   }
 }
+
+export interface InvalidValues {
+  isInChart: boolean;
+  /** The first line of the invalid document. */
+  line: number;
+  /** The parser's error, which may quote a value. */
+  cause: string;
+}
+
+/** Helm cannot parse a values file. The message quotes no value. */
+export class RejectedValuesError extends EngineError {
+  /** Whether the file's path is relative to the chart. Otherwise it is the name of one of the job's values. */
+  readonly isInChart: boolean;
+  readonly line: number;
+
+  constructor(readonly file: EngineFile, { isInChart, line, cause }: InvalidValues) {
+    // The errors with a line are fixed phrases.
+    const syntax = /^[\w :]+ to JSON: yaml: line (\d+): (.+)$/.exec(cause);
+    super(syntax?.[2] ?? VALUES_CAUSES.exec(cause)?.[0] ?? "Helm cannot read this document as a YAML map");
+    this.isInChart = isInChart;
+    this.line = line + Number(syntax?.[1] ?? 1) - 1;
+  }
+}
+
+const VALUES_CAUSES =
+  /invalid Yaml document separator|control characters are not allowed|found character that cannot start any token|found unknown escape character|excessive aliasing/;
 
 type FailureKind = "TimedOut" | "OutOfMemory" | "TooDeep" | "TooLarge" | "Crashed" | "Closed";
 

@@ -14,7 +14,7 @@ import type {
   KustomizeJob,
   KustomizeOutput,
 } from "./contract.ts";
-import { EngineError, formatSchemaError, TemplateError } from "./failure.ts";
+import { EngineError, formatSchemaError, type InvalidValues, RejectedValuesError, TemplateError } from "./failure.ts";
 import { decodeResult, encodeJob } from "./frame.ts";
 import { compileEngines, getWorkerUrl, loadMemory } from "./load.ts";
 import { EnginePool } from "./pool.ts";
@@ -86,14 +86,15 @@ class WasmEngines implements Engines {
   }
 
   async #helm({ files, ...job }: HelmJob, limits: EngineLimits, keysLeft: number): Promise<HelmOutput> {
-    type Reported = "random" | "lookups" | "generated" | "checksums" | "snippets";
+    type Reported = "random" | "lookups" | "generated" | "checksums" | "snippets" | "values" | "notes" | "hookSamples";
     type Result =
-      & { crds: number; error?: string; missingKeys: string[] | null }
+      & { crds: number; error?: string; missingKeys: string[] | null; invalidValues?: InvalidValues }
       & { [K in Reported]: HelmOutput[K] | null };
     const body = { revision: 1, ...job };
     // Passwords, keys and certificates must differ between Releases.
     const isRepeatable = ({ generated, missingKeys }: Result) => !generated?.length && !missingKeys;
     const { result, files: out, warnings } = await this.#run<Result>("helm", body, files, limits, isRepeatable);
+    if (result.invalidValues) throw new RejectedValuesError(out[0]!, result.invalidValues);
     if (result.missingKeys) {
       const left = keysLeft - result.missingKeys.length;
       const replay = [...result.generated ?? []];
@@ -115,6 +116,9 @@ class WasmEngines implements Engines {
       generated: result.generated ?? [],
       checksums: result.checksums ?? {},
       snippets: result.snippets ?? [],
+      values: result.values || "{}",
+      notes: result.notes ?? "",
+      hookSamples: result.hookSamples ?? {},
       warnings,
     };
     if (result.error !== undefined) throw new TemplateError(result.error, output);

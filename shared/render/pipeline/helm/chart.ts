@@ -66,14 +66,14 @@ export async function collectChart(
 
 interface ChartObjects {
   objects: LocatedObject[];
-  /** The chart's hooks, excluding tests. */
+  /** The chart's hooks. Tests are included only if they run. */
   hooks: LocatedObject[];
 }
 
 /** Parses Helm's output. Errors are added to `problems` and warnings to `notes`. */
 export function readChart(
   output: HelmOutput,
-  { includeCRDs, namespace }: { includeCRDs: boolean; namespace: string },
+  { includeCRDs, runTests, namespace }: { includeCRDs: boolean; runTests: boolean; namespace: string },
   problems: RenderProblem[],
   notes: RenderProblem[],
 ): ChartObjects {
@@ -84,14 +84,16 @@ export function readChart(
     const events = hookEvents(value);
     if (!events) return false;
     const { file, line } = location;
-    const unknown = events.find((e) => !isKnownHook(e));
+    // Only Helm 2 ran tests that are expected to fail.
+    const isObsolete = runTests && events.every((event) => event === "test-failure");
+    const unknown = events.find((event) => isObsolete || !isKnownHook(event));
     if (unknown !== undefined) {
       const hint = unknown === "crd-install"
         ? ": move it to the chart's crds/ directory, or remove the annotation"
         : "";
       const message = `${String(value.kind)} was skipped: unknown Helm hook "${unknown}"${hint}`;
       notes.push(createProblem(file, line, message));
-    } else if (!events.every(isTestHook)) {
+    } else if (runTests || !events.every(isTestHook)) {
       addDocument(value, location, hooks, problems);
     }
     return true;

@@ -7,6 +7,7 @@ import type { CollectedFiles } from "./collect_files.ts";
 import { createProblem, type RenderProblem } from "../common/error.ts";
 import { isChartFile } from "../kustomize/kustomize_charts.ts";
 import { isInValuesRepository } from "../helm/values_files.ts";
+import { getGroupVersionKind, hookPhases, runsToCompletion } from "../annotations/hooks.ts";
 
 type Settings = Partial<ReleaseSpec["render"]>;
 type Overlay = NonNullable<Settings["kustomize"]>;
@@ -33,6 +34,8 @@ export function findIgnoredSettings(settings: Settings, collected: CollectedFile
     for (const [field, value] of Object.entries(helm ?? {})) {
       // A ReleaseSet sets the name for any source. It also identifies the application when a Release is renamed.
       if (field === "releaseName") continue;
+      // The output of any renderer can have Helm's test hooks.
+      if (field === "runTests") continue;
       if (isForAnyType && (field === "upgradeCRDs" || field === "keepGenerated")) continue;
       // Generated values are also preserved for the charts of a kustomization.
       if (field === "keepGenerated" && built?.files.some(isChartFile)) continue;
@@ -90,6 +93,16 @@ export function findUnmatchedEntries(
     notes.push(createNote(`kustomize.patches[${i}]`, "its target matches no object", "correct or remove it"));
   }
   return notes;
+}
+
+/** Returns a warning if `helm.runTests` finds nothing that could fail. */
+export function findMissingTests({ helm }: Settings, objects: readonly Unstructured[]): RenderProblem[] {
+  const isTest = (object: Unstructured): boolean =>
+    hookPhases(object, "Install").includes("Test") && runsToCompletion(getGroupVersionKind(object));
+  if (!helm?.runTests || objects.some(isTest)) return [];
+  return [
+    createNote("helm.runTests", "no Pod or Job is a test hook", "enable the chart's tests in its values, or remove it"),
+  ];
 }
 
 /** Whether the settings have the switches of both manifests and charts, as an import writes them if it cannot see the files. */

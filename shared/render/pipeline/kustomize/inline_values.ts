@@ -3,7 +3,8 @@ import { asRecord } from "../../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../base/json/mod.ts";
 import { parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
 import type { HelmValues } from "../engine/contract.ts";
-import { createFileError } from "../common/error.ts";
+import { findValuesProblem, ValuesSyntaxError } from "../helm/values_syntax.ts";
+import { createProblem } from "../common/error.ts";
 
 const EXPLICIT_NULL = /(?<=:[ \t]{1,80})(null|Null|NULL|~)(?=[ \t]{0,80}(\r?$|[,}#]))/gm;
 
@@ -30,8 +31,7 @@ function parseValues(name: string, text: string): JsonObject {
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
   }
-  // The parser's error may quote Secret data.
-  throw createFileError(name, "the values file is not a valid YAML map");
+  throw new ValuesSyntaxError([findValuesProblem(name, text) ?? createProblem(name, 0, "values must be a YAML map")]);
 }
 
 /** Kustomize reads `yes` as text like YAML 1.2, but `0644` as octal like YAML 1.1. */

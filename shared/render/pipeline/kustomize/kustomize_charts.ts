@@ -74,7 +74,7 @@ export interface ChartRequest {
 
 /** A file that the chart's objects replace before Kustomize runs. Until then, it holds a digest of the chart's inputs. */
 export interface ChartFile extends EngineFile {
-  chart: Pick<ChartRequest, "entry" | "file"> & { job: HelmJob };
+  chart: Pick<ChartRequest, "entry" | "file" | "folder"> & { job: HelmJob };
 }
 
 export function isChartFile(file: EngineFile): file is ChartFile {
@@ -153,7 +153,7 @@ export async function prepareChartFile(
   const inputs = { ...settings, values: values.map(({ text }) => text), includeCRDs, skipHooks, skipTests };
   const hash = createHash("sha256").update(canonicalJson(inputs));
   for (const { path, data } of files) hash.update(`\0${path}\0${data.length}\0`).update(data);
-  return { path, data: hash.digest(), chart: { entry, file, job: { ...settings, files } } };
+  return { path, data: hash.digest(), chart: { entry, file, folder, job: { ...settings, files } } };
 }
 
 /** Returns the documents that `helm template` prints. They stay text, because Kustomize has its own YAML rules. */

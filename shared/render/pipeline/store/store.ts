@@ -20,6 +20,7 @@ import {
 } from "../../../kube/client/mod.ts";
 import type { RenderFacts } from "../../../masking/mod.ts";
 import { unlessRejected } from "../../../base/errors/mod.ts";
+import { CHART_RECORD } from "./chart_record.ts";
 
 /** The maximum data length of a chunk. It keeps the object's JSON under 1 MiB, within etcd's 1.5 MiB limit. */
 export const CHUNK_CHARACTERS = 700 * 1024;
@@ -36,6 +37,11 @@ export interface StoredRender extends RenderFacts {
   revision: string;
   /** The digest of the job that produced the Render, if it was recorded. */
   inputs?: string | undefined;
+}
+
+interface RenderDetails extends Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans"> {
+  /** The result of `encodeChartRecord`. */
+  chartRecord?: string | undefined;
 }
 
 /** A Render cannot be read, because it is missing or incomplete (`NotFound`) or corrupt (`Damaged`). */
@@ -69,7 +75,7 @@ export async function putRender(
   release: Pick<Release, "metadata"> & Partial<Pick<Release, "kind" | "spec" | "status">>,
   revision: string,
   objects: readonly Unstructured[],
-  { inputs, lookedUpSecrets, hiddenSpans }: Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans"> = {},
+  { inputs, lookedUpSecrets, hiddenSpans, chartRecord }: RenderDetails = {},
 ): Promise<{ renderRef: string; size: number; objects: number }> {
   const namespace = release.metadata.namespace ?? "";
   const text = canonicalJson(objects);
@@ -95,6 +101,9 @@ export async function putRender(
   }
   if (lookedUpSecrets) renders[0]!.spec.masked = locateTexts(text, lookedUpSecrets);
   if (hiddenSpans !== undefined) renders[0]!.metadata.annotations = { [HIDDEN_SPANS]: hiddenSpans };
+  if (chartRecord) {
+    renders[0]!.metadata.annotations = { ...renders[0]!.metadata.annotations, [CHART_RECORD]: chartRecord };
+  }
   for (const render of renders.toReversed()) await createOrAdopt(client, render, owner);
   return result;
 }

@@ -48,7 +48,12 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
       isExempt(version, release);
   },
 
-  hook: ({ hook }, { release, change }) => !hook || change.suffix === "migrate" || release.succeededHooks.has(hook),
+  /** A test follows the healthy objects, and any other hook precedes them. */
+  hook(version, { release, change }) {
+    const isHook = change.suffix === "migrate";
+    if (release.app.has("tested")) return !isHook || release.hasRun(version);
+    return !version.hook || isHook || release.succeededHooks.has(version.hook);
+  },
 
   dependsOn: (version, { world, release }) =>
     isExempt(version, release) || listUnready(world, release, version, "dependsOn").length === 0,

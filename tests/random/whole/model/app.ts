@@ -15,6 +15,7 @@ export const TRAITS = {
   generated: "has a sibling on its own cluster, whose kustomization generates that ConfigMap",
   secret: "reads a value from a Secret",
   hook: "has a PreApply Job",
+  tested: "is a chart whose hook is a Helm test instead",
   unverified: "has an object whose status no health rule recognizes",
   keep: "has a keep marker on its optional object",
   orphan: "has the deletion policy Orphan",
@@ -236,6 +237,7 @@ export class App {
     if (traits.has("generated")) traits.add("sibling");
     exclude("sibling", "values", "chart", "oci", "tenant", "configmap");
     if (traits.has("values")) traits.add("chart");
+    if (traits.has("tested")) traits.add("hook").add("helm");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");
     if (traits.has("prefiltered")) traits.add("previews");
     exclude("chart", "oci", "annex");

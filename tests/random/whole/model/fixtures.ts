@@ -92,7 +92,7 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
   if (app.has("hook")) {
     const tag = defect === "hook" ? "broken" : content.own;
     const spec = { template: buildPod(app, "migrate", content.own, tag, {}, { restartPolicy: "Never" }) };
-    const annotations = { "convoy.kumodo.io/hook": "PreApply" };
+    const annotations = app.has("tested") ? { "helm.sh/hook": "test" } : { "convoy.kumodo.io/hook": "PreApply" };
     manifests.push(object("batch/v1", "Job", "migrate", { spec }, { annotations }));
   }
   if (app.has("secret")) {
@@ -200,6 +200,7 @@ function buildRender(app: App, settings: Settings): object {
   const helm = {
     values: { option },
     valuesFrom: references.map((reference) => ({ ...reference, targetPath: reference.key })),
+    ...app.has("tested") && { runTests: true },
     ignoreMissingValuesFiles: true,
     ...app.has("values")
       ? { valuesRepository: app.has("twin") ? TWIN : SOURCE, valuesFiles: [`$values/values/${app.name}.yaml`] }

@@ -22,6 +22,7 @@ import { Events } from "../common/events.tsx";
 import { formatCount } from "../common/format.ts";
 import { type ObjectKey, ObjectPage, SearchBox, Tabs } from "../common/layout.tsx";
 import { getSourceRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
+import { ChartValues } from "./chart_values.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
 import { FieldOwners } from "./field_owners.tsx";
 import { History } from "./history.tsx";
@@ -100,6 +101,8 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
                   )}
                 </Await>
               ),
+              ...release.status?.renders?.some((row) => row.inputs) &&
+                { "Values": () => <ChartValues release={release} /> },
               "Diff": () => <CompareRenders release={release} entries={inventory.data?.entries} />,
               "History": () => <History release={release} entries={inventory.data?.entries} />,
               "Events": () => <Events kind="Release" namespace={namespace} name={name} />,
