@@ -58,6 +58,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
         releaseName: readReleaseName(node, spec),
         ...chart.helm,
         ...readCrdPolicy(spec),
+        runTests: readTests(spec) || undefined,
         valuesFrom: unlessEmpty(spec.items("valuesFrom").map((from) => readValuesFrom(context, from))),
         values: spec.object("values"),
       },
@@ -198,6 +199,31 @@ function readReleaseName(node: FluxNode, spec: Fields): string {
   return `${name.slice(0, MAX_RELEASE_NAME - 13)}-${createHash("sha256").update(name).digest("hex").slice(0, 12)}`;
 }
 
+/** A test that Flux skips or whose failure it ignores must not start to fail rollouts. */
+function readTests(spec: Fields): boolean {
+  const isIgnored = (action: string): unknown =>
+    spec.peek(`${action}.remediation.ignoreTestFailures`) ?? spec.peek("test.ignoreFailures");
+  const filters = spec.peek("test.filters");
+  if (!spec.boolean("test.enable")) spec.ignore("test");
+  else if (isIgnored("upgrade")) {
+    spec.drop("test", "a failed test always fails the rollout, so no test runs: set helm.runTests to run them");
+  } else if (Array.isArray(filters) && filters.length > 0) {
+    spec.drop(
+      "test",
+      "tests cannot be filtered, so none runs: disable the unwanted ones in the values, and set helm.runTests",
+    );
+  } else {
+    spec.ignore("test.ignoreFailures", "test.filters");
+    spec.drop(
+      "test.timeout",
+      "each test has the Release's timeout, unless it is annotated convoy.kumodo.io/hook-timeout",
+    );
+    if (isIgnored("install")) spec.note("test", "a failed test also fails an install");
+    return true;
+  }
+  return false;
+}
+
 function readCrdPolicy(spec: Fields): Spec {
   const skips = spec.boolean("install.skipCRDs");
   const install = spec.string("install.crds") ?? (skips ? "Skip" : "Create");
@@ -296,8 +322,6 @@ interface Attempts {
 function ignoreEquivalents(spec: Fields): void {
   spec.ignore("persistentClient", "chart.metadata", "waitStrategy", "install.replace");
   if (spec.peek("postRenderStrategy") !== "nohooks") spec.ignore("postRenderStrategy");
-  if (spec.boolean("test.enable")) spec.drop("test", "Convoy does not run Helm tests: make the test a PostApply hook");
-  else spec.ignore("test");
   for (const name of ["install", "upgrade", "rollback", "uninstall"]) {
     const action = spec.at(name);
     action.ignore("disableWait", "serverSideApply");

@@ -114,7 +114,11 @@ Deno.test("import flux: reports unknown fields and unreadable files, and convert
     "broken.yaml": "apiVersion: helm.toolkit.fluxcd.io/v2\nspec: [",
     "sources.yaml": Buffer.from(`\ufeff${JSON.stringify(CHARTS)}`, "utf16le"),
     "all.yaml": [
-      helmRelease("web", { future: { option: 1 }, upgrade: { force: true }, test: { enable: true } }),
+      helmRelease("web", {
+        future: { option: 1 },
+        upgrade: { force: true },
+        test: { enable: true, ignoreFailures: true },
+      }),
       helmRelease("typo", { suspend: "yes" }),
       helmRelease("invalid", { targetNamespace: "Not_Valid" }),
       flux("source", "Bucket", "s3", {}),
@@ -484,4 +488,21 @@ Deno.test("import flux: reports a value that is set both inline and by a targetP
   const values = { db: { password: "x" }, env: [{ value: "x" }], "a.b": 1 };
   const { err } = await importFiles({ "all.yaml": [CHARTS, helmRelease("web", { valuesFrom, values })] });
   assert.deepEqual(err.match(/\d(?=\].targetPath: spec.values also sets)/g), ["1", "2", "3"]);
+});
+
+Deno.test("import flux: runs a chart's tests if they can fail the HelmRelease", async () => {
+  const ignoring = (ignoreTestFailures: boolean) => ({ upgrade: { remediation: { ignoreTestFailures } } });
+  const { err, releases } = await importFiles({
+    "all.yaml": [
+      CHARTS,
+      helmRelease("enabled", { test: { enable: true } }),
+      helmRelease("strict", { test: { enable: true, ignoreFailures: true }, ...ignoring(false) }),
+      helmRelease("disabled", { test: { enable: false, timeout: "1m" } }),
+      helmRelease("lenient", { test: { enable: true }, ...ignoring(true) }),
+      helmRelease("filtered", { test: { enable: true, filters: [{ name: "slow", exclude: true }] } }),
+    ],
+  });
+  const tested = Object.keys(releases).filter((name) => JSON.stringify(releases[name]).includes('"runTests":true'));
+  assert.deepEqual(tested.sort(), ["enabled-chart", "strict-chart"]);
+  assert.deepEqual(err.match(/\w+(?=: not carried over: spec\.test)/g)?.sort(), ["filtered", "lenient"]);
 });
