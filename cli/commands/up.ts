@@ -9,6 +9,7 @@ import { collect } from "../common/flags.ts";
 import { whenAborted } from "../../shared/kube/controller/mod.ts";
 import { Backoff, sleep, systemClock } from "../../shared/base/runtime/mod.ts";
 import { parseJsonObject, stringifyJson } from "../../shared/base/json/mod.ts";
+import { createDataDirectory } from "../run/data_directory.ts";
 
 const RESTART_BACKOFF = { minMs: 500, maxMs: 30_000, jitter: 0 };
 /** The restart backoff resets after a process has run this long. */
@@ -53,7 +54,7 @@ export function addUp(program: Command, print: Print): void {
 }
 
 async function ensureDirectory(folder: string): Promise<string> {
-  await Deno.mkdir(folder, { recursive: true, mode: 0o700 });
+  await createDataDirectory(folder);
   return await Deno.realPath(folder);
 }
 
