@@ -1,6 +1,7 @@
 import { type Command, Option } from "commander";
 import {
   HUB_SERVICE_ACCOUNT,
+  NOTIFICATIONS,
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
@@ -10,17 +11,22 @@ import {
 import { hasReason, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import { type ApiConnection, withConnection } from "../common/connect.ts";
-import { type BootstrapFlags, buildAccess, buildRoot, markAdoptable } from "../create/bootstrap.ts";
+import { buildAccess, buildRoot, markAdoptable } from "../create/bootstrap.ts";
 import { buildSource, type NewSource } from "../create/objects.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { serializeManifests, UsageError } from "../common/output.ts";
 import { addChangeOptions, type ChangeOptions, sendPatch } from "./change.ts";
 import { createRelease, FIELD_MANAGER, type NewRelease, waitForCreated } from "./create_release.ts";
 import { addConnectOptions, type CommandIo, type Print } from "./shared.ts";
+import { TOKEN_VARIABLE } from "../pipeline/git_token.ts";
+import { checkRole } from "../pipeline/hub_checks.ts";
+import { isPushed, planRoot, type RootFlags } from "../pipeline/root_files.ts";
+import { openCheckout, selectHub } from "../pipeline/workspace.ts";
+import type { Checkout } from "../plan/checkout.ts";
 import { deleteUnusedSource, findOwnSource } from "../create/adopt_source.ts";
 
-interface BootstrapOptions extends ChangeOptions, BootstrapFlags {
-  rbac: boolean;
+interface BootstrapOptions extends ChangeOptions, RootFlags {
+  write?: boolean;
   export?: boolean;
 }
 
@@ -28,6 +34,7 @@ const HELP: CommandHelp = {
   group: "start",
   summary: "Keep Convoy's own objects in a Git directory",
   examples: {
+    "Set up this checkout, with the access token in $CONVOY_GIT_TOKEN": "convoy bootstrap",
     "Apply the Releases and sources in a directory":
       "convoy bootstrap --git https://git.example.com/fleet.git --path hub",
     "Manage all namespaces, with encrypted Secrets":
@@ -39,14 +46,17 @@ export function addBootstrap(program: Command, io: CommandIo): void {
   const command = addConnectOptions(addCommand(program, "bootstrap", HELP))
     .description(
       "Create a root Release that applies a Git directory to Convoy's own API server, with its GitRepository and " +
-        `the ServiceAccount ${HUB_SERVICE_ACCOUNT} that it acts as, and wait for its rollout. ` +
-        "If the directory has a GitRepository for the same branch, the root then uses that one. " +
-        "The command can be run again. It otherwise changes an existing Release only to correct the source of one that has never rendered anything, and does not write to Git.",
+        `the ServiceAccount ${HUB_SERVICE_ACCOUNT} that it acts as. Without --git, use the repository of this checkout: ` +
+        `check the access token in $${TOKEN_VARIABLE}, store it in a Secret, and write the manifests for you to push, ` +
+        "including a Notification for plans on pull requests. With --git, use a directory that is already pushed. " +
+        "The command can be run again. It never commits or overwrites a file.",
     )
     .argument("[name]", "name of the root Release", "fleet")
-    .requiredOption("--git <url>", "URL of a Git repository")
+    .option("--git <url>", "URL of a Git repository (default: the remote of this checkout)")
+    .option("--write", "write the manifests into this checkout (default without --git)")
+    .option("--no-plans", "write no manifests for plans on pull requests and commit statuses")
     .option("--branch <name>", "branch to follow (default: the repository's default branch)")
-    .option("--path <dir>", "directory in the Git repository (default: its root)")
+    .option("--path <dir>", "directory in the Git repository (default: hub when writing, and otherwise its root)")
     .option("--secret <name>", "Secret with the credentials for the repository")
     .option("--decryption-secret <name>", "Secret with the keys for files that SOPS encrypted")
     .option(
@@ -60,9 +70,15 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     )
     .option("--no-rbac", "do not create the ServiceAccount and its role, because an administrator provides them")
     .addOption(
-      new Option("--export", "print the objects as YAML without contacting a server").conflicts(["dryRun", "reason"]),
+      new Option("--export", "print the objects as YAML without contacting a server").conflicts([
+        "dryRun",
+        "reason",
+        "write",
+      ]),
     );
-  addChangeOptions(command, { wait: "wait until the directory is rolled out (default)" })
+  addChangeOptions(command, {
+    wait: "wait until the directory is rolled out (default, unless its files have yet to be pushed)",
+  })
     .option("--no-wait", "do not wait until the directory is rolled out")
     .action(async (name: string, options: BootstrapOptions) => {
       if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(name)) {
@@ -71,24 +87,66 @@ export function addBootstrap(program: Command, io: CommandIo): void {
       if (options.targetNamespace && !options.cluster) {
         throw new UsageError("Cannot use --target-namespace without --cluster");
       }
-      const wait = options.wait !== false && !options.dryRun;
-      const source = buildSource({ ...options, values: [] }, undefined)!;
+      if (options.git === undefined && options.export) throw new UsageError("Cannot use --export without --git URL");
+      const source = options.git === undefined ? undefined : buildSource({ ...options, values: [] }, undefined);
+      if (!source || options.write) {
+        const checkout = await openCheckout("pass only --git URL");
+        const hub = selectHub(checkout, options);
+        return await withConnection(hub, io.clock, (api) => bootstrapCheckout(api, checkout, name, options, io));
+      }
       if (options.export) return io.print(await exportObjects(name, source, options));
+      const wait = options.wait !== false && !options.dryRun;
       await withConnection(options, io.clock, async (api) => {
-        const release = await createRelease(
-          api,
-          describeRoot(api, name, source, options, io),
-          { ...options, wait },
-          io,
-        );
+        const request = describeRoot(api, name, source, options, io);
+        const release = await createRelease(api, request, { ...options, wait }, io);
         if (!wait) return;
-        const result = await waitAndAdopt(api, release, source.object.metadata.name, options, io);
-        const inventory = await api.client.get<ReleaseInventory>(RELEASE_INVENTORIES, release.metadata);
-        const counts = [...Map.groupBy(managedEntries(inventory), ({ kind }) => kind)]
-          .map(([kind, entries]) => `${kind}: ${entries.length}`).sort();
-        io.print(`${result}\nobjects: ${counts.join(", ")}`);
+        io.print(await waitAndAdopt(api, release, source.object.metadata.name, options, io));
+        io.print(await countObjects(api, release));
       });
     });
+}
+
+/** Writes the files last, so that a failed command leaves none that a corrected one would contradict. */
+async function bootstrapCheckout(
+  api: ApiConnection,
+  checkout: Checkout,
+  name: string,
+  options: BootstrapOptions,
+  io: CommandIo,
+): Promise<void> {
+  const { dryRun = false } = options;
+  const plan = await planRoot(api, checkout, name, options, io.printError);
+  const { url, branch, host } = plan.repository;
+  io.print(`repository: ${url}, branch ${branch}, ${host ? `with plans on ${host.type}` : "without plans"}`);
+  async function prepare(): Promise<void> {
+    if (options.rbac) await applyAccess(api, options, io.print);
+    if (plan.notification && !dryRun) await checkRole(api, NOTIFICATIONS, plan.notification);
+    for (const change of plan.changes) {
+      await change.send(dryRun);
+      io.print(`${change.summary}${dryRun ? " (dry run)" : ""}`);
+    }
+  }
+  const hasFiles = await isPushed(plan);
+  const wait = options.wait ?? hasFiles;
+  const build = (): Promise<Release> => Promise.resolve(plan.release as unknown as Release);
+  const request = { name, source: undefined, build, describeDifferences, prepare };
+  const release = await createRelease(api, request, { ...options, wait }, io);
+  await plan.directory.write(plan.files, dryRun, io);
+  if (dryRun) return;
+  if (!hasFiles) {
+    const next = `commit the files and push them to ${branch}`;
+    if (wait) throw new Error(`Cannot wait for the rollout yet: ${next}`);
+    io.printError(`Next: add an application with "convoy create releaseset", then ${next}.`);
+  }
+  if (!wait) return;
+  io.print(await waitForCreated(api, release, { ...options, alternative: "or pass --no-wait" }, io));
+  io.print(await countObjects(api, release));
+}
+
+async function countObjects({ client }: ApiConnection, { metadata }: Release): Promise<string> {
+  const inventory = await client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata);
+  const kinds = Map.groupBy(managedEntries(inventory), ({ kind }) => kind);
+  return `objects: ${[...kinds].map(([kind, entries]) => `${kind}: ${entries.length}`).sort().join(", ")}`;
 }
 
 /** Waits for the root, and lets it share the directory's GitRepository with its children, so that one fetch serves all. */

@@ -9,7 +9,7 @@ const WITHOUT_ROLLOUT = [
   ...["status", "tree", "logs", "get", "history", "ui", "events", "render", "diff", "health", "wait", "pause"],
   ...["cluster add", "cluster list", "cluster shards", "import argocd", "import flux", "demo", "run", "up", "check"],
   ...["backup", "restore", "storage check", "storage migrate", "api crds", "completion", "version"],
-  ...["plan", "validate", "api schemas"],
+  ...["plan", "validate", "api schemas", "create releaseset"],
 ];
 
 /** Returns the flags in the help of each command that has an action. */

@@ -40,6 +40,7 @@ const CLUSTER_HELP: CommandHelp = {
 const ADD_HELP: CommandHelp = {
   summary: "Register the cluster of a kubeconfig context",
   examples: {
+    "Register two clusters": "convoy cluster add staging prod",
     "Register a cluster with a label": "convoy cluster add prod-eu -l env=prod",
     "Preview access that is limited to one namespace": "convoy cluster add prod-eu --target-namespace shop --dry-run",
   },
@@ -59,7 +60,7 @@ export function addCluster(program: Command, io: CommandIo): void {
       "Create a ServiceAccount on a target cluster and a Cluster that uses it, then check that Convoy can connect. " +
         "--kubeconfig, --context and --namespace select where the Cluster is created.",
     )
-    .argument("<context>", "kubeconfig context of the target cluster")
+    .argument("<context...>", "kubeconfig context of each target cluster")
     .option("--target-kubeconfig <file>", "kubeconfig with that context (default: search kubectl's and Convoy's)")
     .option("--name <name>", "name of the Cluster (default: derived from the context)")
     .option("-l, --label <key=value>", "label of the Cluster; repeatable or comma-separated", collect)
@@ -73,12 +74,26 @@ export function addCluster(program: Command, io: CommandIo): void {
     )
     .option("--dry-run", "check and print the changes without writing them")
     .option("--timeout <duration>", "time to wait for the token and for the connection check", "1m");
-  addConnectOptions(add).action((context: string, flags: AddFlags) => registerCluster(context, flags, io));
+  addConnectOptions(add).action(async (contexts: string[], flags: AddFlags) => {
+    if (contexts.length > 1) await checkContexts(contexts, flags);
+    for (const context of contexts) await registerCluster(context, flags, io);
+  });
   addGetOptions(addCommand(cluster, "list", LIST_HELP))
     .description("List the Clusters, as `convoy get clusters` does.")
     .action((options: GetOptions) => runGet(["clusters"], options, io));
   addClusterRemove(cluster, io);
   addClusterShards(cluster, io);
+}
+
+/** Finds mistakes in a list of contexts before the first one is registered. @throws UsageError */
+async function checkContexts(contexts: string[], flags: AddFlags): Promise<void> {
+  if ([flags.name, flags.server, flags.tlsServerName].some((value) => value !== undefined)) {
+    throw new UsageError("Cannot use --name, --server or --tls-server-name with several contexts: add each separately");
+  }
+  for (const [name, group] of Map.groupBy(contexts, deriveClusterName)) {
+    if (group.length > 1) throw new UsageError(`Cannot name several Clusters "${name}": add each with its own --name`);
+    await findTargetContext(group[0]!, flags);
+  }
 }
 
 async function registerCluster(

@@ -11,6 +11,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import { addChangeOptions, type ChangeOptions } from "./change.ts";
 import { createRelease, type NewRelease, waitForCreated } from "./create_release.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
+import { addCreateSet } from "./create_set.ts";
 
 interface CreateOptions extends ChangeOptions, ReleaseFlags {
   cluster?: string;
@@ -19,7 +20,7 @@ interface CreateOptions extends ChangeOptions, ReleaseFlags {
 
 const CREATE_HELP: CommandHelp = {
   group: "start",
-  summary: "Create a Release and its source",
+  summary: "Create a Release, or a pipeline through several clusters",
   examples: {
     "Deploy a directory of a Git repository":
       "convoy create release web --git https://git.example.com/team/apps.git --path apps/web",
@@ -81,6 +82,7 @@ export function addCreate(program: Command, io: CommandIo): void {
         if (options.wait) io.print(await waitForCreated(api, release, { ...options, alternative }, io));
       });
     });
+  addCreateSet(create, io);
 }
 
 async function exportObjects(name: string, options: CreateOptions): Promise<string> {

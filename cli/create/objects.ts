@@ -186,6 +186,6 @@ function validate(kind: string, schema: z.ZodType, spec: object): void {
   if (issue) throw new UsageError(`Cannot create the ${kind}: spec.${issue.path.join(".")} ${issue.message}`);
 }
 
-function toObject(kind: string, name: string, namespace: string | undefined, spec: JsonObject): NewObject {
+export function toObject(kind: string, name: string, namespace: string | undefined, spec: JsonObject): NewObject {
   return { apiVersion: API_VERSION, kind, metadata: { name, ...(namespace && { namespace }) }, spec };
 }

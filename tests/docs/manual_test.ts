@@ -145,10 +145,11 @@ Deno.test("manual: each guide has under 900 words outside its code blocks", () =
 
 Deno.test("manual: each guide and tutorial has a test that runs it", () => {
   function isTested(page: string): boolean {
-    // This page needs a real cluster.
-    if (page === "docs/tutorial/first-release.md") {
-      return readPage("tests/external/kube/getting_started_test.ts").includes(`"${page}"`);
-    }
+    const onRealClusters: Record<string, string> = {
+      "docs/tutorial/first-release.md": "tests/external/kube/getting_started_test.ts",
+      "docs/tutorial/pipeline.md": "tests/external/kube/pipeline_tutorial_test.ts",
+    };
+    if (onRealClusters[page]) return readPage(onRealClusters[page]).includes(`"${page}"`);
     const test = `tests/guides/${basename(page, ".md").replaceAll("-", "_")}_test.ts`;
     const source = existsSync(join(ROOT, test)) ? readPage(test) : "";
     return [`"${page}"`, "startGuide(", ".run()"].every((text) => source.includes(text));

@@ -12,6 +12,7 @@ const OWN_API_CLIENTS: readonly string[] = [
   "controllers/releaseset/members.ts",
   "apiserver/aggregated/kubeconfigs.ts",
   "cli/create/adopt_source.ts",
+  "cli/pipeline/hub_checks.ts",
 ];
 
 /** `convoy switch --finish` deletes only the stopped objects of Argo CD and Flux, which no Release manages. */

@@ -15,3 +15,16 @@ Deno.test("convoy cluster add registers a simulated cluster, and the hub connect
     assert.match(out, new RegExp(`Cluster default/${flags[1]} is reachable`));
   }
 });
+
+Deno.test("convoy cluster add registers none of several contexts if the list has a mistake", async () => {
+  await using system = await startSystem();
+  const file = join(system.dir, "target.kubeconfig");
+  await Deno.writeTextFile(file, system.cluster("c1").kubeconfig());
+  const mistakes = { "c1 typo": /"typo"/, "c1 c1": /several Clusters "c1"/, "c1 c2 --name x": /with several contexts/ };
+  for (const [line, expected] of Object.entries(mistakes)) {
+    const args = ["cluster", "add", ...line.split(" "), "--target-kubeconfig", file];
+    const { code, out, err } = await runConvoy(system.ready.kubeconfig!, ...args);
+    assert.match(err, expected);
+    assert.deepEqual([code > 0, out], [true, ""]);
+  }
+});

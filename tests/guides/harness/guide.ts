@@ -183,13 +183,17 @@ export class Guide {
     return this.output.slice(from);
   }
 
-  /** Runs the page from top to bottom. @throws Error with a transcript if a command fails or output is missing */
-  async run(): Promise<void> {
+  /**
+   * Runs the page from top to bottom.
+   * @param remote the repository to clone instead of `system.repository`
+   * @throws Error with a transcript if a command fails or output is missing
+   */
+  async run(remote?: string): Promise<void> {
     assert.ok(this.#blocks.some(({ language }) => language === "sh"), `${this.#name} has no commands`);
     const { repository } = this.system;
     await repository.git("config", "receive.denyCurrentBranch", "updateInstead");
     await repository.head().catch(() => repository.commit({}, "Initial commit"));
-    await repository.git("clone", "--quiet", repository.url, this.cwd);
+    await repository.git("clone", "--quiet", remote ?? repository.url, this.cwd);
     const shell = this.#shell = new Shell(this.system.dir, this.cwd, this.env);
     let transcript = "";
     let output = "";

@@ -100,9 +100,17 @@ export class Gitea {
     return callApi(this.url, method, path, body) as Promise<T>;
   }
 
+  /** The clone URL, with the administrator's password. */
+  get remote(): string {
+    return `${this.url.replace("//", `//team:${PASSWORD}@`)}/team/apps.git`;
+  }
+
+  async createToken(scopes = ["write:repository", "write:issue", "read:user"]): Promise<string> {
+    return (await this.api<{ sha1: string }>("POST", "users/team/tokens", { name: crypto.randomUUID(), scopes })).sha1;
+  }
+
   async push({ repository }: System, ...refspecs: string[]): Promise<void> {
-    const remote = `${this.url.replace("//", `//team:${PASSWORD}@`)}/team/apps.git`;
-    await repository.git("-c", "credential.helper=", "push", "--quiet", "--force", remote, ...refspecs);
+    await repository.git("-c", "credential.helper=", "push", "--quiet", "--force", this.remote, ...refspecs);
   }
 
   /** Opens a pull request with the label `preview`. Gitea processes a push in the background. */
@@ -134,8 +142,7 @@ export class Gitea {
     };
     await this.api("POST", `${REPO}/hooks`, { type: "gitea", active: true, events: ["push", "pull_request"], config });
     const addToken = async (name: string, scopes: string[], key: string): Promise<{ name: string }> => {
-      const { sha1 } = await this.api<{ sha1: string }>("POST", "users/team/tokens", { name, scopes });
-      const stringData = { username: "team", [key]: sha1 };
+      const stringData = { username: "team", [key]: await this.createToken(scopes) };
       await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata: { namespace: NS, name }, stringData });
       return { name };
     };

@@ -1,0 +1,298 @@
+/** `convoy bootstrap` and `convoy create releaseset` write a pipeline into a checkout. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { generateKeyPairSync } from "node:crypto";
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { buildAccess } from "../../../cli/create/bootstrap.ts";
+import { toTokenUrl } from "../../../cli/pipeline/workspace.ts";
+import {
+  GIT_REPOSITORIES,
+  HELM_REGISTRIES,
+  NOTIFICATIONS,
+  ORIGINAL_REPOSITORY_ANNOTATION,
+  RELEASE_SETS,
+  RELEASES,
+  type Secret,
+  SECRETS,
+} from "../../../shared/api/mod.ts";
+import { getString } from "../../../shared/base/json_fields/mod.ts";
+import { systemClock } from "../../../shared/base/runtime/mod.ts";
+import { ignoreNotFound, type Resource } from "../../../shared/kube/client/mod.ts";
+import { useQuickGit } from "../../harness/quick_git.ts";
+import { runConvoy, runWithClock } from "../../harness/run_convoy.ts";
+import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
+import { eventually } from "../../support/base/mod.ts";
+import { FakeGitHost } from "../../support/git_host/fake_git_host.ts";
+import { ChartRepository } from "../../support/sources/chart_repository.ts";
+import { startGitHttp } from "../../support/sources/git_http.ts";
+
+const TOKEN = "dummy-access-token";
+const APP = "{apiVersion: v1, kind: ConfigMap, metadata: {name: app}, data: {value: VALUE}}";
+const CHART = { "templates/app.yaml": APP.replace("VALUE", '"{{ .Values.value }}"') };
+
+const read = (path: string): string => readFileSync(path, "utf8");
+const git = (line: string): string =>
+  execFileSync("git", `-c user.name=Ada -c user.email=ada@example.com ${line}`.split(" "), {
+    encoding: "utf8",
+    stdio: "pipe",
+  });
+
+function write(files: Record<string, string>): void {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
+  }
+}
+
+function push(): void {
+  for (const line of ["add .", "commit -m Change", "push ../team/apps.git HEAD"]) git(line);
+}
+
+/** Serves Git and the API at one address. Only `access.writes` may be posted to. */
+function serveHost(type: FakeGitHost["type"], gitUrl: string, access: { writes: RegExp; level: number }): FakeGitHost {
+  const host = new FakeGitHost(type).listen();
+  host.token = TOKEN;
+  host.intercept = async (request, respond) => {
+    const { method, headers, url } = request;
+    const reply = (status: number): Response => Response.json({}, { status });
+    if (url.includes(".git/")) {
+      if (headers.get("authorization") !== `Basic ${btoa(`x-access-token:${host.token}`)}`) {
+        return new Response(null, { status: 401, headers: { "www-authenticate": "Basic" } });
+      }
+      return await fetch(url.replace(host.origin, gitUrl), { method, headers, body: request.body });
+    }
+    if (!url.startsWith(host.apiURL)) return reply(404);
+    if (url.endsWith("/access_tokens")) return Response.json({ token: host.token }, { status: 201 });
+    if (headers.get("authorization") !== `Bearer ${host.token}`) return reply(401);
+    const roles = { project_access: { access_level: access.level }, group_access: null };
+    if (url.endsWith("apps")) return Response.json({ id: 1, permissions: type === "GitLab" ? roles : { push: true } });
+    if (method !== "POST") return await respond();
+    if (!access.writes.test(url)) return reply(403);
+    const isInvalid = typeof (await request.clone().json()).state === "object";
+    return isInvalid ? reply(type === "GitLab" ? 400 : 422) : await respond();
+  };
+  return host;
+}
+
+/** Starts Convoy, and enters a checkout of an empty private repository. */
+async function start(type: FakeGitHost["type"], isAllowed = true) {
+  await using stack = new AsyncDisposableStack();
+  const dir = stack.adopt(await Deno.makeTempDir(), (dir) => rmSync(dir, { recursive: true }));
+  const server = stack.adopt(await startGitHttp(dir), (server) => server.close());
+  const access = { writes: /./, level: 40 };
+  const host = stack.use(serveHost(type, server.url, access));
+  const flags = { dataDir: join(dir, "clone/.convoy"), notificationHosts: isAllowed ? host.origin : "none" };
+  useQuickGit(dir);
+  const system = stack.use(await startSystem({ clusters: ["staging", "prod"], flags }));
+  stack.adopt(Deno.cwd(), Deno.chdir);
+  Deno.chdir(join(dir, "clone"));
+  stack.defer(() => Deno.env.delete("CONVOY_GIT_TOKEN"));
+  Deno.env.set("CONVOY_GIT_TOKEN", TOKEN);
+  git("init --bare -b trunk ../team/apps.git");
+  git("init -b trunk");
+  git(`remote add origin ${host.origin.replace("//", "//ada:dummy-password@")}/team/apps.git`);
+
+  const listNames = async (resource: Resource): Promise<string[]> =>
+    (await system.client.list(resource, { namespace: NS })).items
+      .filter(({ metadata }) => !metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION])
+      .map(({ metadata }) => metadata.name);
+  const snapshot = async (): Promise<unknown[]> => [
+    git("status --short --untracked-files"),
+    await Promise.all(
+      [SECRETS, GIT_REPOSITORIES, HELM_REGISTRIES, NOTIFICATIONS, RELEASES, RELEASE_SETS].map(listNames),
+    ),
+  ];
+  async function convoy(line: string, succeeds = true): Promise<string> {
+    const { code, out, err } = await runConvoy(system.ready.kubeconfig!, ...line.split(" "));
+    assert.equal(code === 0, succeeds, `${line}\n${out}\n${err}`);
+    assert.doesNotMatch(out + err, /dummy-/);
+    return `${out}\n${err}`;
+  }
+  async function refuse(line: string, expected: RegExp): Promise<void> {
+    const before = await snapshot();
+    assert.match(await convoy(line, false), expected);
+    assert.deepEqual(await snapshot(), before);
+  }
+  const readValues = (namespace: string): Promise<string[]> =>
+    Promise.all(["staging", "prod"].map(async (cluster) => {
+      const client = await system.cluster(cluster).client();
+      const found = ignoreNotFound(client.get(CONFIG_MAPS, { namespace, name: "app" }));
+      return getString(await found.finally(() => client.close()), "data", "value");
+    }));
+  return Object.assign(stack.move(), { system, host, access, convoy, refuse, snapshot, listNames, readValues });
+}
+
+Deno.test("a pipeline on GitHub", async (t) => {
+  const login = { username: "ada", password: "dummy-charts" };
+  await using charts = await ChartRepository.start({ login });
+  await using setup = await start("GitHub");
+  const { system, host, access, convoy, refuse, snapshot, listNames, readValues } = setup;
+  const web = "create releaseset web --cluster staging,prod --soak 0s --path apps/web/${{cluster.name}}";
+
+  await t.step("a failed check and a dry run leave nothing behind", async () => {
+    await refuse(web, /run "convoy bootstrap" first/);
+    for (
+      const [token, expected] of [["", /no token/], ["dummy-old", /is invalid/], ["dummy- x", /one line/]] as const
+    ) {
+      Deno.env.set("CONVOY_GIT_TOKEN", token);
+      await refuse("bootstrap", expected);
+    }
+    Deno.env.set("CONVOY_GIT_TOKEN", `${TOKEN}\n`);
+    access.writes = /pulls/;
+    await refuse("bootstrap", /may not set commit statuses.*On GitHub, it needs/s);
+    access.writes = /statuses/;
+    await refuse("bootstrap", /may not comment/);
+    access.writes = /./;
+    await refuse("bootstrap --branch typo", /Cannot follow the branch "typo"/);
+    await refuse("bootstrap --path ../out", /must be in the checkout/);
+    write({ ".gitignore": "ignored\n", "taken/convoy-plans.yaml": "# mine" });
+    await refuse("bootstrap --path ignored", /Git ignores it/);
+    await refuse("bootstrap --path taken", /taken\/convoy-plans.yaml has other content/);
+    const before = await snapshot();
+    assert.match(await convoy("bootstrap --dry-run"), /convoy-plans.yaml written \(dry run\)/);
+    assert.deepEqual(await snapshot(), before);
+  });
+
+  await t.step("both commands can be repeated, and keep edited and renamed files", async () => {
+    write({
+      "apps/web/staging/app.yaml": APP.replace("VALUE", "s"),
+      "apps/web/prod/app.yaml": APP.replace("VALUE", "p"),
+    });
+    assert.match(await convoy("bootstrap"), /branch trunk, with plans on GitHub/);
+    await convoy(web);
+    const edited = `\uFEFF${read("hub/convoy-source.yaml")}  interval: 5m\n`.replaceAll("\n", "\r\n");
+    write({ "hub/convoy-source.yaml": edited });
+    renameSync("hub/web.yaml", "hub/shop.yml");
+    assert.doesNotMatch(await convoy("bootstrap") + await convoy(web), /created|written/);
+    assert.equal(read("hub/convoy-source.yaml"), edited);
+    const { code, out, err } = await runWithClock(systemClock, ["validate", "hub"]);
+    assert.equal(code, 0, out + err);
+  });
+
+  await t.step("create rejects what could not be deployed", async () => {
+    const create = "create releaseset other --cluster staging";
+    await refuse(web.replace("staging,", ""), /hub\/shop.yml already defines .* Set spec.clusters.names to \[prod\]/);
+    await refuse(`${create},prd --path apps/web`, /Cluster "prd" does not exist/);
+    await refuse(`${create},staging --path apps/web`, /each Cluster once/);
+    await refuse(`${create} --path .`, /it contains hub/);
+    await refuse(`${create} --path hub/other`, /applied to the hub/);
+    await refuse(`${create} --path apps/web -f values.yaml`, /has no Chart.yaml/);
+    await refuse(`${create} --chart cache --repo ${charts.url}`, /AuthFailed.*--secret/s);
+  });
+
+  await t.step("a push deploys overlays and charts to staging, and an approval to production", async () => {
+    await charts.add("cache", "1.2.0", CHART);
+    write({ "values/staging.yaml": "value: s", "values/prod.yaml": "value: p" });
+    write({ "chart/Chart.yaml": "{apiVersion: v2, name: own, version: 1.0.0}" });
+    write({ "chart/templates/app.yaml": CHART["templates/app.yaml"] });
+    const common = "--cluster staging,prod --soak 0s -f values/${{cluster.name}}.yaml";
+    const metadata = { namespace: NS, name: "charts" };
+    await system.client.create(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData: login });
+    const cache = `create releaseset cache --chart cache --repo ${charts.url} --secret charts ${common}`;
+    await convoy(cache);
+    assert.doesNotMatch(await convoy(cache), /written/);
+    await convoy(`create releaseset own --path chart ${common}`);
+    push();
+    assert.match(
+      await convoy("bootstrap --timeout 60"),
+      /GitRepository: 1, HelmRegistry: 1, Notification: 1, Release: 1, ReleaseSet: 3/,
+    );
+    for (const name of ["web", "cache", "own"]) {
+      await convoy(`wait releaseset/${name} --step staging --timeout 60`);
+      assert.deepEqual(await readValues(name), ["s", ""]);
+      await convoy(`approve ${name} --wait --timeout 60`);
+      assert.deepEqual(await readValues(name), ["s", "p"]);
+    }
+    await eventually(() => host.statuses.at(-1)?.state === "success", { timeout: 60_000 });
+    assert.deepEqual([...new Set(host.statuses.map(({ context }) => context))], ["convoy"]);
+    assert.deepEqual(await listNames(GIT_REPOSITORIES), ["fleet"]);
+    assert.doesNotMatch(git("log --patch"), /dummy-|\.convoy\/|kind: Secret/);
+  });
+
+  await t.step("only a working token replaces the stored one", async () => {
+    const readToken = async (): Promise<string> =>
+      atob((await system.client.get<Secret>(SECRETS, { namespace: NS, name: "fleet-git" })).data!.password!);
+    Deno.env.set("CONVOY_GIT_TOKEN", "dummy-new");
+    await refuse("bootstrap --no-plans", /Convoy cannot fetch/);
+    assert.equal(await readToken(), TOKEN);
+    host.token = "dummy-new";
+    await convoy("bootstrap");
+    Deno.env.delete("CONVOY_GIT_TOKEN");
+    await convoy("bootstrap");
+    assert.equal(await readToken(), "dummy-new");
+  });
+});
+
+Deno.test("bootstrap on GitLab checks both roles, and uses the directory's source of its branch", async () => {
+  await using setup = await start("GitLab");
+  const { system, host, access, convoy, refuse, listNames } = setup;
+  access.level = 20;
+  await refuse("bootstrap", /may not set commit statuses.*On GitLab/s);
+  access.level = 40;
+
+  const { resource, object } = buildAccess(NS)[1]!;
+  const rules = [{ apiGroups: [RELEASES.group], resources: ["notifications"], verbs: ["*"] }];
+  await system.client.create(resource, { ...object, rules });
+  await refuse("bootstrap", /cannot apply Notification "fleet".*Extend the role/s);
+  await system.client.delete(resource, object.metadata);
+
+  const source = (name: string, fields: string): string =>
+    `{apiVersion: convoy.kumodo.io/v1alpha1, kind: GitRepository, metadata: {name: ${name}}, ` +
+    `spec: {url: "${host.origin}/team/apps.git", secretRef: {name: login}, ${fields}}}`;
+  write({ "hub/a.yaml": source("old", "ref: {branch: old}"), "hub/b.yaml": source("apps", "ref: {branch: trunk}") });
+  await refuse("bootstrap", /hub\/b.yaml .* Set spec.pullRequests.type to GitLab/);
+  write({ "hub/b.yaml": source("apps", "pullRequests: {type: GitLab}") });
+  await convoy("bootstrap");
+  rmSync("hub/a.yaml");
+  push();
+  assert.match(await convoy("bootstrap --timeout 60"), /"fleet" rolled out/);
+  assert.deepEqual(await listNames(GIT_REPOSITORIES), ["apps"]);
+
+  write({ "hub/convoy-plans.yaml": read("hub/convoy-plans.yaml").replace(/ +plans:.*/, "") });
+  await refuse("bootstrap", /Set spec.commitStatus.plans to \{\}/);
+});
+
+Deno.test("bootstrap uses the Secret of a GitHub App, and leaves it unchanged", async () => {
+  await using setup = await start("GitHub");
+  const { system, host, convoy, refuse } = setup;
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const stringData = {
+    githubAppID: "1",
+    githubAppInstallationID: "2",
+    githubAppBaseURL: host.apiURL,
+    githubAppPrivateKey: privateKey.export({ type: "pkcs1", format: "pem" }),
+  };
+  const metadata = { namespace: NS, name: "fleet-git" };
+  const secret = await system.client.create(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData });
+  await refuse("bootstrap", /was not created by this command/);
+  await convoy("bootstrap --secret fleet-git");
+  push();
+  await convoy("sync fleet --wait --timeout 60");
+  await eventually(() => host.statuses.at(-1)?.state === "success", { timeout: 60_000 });
+  assert.deepEqual(await system.client.get(SECRETS, metadata), secret);
+});
+
+Deno.test("bootstrap names the flag that allows a host, follows the default branch, and sets up a new hub", async () => {
+  await using setup = await start("GitHub", false);
+  write({ "README.md": "" });
+  push();
+  git("switch -c add-convoy");
+  await setup.refuse("bootstrap", new RegExp(`--notification-hosts=${setup.host.origin}`));
+  assert.match(await setup.convoy("bootstrap --no-plans"), /branch trunk, without plans/);
+  assert.doesNotMatch(git("status --short --untracked-files") + read("hub/convoy-source.yaml"), /plans|pullRequests/);
+  git("switch trunk");
+  push();
+  assert.match(await setup.convoy("sync fleet --wait --timeout 60"), /synced/);
+
+  await using newHub = await startSystem({ clusters: [] });
+  const { out, err } = await runConvoy(newHub.ready.kubeconfig!, "bootstrap", "--no-plans", "--timeout=60");
+  assert.match(out, /"fleet" created.*convoy-root.yaml unchanged.*"fleet" rolled out/s, err);
+});
+
+Deno.test("the URL of a remote loses its login, and SSH becomes HTTPS", () => {
+  for (const start of ["git@git.test:", "git.test:/", "ssh://git@git.test:2222/", "https://ada:pass@git.test/"]) {
+    assert.equal(toTokenUrl(`${start}team/apps.git`), "https://git.test/team/apps.git");
+  }
+  assert.throws(() => toTokenUrl("https://ada:12/34@git.test/team/apps.git"), /Cannot read the URL/);
+});
