@@ -89,7 +89,8 @@ Deno.test("a set of a published chart has the same report in its plan and its ap
   await system.addRepository();
   await run(system, `bootstrap --git ${system.repository.url} --branch main --path hub -n ${NS}`);
   await untilWaiting(system, 1);
-  assert.match(await run(system, "approve web --wait"), /web: \(none\) -> 1.0.0/);
+  assert.match(await run(system, "approve web --dry-run"), /web: \(none\) -> 1.0.0/);
+  await run(system, "approve web --wait");
 
   await t.step("the plan leads with the versions, and does not count the root", async () => {
     const text = await plan(system, files("2.x"));
@@ -205,6 +206,7 @@ Deno.test("an approval shows an object that moves between Releases as neither ad
   assert.match(text, /ConfigMap apps\/same: is taken over from Release web-a-c1/);
   assert.match(text, /img:1 -> img:2[^]*=== web-b on c1: 2 taken over[^]*=== web-c on c1: 1 taken over/);
   assert.doesNotMatch(text, /added|--- \/dev\/null|hidden-/i);
+  assert.match(await run(system, "diff releaseset/web", 1), /^# .*same: is taken over from Release web-a-c1/m);
 
   const rule = {
     apiGroups: [RELEASES.group],

@@ -31,6 +31,8 @@ const SCRIPTS = {
   "holding the Releases of a step keeps its approval":
     "app a approval; sleep 18; approve a; sleep 18; pause a-c2; commit a:own; sleep 18; unpause a-c2; sleep 18",
   "the diff of a first promotion shows what is then installed": "app a approval; sleep 18; reviewset a",
+  "the report of an approval shows what is then deployed":
+    "app a approval; sleep 18; approve a; sleep 18; commit a:own; sleep 18; reviewset a",
   "a changed ConfigMap goes through the steps":
     "app a approval configmap; sleep 18; approve a; sleep 18; configmap a; sleep 3",
   "dependsOn orders an upgrade between two sets":

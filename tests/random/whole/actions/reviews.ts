@@ -78,7 +78,7 @@ export const REVIEWS: Record<string, Action> = {
     },
   }),
 
-  /** Runs `convoy diff` for a set's step that has one cluster, and then approves the step. */
+  /** Runs `convoy diff` and the approval's dry run for a set's step that has one cluster, and then approves the step. */
   reviewset: onSet({
     weight: 6,
     suits: (app, world) => awaitsApproval(world, app),
@@ -97,8 +97,11 @@ export const REVIEWS: Record<string, Action> = {
         ["diff", "--step", String(step!.number)],
         `releaseset/${app.name}`,
       );
+      const words = ["approve", "--dry-run", "--step", String(step!.number)];
+      const report = preview && await runPreview(world, release, words, `releaseset/${app.name}`);
       await approve(world, app);
-      if (isComparable && renderRef) await checkPreview(world, release, preview, renderRef);
+      if (!isComparable || !renderRef) return;
+      for (const shown of [preview, report]) await checkPreview(world, release, shown, renderRef);
     },
   }),
 

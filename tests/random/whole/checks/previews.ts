@@ -64,10 +64,14 @@ export async function runPreview(
       release,
     });
   }
-  if (world.writes.length !== writes || code > (command === "diff" ? 1 : 0) || /instead|incomplete/.test(err)) {
+  if (
+    world.writes.length !== writes || code > (command === "diff" ? 1 : 0) ||
+    /instead|incomplete|not shown|no preview/i.test(err)
+  ) {
     return undefined;
   }
-  return { command: command!, lines: applyDiff(before, out), expiries: release.expiries };
+  // An approval writes its report to standard error.
+  return { command: command!, lines: applyDiff(before, command === "approve" ? err : out), expiries: release.expiries };
 }
 
 /** Compares the prediction with the cluster if the Render is rolled out soon. */
