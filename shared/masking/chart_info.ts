@@ -23,9 +23,7 @@ export function maskChartInfo(info: ChartInfo, objects: readonly Unstructured[],
   if (!hasUnknownText && listSecretValues(objects).length === 0) return info;
   const lines = [...collectLines([info.values, info.notes])];
   const findSpans = createSpanFinder(objects, lines, { ...origin, secrets: [...secrets], hasUnknownText });
-  // The spans miss a value that is short and has no letter or digit.
-  const maskExact = (text: string): string => secrets.has(text) ? MASK : text;
-  const maskLine = (line: string): string => replaceSpans(line, findSpans(line), () => MASK).replace(/\S+/g, maskExact);
+  const maskLine = (line: string): string => replaceSpans(line, findSpans(line), () => MASK);
   const maskText = (text: string): string => text.replace(LINE, (line) => secrets.has(line) ? MASK : maskLine(line));
 
   function visit(value: JsonValue): JsonValue {

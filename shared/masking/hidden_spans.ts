@@ -95,6 +95,7 @@ export function createSpanFinder(
   const forms = listForms(values);
   const joinedForms = values.map(dropSeparators).filter(({ length }) => length >= MIN_JOINED_LENGTH);
   const shortValues = new Set(secrets.filter(({ length }) => length < MIN_SECRET_LENGTH).flatMap(listWords));
+  const symbols = new Set(secrets.filter((value) => value.length < MIN_SECRET_LENGTH && value.search(WORD) < 0));
   const rareWords = new Set(lines.flatMap(listWords)).difference(wordsOutsideSecrets);
   // The search for fragments is too slow for encoded files.
   const searched = [...rareWords].filter(({ length }) => length <= 100).slice(0, 2_000);
@@ -118,6 +119,11 @@ export function createSpanFinder(
       const isInsideName = /^[\w.-]+$/.test(line.slice(...span)) && unexplained.slice(...span).trim() === "";
       return !isInsideName;
     });
+    for (const pattern of symbols.size > 0 ? [TOKEN, /\S+/g] : []) {
+      for (const { 0: text, index } of line.matchAll(pattern)) {
+        if (symbols.has(text)) found.push([index, index + text.length]);
+      }
+    }
     const blank = (text: string): string => replaceSpans(text, found, ({ length }) => " ".repeat(length));
     const tokens = [...blank(line).matchAll(TOKEN)].map(({ 0: { length }, index }): Span => [index, index + length]);
     const rest = blank(unexplained);

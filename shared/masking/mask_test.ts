@@ -28,6 +28,9 @@ Deno.test("only the text that no plain input accounts for is hidden", () => {
     ["red_fox_jumps", "red fox jumps", "jumps fox red", "***"],
     ["a b c d 1 2 3 4", "abcd1234", "4 3 2 1 d c b a", "***"],
     ["v1.2.3 512Mi GEARBOX", "zebra", "1.2.3 512 gearbox", "v1.2.3 512Mi GEARBOX"],
+    ["db://app:#!?@db", "#!?", "db://app:%s@db", "db://app:***@db"],
+    ["pin @:!", "@:!", "pin", "pin ***"],
+    ["a/b /", "/", "a/b", "a/b ***"],
     ["%$#!?", "%$#!?", "", "***"],
   ];
   for (const [text, secret, plain, shown] of rows) {
