@@ -19,7 +19,7 @@ import {
 } from "../../shared/render/pipeline/mod.ts";
 import { AgeIdentities, SopsError } from "../../shared/render/sops/mod.ts";
 import { addMissingDependencies, readRegistries, type Registries } from "../local/chart_dependencies.ts";
-import { connect, type ConnectOptions } from "../common/connect.ts";
+import { connect, type ConnectOptions, explainNotFound } from "../common/connect.ts";
 import { DiskFiles } from "../local/disk_files.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, serialize, serializeManifests, UsageError } from "../common/output.ts";
@@ -148,6 +148,9 @@ interface RenderOutput {
 
 async function fetchStoredRender(argument: string, options: RenderOptions, clock: Clock): Promise<RenderOutput> {
   const name = argument.startsWith(RELEASE_PREFIX) ? argument.slice(RELEASE_PREFIX.length) : argument;
+  if (name.startsWith("releaseset/")) {
+    throw new UsageError(`Cannot render "${argument}": name one of its Releases, which "convoy get releases" lists`);
+  }
   if (/[/\\]|^\.*$/.test(name)) {
     throw new UsageError(`Cannot render "${argument}": there is no such folder at ${resolve(argument)}`);
   }
@@ -166,6 +169,8 @@ async function fetchStoredRender(argument: string, options: RenderOptions, clock
     }
     const { items } = await client.raw<{ items: Unstructured[] }>({ method: "GET", path });
     return { objects: items, notes: [], hooks: [] };
+  } catch (error) {
+    throw await explainNotFound({ client, namespace }, error);
   } finally {
     client.close();
   }

@@ -1,6 +1,6 @@
 /** Finds the kubeconfig and connects client commands to Convoy's API server. @module */
 import { join } from "node:path";
-import { GROUP, requireConvoyApi } from "../../shared/api/mod.ts";
+import { GROUP, RELEASES, requireConvoyApi } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
   createKubeClient,
@@ -17,6 +17,7 @@ import { kubectlKubeconfigFiles, type LoadedKubeconfig, loadKubeconfig } from ".
 import { UsageError } from "./output.ts";
 import { startTimeout } from "./timeout.ts";
 import { parseWarnings } from "../../shared/base/format/mod.ts";
+import { formatMemberSelector } from "../../shared/hub/mod.ts";
 
 export interface ConnectOptions {
   kubeconfig?: string;
@@ -51,12 +52,27 @@ export async function withConnection<T>(
   try {
     return await action(api);
   } catch (error) {
-    if (!hasReason(error, "NotFound") || error.status.details?.group !== GROUP) throw error;
-    if (!isKubeMessage(error.message, "NotFound")) throw error;
-    throw new StatusError({ ...error.status, message: `${error.message} in namespace "${api.namespace}"` });
+    throw await explainNotFound(api, error);
   } finally {
     api.client.close();
   }
+}
+
+/** Adds the namespace to the error for a missing object of Convoy, and the Releases of a set that has the name. */
+export async function explainNotFound(
+  { client, namespace }: Pick<ApiConnection, "client" | "namespace">,
+  error: unknown,
+): Promise<unknown> {
+  if (!hasReason(error, "NotFound") || !isKubeMessage(error.message, "NotFound")) return error;
+  const { group, kind, name } = error.status.details ?? {};
+  if (group !== GROUP) return error;
+  let message = `${error.message} in namespace "${namespace}"`;
+  if (kind === RELEASES.plural && name) {
+    const options = { namespace, labelSelector: formatMemberSelector(name), limit: 1 };
+    const member = (await client.list(RELEASES, options).catch(() => undefined))?.items[0];
+    if (member) message += `. That is a ReleaseSet: name one of its Releases, such as ${member.metadata.name}`;
+  }
+  return new StatusError({ ...error.status, message });
 }
 
 /** @throws UsageError if no kubeconfig can be found or read */

@@ -47,12 +47,12 @@ import {
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { listAll } from "../common/list_all.ts";
 import type { Table } from "../common/output.ts";
-import { formatMemberSelector } from "../set/client.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { entryId, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
+import { formatMemberSelector } from "../../shared/hub/mod.ts";
 
 interface Finding {
   state: OverallState;

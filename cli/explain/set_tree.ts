@@ -16,8 +16,9 @@ import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { findStaleReleases } from "./fleet_problems.ts";
 import { formatRows } from "../common/output.ts";
-import { formatMemberSelector, listMembers } from "../set/client.ts";
+import { listMembers } from "../set/client.ts";
 import { formatStepName } from "./set_pipeline.ts";
+import { formatMemberSelector } from "../../shared/hub/mod.ts";
 
 interface ReleaseNode {
   /** Empty if the Release does not exist. */

@@ -1,5 +1,5 @@
 /** Requests to a ReleaseSet and for its Releases. @module */
-import { setLabel } from "../../shared/hub/mod.ts";
+import { formatMemberSelector, setLabel } from "../../shared/hub/mod.ts";
 import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { collectionPath, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { listAll } from "../common/list_all.ts";
@@ -22,10 +22,6 @@ export async function rereadSet(
   );
   if (current && current.metadata.uid === uid && !current.metadata.deletionTimestamp) return current;
   throw new Error(`${formatSet(set)} was deleted`);
-}
-
-export function formatMemberSelector(setName: string): string {
-  return `${RELEASE_SET}=${setLabel(setName)}`;
 }
 
 export function listMembers(

@@ -2,5 +2,5 @@
 export { getRelease } from "./get_release.ts";
 export { sha256, sortByKey } from "./keys.ts";
 export { type LabeledObject, listLabeled } from "./list_labeled.ts";
-export { releaseName, setLabel, truncateName } from "./names.ts";
+export { formatMemberSelector, releaseName, setLabel, truncateName } from "./names.ts";
 export * from "./manifests.ts";

@@ -1,11 +1,16 @@
 /** Fits names into the length limits of Kubernetes. @module */
 import { sha256 } from "./keys.ts";
+import { RELEASE_SET } from "../api/mod.ts";
 
 const MAX_LABEL = 63;
 
 /** Returns the value of the label that assigns an object to a ReleaseSet. */
 export function setLabel(set: string): string {
   return truncateName(set, MAX_LABEL);
+}
+
+export function formatMemberSelector(setName: string): string {
+  return `${RELEASE_SET}=${setLabel(setName)}`;
 }
 
 /** Truncates a name to `max` characters. A truncated name ends with a digest, so that it stays unique. */

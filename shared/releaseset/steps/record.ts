@@ -212,8 +212,9 @@ export class StepRecord {
     const { entry } = this;
     if (!entry || (entry.result === result && !message)) return;
     if (entry.result !== result) entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
+    const describesResult = entry.trigger === "Promotion" || (entry.trigger === "Pin" && entry.result === "Failed");
     entry.result = result;
-    if (message || entry.trigger === "Promotion" || entry.trigger === "Pin") {
+    if (message || describesResult) {
       entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
     }
   }

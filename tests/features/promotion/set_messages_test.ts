@@ -39,6 +39,11 @@ Deno.test("a ReleaseSet reports what the expiry of a pin does", async () => {
   await system.run("-n other history web-prod -n default");
   assert.match(await system.run("-n default statsu", 2), /unknown command 'statsu'/);
 
+  for (const line of ["restart web --workload deployment/web", "render web --show notes"]) {
+    assert.match(await system.run(line, 1), /That is a ReleaseSet: name one of its Releases, such as web-prod/);
+  }
+  assert.match(await system.run("render releaseset/web", 2), /name one of its Releases/);
+
   const all = await system.run(`-n default pin releaseset/web --revision ${first}`);
   assert.match(all, /warning: there is no preview of revision .* for step 2 \(prod\)/);
   assert.match(await system.run("events releaseset/web"), /admin pinned all steps to revision/);
