@@ -40,7 +40,7 @@ test("production gets the approved digest, and a rollback holds although tags mo
   const { revision, sources } = (await set.read()).status!;
   assert.deepEqual([sources![1]!.artifact, sources![1]!.revision], ["web", `${registry.host}/web:${second}`]);
   await set.system.until("web-prod", ({ status }) => !!status?.setPreview?.renderRef, "the preview");
-  assert.match(await set.run("diff releaseset/web --step prod", 1), /web:1\.0\.0@\S+ -> \S+web:1\.1\.0@/);
+  assert.match(await set.run("diff releaseset/web --step prod", 1), /web:1\.0\.0@\S+ -> 1\.1\.0@/);
 
   const moved = push("1.1.0", "replaced");
   await set.run("sync releaseset/web --step staging --wait");

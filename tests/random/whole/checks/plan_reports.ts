@@ -57,16 +57,16 @@ export function checkReport(world: World, run: PlanRun): void {
   if (code !== 2 && (headCommit !== head || baseCommit !== world.headCommit)) {
     fail("commit", `The plan merges ${headCommit} into ${baseCommit} instead of ${head} into ${world.headCommit}`);
   }
+  if (notChecked.length === 0) world.count("plans complete");
+  for (const entry of notChecked.filter((entry) => !isExcused(world, run, entry))) {
+    fail("incomplete", `Nothing prevents a complete plan, but it has not checked ${JSON.stringify(entry)}`);
+  }
   const isHarmless = world.apps.every((app) =>
     !isUnmodeled(world, run, app) && !(run.draft.contents.has(app) && REJECTED.includes(getMerged(run, app).defect)) &&
     !lacksGeneratedInput(world, app)
   );
   if (run.report.verdict === "Failed" ? isHarmless && !isPlanningDisturbed(world) : expected === "Failing") {
     fail("verdict", `The verdict ${run.report.verdict} is wrong for ${JSON.stringify([releases, notChecked])}`);
-  }
-  if (notChecked.length === 0) world.count("plans complete");
-  for (const entry of notChecked.filter((entry) => !isExcused(world, run, entry))) {
-    fail("incomplete", `Nothing prevents a complete plan, but it has not checked ${JSON.stringify(entry)}`);
   }
   for (const planned of releases.filter(isRejected)) {
     const app = findApp(world, planned.name);
