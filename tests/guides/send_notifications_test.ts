@@ -29,7 +29,7 @@ Deno.test("guide: send notifications", async () => {
   host.set(1, { commit: await system.repository.commitToBranch("change-1", added) });
   guide.after("kubectl patch notification", async () => {
     const isPlanned = () => host.statuses.some((s) => s.context === "convoy/production/plan" && s.state === "success");
-    await eventually(isPlanned, { timeout: 60_000, every: 50 });
+    await eventually(() => isPlanned() && host.comments[0], { timeout: 60_000, every: 50 });
     assert.match(host.comments[0]!.body, /name: more/);
   });
 

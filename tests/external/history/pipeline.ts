@@ -9,6 +9,7 @@ import {
   RELEASES,
   SECRETS,
 } from "../../../shared/api/mod.ts";
+import type { PlanReport } from "../../../shared/api/plan/mod.ts";
 import { loadStoredObjects } from "../../../shared/hub/mod.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
 import { condition, NS, startSystem, type System } from "../../harness/system.ts";
@@ -88,9 +89,11 @@ export class Pipeline {
     const plan = items.findLast(({ status }) => status?.result && status.headCommit === commit);
     assert.ok(plan, `No Plan for commit ${commit} has finished`);
     const { out } = await this.#run("plan", `plan/${plan.metadata.name}`, "-o", "json");
-    const comment = host.comments.find((comment) => comment.number === number)?.body;
+    const report: PlanReport = JSON.parse(out);
+    const findComment = (): string | undefined => host.comments.find((comment) => comment.number === number)?.body;
+    if (report.releases.length > 0) await eventually(findComment, { on: "the comment" });
     host.set(number, { state: "merged" });
-    return { report: JSON.parse(out), hasPassed: state === "success", comment };
+    return { report, hasPassed: state === "success", comment: findComment() };
   }
 
   /** Moves the branch, and waits for the rollout. @param names the Releases of the commit's applications */

@@ -101,6 +101,7 @@ Deno.test("each commit of a merge queue gets the status of its own plan", async 
   await f.untilStatus(await enqueue("main/pr-1", { "web/broken.yaml": "" }), /^success/);
   await f.untilStatus(head, /^success/);
   await f.untilStatus(other, /^undefined/);
+  await until(() => host.comments.length > 0);
   host.branches.clear();
   await until(async () => (await system.client.list<Plan>(PLANS)).items.map(({ spec }) => spec.ref).join() === head);
   assert.deepEqual(host.comments.map(({ body }) => body.includes(head)), [true]);
