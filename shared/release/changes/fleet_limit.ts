@@ -1,5 +1,14 @@
 /** Implements `spec.hub.maxDelete`, which keeps one commit from uninstalling the Releases that a Release manages. @module */
-import { goesToHub, GROUP, PRUNE_CONFIRMED, pruneToken, type Release, type ReleaseStatus } from "../../api/mod.ts";
+import {
+  explainDeletedSets,
+  goesToHub,
+  GROUP,
+  isReleaseSet,
+  PRUNE_CONFIRMED,
+  pruneToken,
+  type Release,
+  type ReleaseStatus,
+} from "../../api/mod.ts";
 import type { KubeObject } from "../../kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
@@ -34,11 +43,14 @@ export function checkFleetLimit(
   const total = before.filter((key) => isFleetObject(release, key)).length;
   if (!isOverLimit(affected.length, total, max) || isConfirmed(release, status)) return undefined;
   const names = formatList(affected.map((key) => formatObjectRef(key) + (key.effect ? ` (${key.effect})` : "")));
+  const sets = affected.filter((key) => !key.effect && isReleaseSet(key));
+  const risk = sets.length < affected.length ? ", which can uninstall their applications" : "";
+  const kept = sets.length > 0 ? `. ${explainDeletedSets(sets)}` : "";
   return new Blocked(
     "PruneBlocked",
     `${rendered.revision} would ${change} ${formatCount(affected.length, "object")} in the hub, more than ` +
       `spec.hub.maxDelete: ${max} allows: ${names}. Restore them in the source, or ` +
-      `run "convoy sync ${release.metadata.name} --confirm-prune" to proceed, which can uninstall their applications`,
+      `run "convoy sync ${release.metadata.name} --confirm-prune" to proceed${risk}${kept}`,
   );
 }
 

@@ -1,5 +1,5 @@
 /** The rules for versions and consequences that plans and approvals share. @module */
-import { GROUP, RELEASE_SETS, type ReleaseVersion } from "../../api/mod.ts";
+import { explainDeletedSets, GROUP, type ReleaseVersion } from "../../api/mod.ts";
 import type { ChangedVersion, Consequence, PlanObject } from "../../api/plan/mod.ts";
 import { listImageChanges } from "../../api/preview/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
@@ -40,9 +40,8 @@ export function listImageConsequences(changes: readonly ObjectChange[]): Consequ
 /** Says what a deletion does not do, where a reviewer would assume otherwise. */
 export function explainDeletion(consequence: Consequence): Consequence {
   const { type, object } = consequence;
-  if (type !== "Delete" || object?.group !== GROUP || object.kind !== RELEASE_SETS.kind) return consequence;
-  const message = "its Releases stay, and their applications keep running. To uninstall them, delete the Releases";
-  return { ...consequence, message };
+  const message = type === "Delete" && object ? explainDeletedSets([object]) : undefined;
+  return message ? { ...consequence, message } : consequence;
 }
 
 /**

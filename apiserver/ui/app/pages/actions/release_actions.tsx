@@ -1,5 +1,11 @@
 /** The actions on a Release, and their previews. @module */
-import { activeRender, type RenderRow, rollbackRender } from "../../../../../shared/api/browser/mod.ts";
+import {
+  activeRender,
+  explainDeletedSets,
+  isReleaseSet,
+  type RenderRow,
+  rollbackRender,
+} from "../../../../../shared/api/browser/mod.ts";
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import { GROUP, RELEASES } from "../../api/resources.ts";
 import { findCondition } from "../common/conditions.tsx";
@@ -147,7 +153,11 @@ function syncPending(release: Release): Action | undefined {
 }
 
 function confirmPrune(release: Release, active: RenderRow, entries: InventoryEntry[] | undefined): Action {
-  const items = (entries ?? []).filter((entry) => entry.renderRef !== active.renderRef).map(formatObject);
+  const pruned = (entries ?? []).filter((entry) => entry.renderRef !== active.renderRef);
+  const items = pruned.map(formatObject);
+  const kept = explainDeletedSets(pruned);
+  const deletesData = !kept || !pruned.every(isReleaseSet);
+  const limit = release.spec.hub ? "spec.hub.maxDelete or spec.maxPrune" : "spec.maxPrune";
   return {
     id: "prune",
     label: "Confirm prune",
@@ -156,13 +166,13 @@ function confirmPrune(release: Release, active: RenderRow, entries: InventoryEnt
     basis: [active.renderRef, items],
     preview: () => ({
       summary: entries
-        ? `${
-          describeRender(release, active)
-        } no longer contains these objects, which is more than spec.maxPrune allows.`
+        ? `${describeRender(release, active)} no longer contains these objects, which is more than ${limit} allows.`
         : findCondition(release, "Applied")!.message,
       warning: warnings(
         release,
-        "The objects and any data in them are deleted permanently, unless they are protected from pruning.",
+        deletesData &&
+          "The objects and any data in them are deleted permanently, unless they are protected from pruning.",
+        kept !== undefined && `${kept}.`,
       ),
       list: { title: `Objects to prune from ${release.spec.cluster.name}, unless protected`, items },
     }),
