@@ -73,7 +73,10 @@ export class Planner {
       if (this.#update("clusters", await this.#predictAll())) continue;
       return await this.#forEach(this.#readers, MAX_PER_CLUSTER, (reader) => this.#checkReader(reader));
     }
-    throw new PlanLimitError(`Releases still change each other's inputs after ${MAX_ROUNDS} rounds. Remove the cycle`);
+    throw new PlanLimitError(
+      `Releases still change each other's inputs after ${MAX_ROUNDS} rounds. Remove the cycle. ` +
+        "If the change moves a parent to another branch or path, make the same edit in the manifests there",
+    );
   }
 
   /** Returns whether the edits differ from those of the last round. */
@@ -90,11 +93,24 @@ export class Planner {
 
   async #followParents(): Promise<Edit[]> {
     this.#parents = new Map();
+    const edits: Edit[] = [];
     await this.#forEach(this.#selector.selectParents(this.view), MAX_PER_CLUSTER, async (subject) => {
       const parent = await this.#followed.get(subject.key, [subject], () => this.#follow(subject));
       if (parent) this.#parents.set(subject.key, parent);
+      const isUnrendered = parent ? !parent.rendered.after : subject.obstacle !== undefined;
+      const kept = isUnrendered ? this.#keepOwnEdits("hub", subject) : undefined;
+      edits.push(...kept ?? parent?.edits ?? []);
     });
-    return [...this.#parents.values()].flatMap(({ edits }) => edits);
+    return edits;
+  }
+
+  /**
+   * Returns the last edits of a Release that cannot be rendered since it has edited its own inputs. It applies them before
+   * it fails, so they stay, and the plan reports that failure.
+   */
+  #keepOwnEdits(origin: "hub" | "clusters", subject: Subject): Edit[] | undefined {
+    const own = this.#edits[origin].filter(({ owner }) => owner === subject.key);
+    return own.some((edit) => subject.edits.includes(edit)) ? own : undefined;
   }
 
   async #follow(subject: Subject): Promise<FollowedParent | undefined> {
@@ -248,7 +264,7 @@ export class Planner {
       holds: [...new Set([...holds, ...prediction.holds])],
       notChecked: [...prediction.notChecked, ...unfollowed, ...notChecked],
     });
-    return edits;
+    return rendered.after ? edits : this.#keepOwnEdits("clusters", subject) ?? edits;
   }
 
   /** Parents on different clusters still share the hub. */
