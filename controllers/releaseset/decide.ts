@@ -14,7 +14,13 @@ import type { Pass } from "./load.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
 import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
 import { awaitsHeartbeat, getObservedSince } from "./observe/observed_health.ts";
-import { type CheckReader, type Plan, type PlanInput, planRollout } from "../../shared/releaseset/steps/mod.ts";
+import {
+  type CheckReader,
+  listUnknownClusters,
+  type Plan,
+  type PlanInput,
+  planRollout,
+} from "../../shared/releaseset/steps/mod.ts";
 import { describeDisplaced, listDisplaced } from "./removal/displaced.ts";
 import { describeParentLimit } from "../../shared/releaseset/removal/parent_limit.ts";
 import { planRemoval, type Removal } from "../../shared/releaseset/removal/removal.ts";
@@ -176,10 +182,6 @@ function createCheckReader(deps: SetDeps, { set, selected, revisions }: Pass, fl
     return cluster && { cluster, release: members?.find(({ live }) => live)?.live ?? desired as Release | undefined };
   };
   return deps.checks.reader(set, find);
-}
-
-function listUnknownClusters({ set, selected }: Pass): string[] {
-  return [...new Set(set.spec.clusters.names).difference(new Set(selected.map(({ metadata }) => metadata.name)))];
 }
 
 function findCluster({ clusters }: SetDeps, release: Release): Cluster | undefined {

@@ -1,5 +1,13 @@
 /** Fetches the files of a Release on both sides of the change, and decides whether it has to be rendered. @module */
-import { getValuesUse, parseCommit, type Release, RELEASES, sourceObjectKey } from "../../../shared/api/mod.ts";
+import {
+  type Cluster,
+  CLUSTERS,
+  getValuesUse,
+  parseCommit,
+  type Release,
+  RELEASES,
+  sourceObjectKey,
+} from "../../../shared/api/mod.ts";
 import { followsSource, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { PlanSide } from "../../sources/plan/mod.ts";
@@ -45,14 +53,15 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
   };
   const before = await load("base");
   const after = await load("merged");
-  const isAffected = !before || !after || subject.consequence !== undefined ||
+  const { lifted = [] } = subject;
+  const isAffected = !before || !after || lifted.length > 0 || subject.consequence !== undefined ||
     (await ctx.predictor.hasChangedInputs(before, after) ?? await mayEditSource(ctx, subject));
   const { revision, valuesRevision } = live?.status?.source ?? {};
   const hasBase = [revision, valuesRevision].map(parseCommit).includes(ctx.change.baseCommit);
   return {
     ...candidate,
     // A Release that the base commit has yet to create is still an installation.
-    change: isAffected && !live ? { pending: before, after } : { before, after },
+    change: isAffected && !live ? { pending: before, after, lifted } : { before, after, lifted },
     isAffected,
     isBehind: !live || (readsChangedRepository(ctx.change, live) && !hasBase),
   };
@@ -118,7 +127,11 @@ export function planFleet(
   const held = planned.filter((release, i) =>
     affected[i]!.holds.length > 0 || release.status?.freeze || !followsSource(readReleaseState(release))
   );
-  return { releases, held: new Set(held.map(keyOf)) };
+  const merged = view.objects<Cluster>("merged", "Cluster");
+  const clusters = [...view.objects<Cluster>("live", "Cluster")].map(([key, cluster]) =>
+    merged.get(key)?.spec.freeze ? cluster : { ...cluster, spec: { ...cluster.spec, freeze: undefined } }
+  );
+  return { releases, clusters: toSnapshot(CLUSTERS, clusters), held: new Set(held.map(keyOf)) };
 }
 
 /** The Releases of a cluster are rendered only once a dry run has missed an object there. */

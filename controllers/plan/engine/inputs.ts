@@ -15,8 +15,9 @@ import { getStableName } from "../../../shared/render/inputs/mod.ts";
 import type { OpenChange, PlanSide } from "../../sources/plan/mod.ts";
 import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
-import type { Edit } from "./types.ts";
+import type { Edit, PlanContext } from "./types.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
+import { readFreeze } from "../../../shared/api/state/mod.ts";
 
 /** Whether the merge may change files of the GitRepository with this key. */
 export function changesRepository({ repositories }: OpenChange, key: string): boolean {
@@ -78,6 +79,12 @@ export function findChangedAccess(view: PlanSides, release: Release): Gap | unde
     };
 }
 
+/** Names the freeze of the Release's Cluster, if the change removes it. */
+export function listLiftedFreeze({ clock }: PlanContext, view: PlanSides, release: Release): string[] {
+  const isFrozen = (side: PlanSide): boolean => readFreeze(view.cluster(side, release), clock.now()) !== undefined;
+  return isFrozen("base") && !isFrozen("merged") ? ["the freeze of its Cluster"] : [];
+}
+
 function findChangedCluster(view: PlanSides, release: Release): Gap | undefined {
   const live = view.cluster("live", release);
   const merged = view.cluster("merged", release);
@@ -86,6 +93,10 @@ function findChangedCluster(view: PlanSides, release: Release): Gap | undefined 
     return live && { cause: "Failure", message: `The change deletes ${title}, which the Release still uses` };
   }
   if (!live) return { cause: "Limitation", message: `${title} is new, and a plan does not connect to a new cluster` };
+  if (live.spec.suspend && !merged.spec.suspend) {
+    const effect = "so the Release deploys what has been waiting. A plan does not connect to a suspended cluster";
+    return { cause: "Limitation", message: `The change resumes ${title}, ${effect}` };
+  }
   const secret = live.spec.kubeconfigSecretRef;
   const edit = secret && view.findEdit("Secret", `${live.metadata.namespace}/${secret.name}`);
   return equalJson(secret, merged.spec.kubeconfigSecretRef) &&

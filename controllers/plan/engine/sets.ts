@@ -4,6 +4,7 @@ import {
   clusterKey,
   type GitRepository,
   listSourceUses,
+  parseCommit,
   type Release,
   type ReleaseSet,
   sourceObjectKey,
@@ -13,16 +14,21 @@ import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { NotFetched, PlanSide } from "../../sources/plan/mod.ts";
 import { type PreviewedMember, type PreviewedSet, previewSet } from "../predict/set.ts";
-import { resolveSet } from "../../../shared/releaseset/resolve/mod.ts";
+import { mayUseCluster, resolveSet } from "../../../shared/releaseset/resolve/mod.ts";
 import { listFollowed } from "../../../shared/releaseset/order/mod.ts";
 import { isRejection } from "./failures.ts";
 import type { PlanSides } from "./plan_sides.ts";
-import { changesRepository, listInputEdits, readsChangedRepository, unpinInputs } from "./inputs.ts";
+import { changesRepository, listInputEdits, listLiftedFreeze, readsChangedRepository, unpinInputs } from "./inputs.ts";
 import { estimateMember, previewMember } from "./set_members.ts";
 import type { Edit, PlanContext, Subject } from "./types.ts";
+import { SetGates } from "./set_gates.ts";
+import { findReleaseStep, isCurrent, listSteps } from "../../../shared/api/state/mod.ts";
+
+const MAX_FAULTS = 5;
 
 interface SetSide extends PreviewedSet {
   set: ReleaseSet;
+  gates: SetGates;
   /** The holds of the repository that has the items. */
   itemHolds: string[];
 }
@@ -72,13 +78,31 @@ export async function expandSet(
     return { cause: "Limitation", notFetched: `It fails with and without the change: ${merged.notFetched}` };
   }
   const change = { base: base && "set" in base ? base : undefined, merged, edits };
-  const subjects = releases.flatMap((release) => describeUnmatched(view, change, release) ?? []);
+  const faults = merged.gates.listNewFaults(change.base?.gates, (name) => hasCluster(view, set, name));
+  if (faults.length > 0) return { cause: "Failure", notFetched: faults.slice(0, MAX_FAULTS).join("; ") };
+  const subjects = releases.flatMap((release) => describeUnmatched(ctx, view, change, release) ?? []);
   await forEachLimit([...merged.members], async ([name, member]) => {
     await ctx.clock.awaitTimeSlice?.();
     const subject = await describeMember(ctx, view, change, name, member);
     if (subject) subjects.push(subject);
   });
   return subjects;
+}
+
+function hasCluster(view: PlanSides, set: ReleaseSet, name: string): boolean {
+  const key = `${set.spec.clusters.namespace ?? set.metadata.namespace}/${name}`;
+  const cluster = view.objects<Cluster>("merged", "Cluster").get(key);
+  return cluster !== undefined && mayUseCluster(view.grants("merged"), set, cluster);
+}
+
+/** False if the set reports that the Release has the base, so that an edit of its gates needs no render. */
+function mayWait({ change }: PlanContext, { set }: SetSide, live: Release | undefined): boolean {
+  if (!live || live.status?.next || !isCurrent(set.status, set)) return true;
+  const step = listSteps(set)[(findReleaseStep(set, live) ?? 0) - 1];
+  if (!step || step.pending) return true;
+  return (set.status?.sources ?? []).some(({ name, namespace = set.metadata.namespace, revision }) =>
+    change.repositories.has(`${namespace}/${name}`) && parseCommit(revision) !== change.baseCommit
+  );
 }
 
 function changesPullRequests(view: PlanSides, { metadata, spec }: ReleaseSet): boolean {
@@ -137,7 +161,8 @@ async function previewSide(
   });
   const changed = ctx.change.repositories.get(itemsKey);
   const itemHolds = changed && "holds" in changed ? changed.holds : [];
-  return typeof preview === "string" ? { cause: "Failure", notFetched: preview } : { ...preview, set, itemHolds };
+  if (typeof preview === "string") return { cause: "Failure", notFetched: preview };
+  return { ...preview, set, gates: new SetGates(set, result.selected, preview), itemHolds };
 }
 
 function listEdits(view: PlanSides, { edits }: SetChange, release: Release): Edit[] {
@@ -146,14 +171,20 @@ function listEdits(view: PlanSides, { edits }: SetChange, release: Release): Edi
 }
 
 /** Returns the subject for a Release that the change removes from the set, or whose deletion it enables. */
-function describeUnmatched(view: PlanSides, change: SetChange, live: Release): Subject | undefined {
+function describeUnmatched(
+  { clock }: PlanContext,
+  view: PlanSides,
+  change: SetChange,
+  live: Release,
+): Subject | undefined {
   const { base, merged } = change;
   const { name } = live.metadata;
   if (merged.members.has(name)) return undefined;
   const subject = { key: keyOf(live), base: live, edits: listEdits(view, change, live) };
   const holds = merged.deletions.get(name);
   if (holds) {
-    const isUnderWay = (base?.deletions.get(name)?.length ?? Infinity) <= holds.length;
+    const lifted = base ? merged.gates.listLifted(base.gates, live.spec.cluster.name, clock.now()) : [];
+    const isUnderWay = lifted.length === 0 && (base?.deletions.get(name)?.length ?? Infinity) <= holds.length;
     return isUnderWay ? undefined : { ...subject, merged: undefined, holds: [...holds, ...merged.itemHolds] };
   }
   if (!base?.members.has(name)) return undefined;
@@ -169,11 +200,19 @@ async function describeMember(
   name: string,
   member: PreviewedMember,
 ): Promise<Subject | undefined> {
-  const { set, itemHolds } = change.merged;
+  const { set, gates, itemHolds } = change.merged;
   const { live, content } = member;
   const before = change.base?.members.get(name);
   const estimate = estimateMember(set, name, member);
-  const subject = { key: keyOf(estimate), base: live, merged: estimate, edits: [], holds: [] };
+  const isWaiting = before !== undefined && mayWait(ctx, change.base!, live);
+  const lifted = isWaiting
+    ? [
+      ...gates.listLifted(change.base!.gates, member.cluster, ctx.clock.now()),
+      ...listLiftedFreeze(ctx, view, estimate),
+    ]
+    : [];
+  const memberHolds = [...member.holds, ...gates.listHolds(member.cluster)];
+  const subject = { key: keyOf(estimate), base: live, merged: estimate, edits: [], holds: [], lifted };
   const reject = (cause: string): Subject => ({
     ...subject,
     merged: live ?? estimate,
@@ -192,17 +231,18 @@ async function describeMember(
   // Another field manager may have added a reference to the live Release.
   const readers = live ? [estimate, unpinInputs(live)] : [estimate];
   const readsEdit = readers.some((reader) => listInputEdits(view, reader).length > 0);
-  if (!isEdited && !readsEdit && !readsChangedRepository(ctx.change, estimate)) return undefined;
+  if (!isEdited && !readsEdit && lifted.length === 0 && !readsChangedRepository(ctx.change, estimate)) return undefined;
   try {
     const merged = await previewMember(ctx, estimate, content, live);
     if (!isEdited) {
       const followsSource = live && set.spec.strategy.commits === "Follow";
-      return { ...subject, base: merged, merged, holds: followsSource ? [] : member.holds };
+      const edits = lifted.length > 0 ? listEdits(view, change, merged) : [];
+      return { ...subject, base: merged, merged, edits, holds: followsSource ? [] : memberHolds };
     }
     const base = old && live &&
       await previewMember(ctx, estimateMember(set, name, before!), old, live)
         .catch((error) => isRejection(error) ? live : Promise.reject(error));
-    const holds = [...member.holds, ...itemHolds];
+    const holds = [...memberHolds, ...itemHolds];
     return { ...subject, base: base ?? live, merged, holds, edits: listEdits(view, change, merged) };
   } catch (error) {
     if (!isRejection(error)) throw error;

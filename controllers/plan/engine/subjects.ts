@@ -3,7 +3,7 @@ import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/
 import { setLabel } from "../../../shared/hub/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
-import { findChangedAccess, listInputEdits, readsChangedRepository } from "./inputs.ts";
+import { findChangedAccess, listInputEdits, listLiftedFreeze, readsChangedRepository } from "./inputs.ts";
 import { Memo } from "./memo.ts";
 import { expandSet } from "./sets.ts";
 import type { PlanContext, Subject } from "./types.ts";
@@ -75,11 +75,12 @@ export class SubjectSelector {
     const sides = [base, merged].filter((release) => release !== undefined);
     const edits = [...new Set([...subject.edits, ...sides.flatMap((release) => listInputEdits(view, release))])];
     const obstacle = subject.obstacle ?? (merged && findChangedAccess(view, merged));
-    const isTouched = base !== merged || edits.length > 0 || obstacle || consequence ||
+    const { lifted = merged ? listLiftedFreeze(this.ctx, view, merged) : [] } = subject;
+    const isTouched = base !== merged || lifted.length > 0 || edits.length > 0 || obstacle || consequence ||
       readsChangedRepository(this.ctx.change, merged!);
     if (!isTouched) return undefined;
-    const inputs = [base, merged, obstacle?.message, consequence?.message, ...subject.holds, ...edits];
-    return this.#subjects.get(key, inputs, () => ({ ...subject, edits, obstacle }));
+    const inputs = [base, merged, obstacle?.message, consequence?.message, ...subject.holds, ...lifted, ...edits];
+    return this.#subjects.get(key, inputs, () => ({ ...subject, edits, obstacle, lifted }));
   }
 }
 

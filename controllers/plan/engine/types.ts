@@ -71,6 +71,8 @@ export interface Subject extends Record<PlanSide, Release | undefined> {
   edits: readonly Edit[];
   /** What its ReleaseSet waits for. */
   holds: readonly string[];
+  /** What it waits for only without the change, because of its ReleaseSet or its Cluster. */
+  lifted?: readonly string[];
   /** What is known without a render, such as a ReleaseSet that cannot build it. */
   consequence?: Consequence | undefined;
   /** Why it must not be rendered. */

@@ -30,6 +30,7 @@ import { hasSecretInputs, type RenderFacts } from "../../../shared/masking/mod.t
 import { listChartChanges, listImageConsequences } from "../../../shared/release/diff/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { settingsDigest } from "../../../shared/release/desired/mod.ts";
+import { compareWithDeployed, listLiftedHolds } from "./lifted_holds.ts";
 
 type PredictContext = Omit<ClusterContext, "target"> & {
   deployed: StoredRender | undefined;
@@ -155,6 +156,8 @@ async function predictUpdate(
   const { prediction } = findings;
   const { namespace = "", name } = release.metadata;
   for (const doubt of sides.doubts) findings.addGap("Limitation", undefined, doubt);
+  const lifted = await listLiftedHolds(ctx, change, sides.base, () => toHoldContext(ctx));
+  if (lifted.length > 0) findings.add("Unblock", undefined, `It no longer waits for ${lifted.join(", or for ")}`);
   prediction.isChanged ||= merged.isChanged;
   if (!prediction.isChanged) return;
   if (sides.encryptedFiles.size > 0 && deployed) {
@@ -177,7 +180,8 @@ async function predictUpdate(
   const changes = content?.changes ?? [];
   prediction.charts = listChartChanges((base ?? activeRender(release.status))?.chart, merged.chart, changes);
   prediction.consequences.push(...listImageConsequences(changes.filter(({ from }) => from)));
-  if (base && deployed && !isDeployed(base.real)) {
+  const showsAll = lifted.length > 0 && await compareWithDeployed(ctx, merged);
+  if (base && deployed && !isDeployed(base.real) && !showsAll) {
     findings.add(
       "Note",
       undefined,

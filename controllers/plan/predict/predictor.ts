@@ -34,12 +34,13 @@ export class Predictor {
   }
 
   /** Bad input and unavailable clusters become part of the prediction. @throws if the hub fails or `signal` aborts */
-  async render({ before, after, pending }: ReleaseChange, signal: AbortSignal): Promise<RenderedChange> {
+  async render({ before, after, pending, lifted }: ReleaseChange, signal: AbortSignal): Promise<RenderedChange> {
     const ctx = await this.#start();
     const change = {
       before: before && normalize(before),
       after: after && normalize(after),
       pending: pending && normalize(pending),
+      lifted,
     };
     const sides = await renderChange({ ...ctx, signal }, change);
     const [from, to] = [sides.base, sides.merged].map((side) =>

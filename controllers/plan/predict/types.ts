@@ -1,5 +1,5 @@
 /** The input, the context and the result of the prediction for one Release. @module */
-import type { Release } from "../../../shared/api/mod.ts";
+import type { Cluster, Release } from "../../../shared/api/mod.ts";
 import type { ChangedVersion, Consequence, Gap, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Informer, Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
@@ -34,6 +34,8 @@ export interface ReleaseChange {
   after?: ReleaseSide | undefined;
   /** The base of an install that a parent or a set has yet to make. */
   pending?: ReleaseSide | undefined;
+  /** The holds of its ReleaseSet and its Cluster that the change removes. */
+  lifted?: readonly string[] | undefined;
 }
 
 /** Both sides, rendered with placeholders for Secret data. */
@@ -71,6 +73,8 @@ export interface PlannedPeer {
 /** The Releases on all clusters, as the change leaves them. */
 export interface PlannedFleet {
   releases: Informer<Release>;
+  /** The current Clusters, without the freezes that the change removes. */
+  clusters: Informer<Cluster>;
   /** The keys of those that the change affects, and that are not going to deploy it by themselves. */
   held: ReadonlySet<string>;
   /** Lists what the unaffected Releases on the cluster of this one provide once they have deployed the base. */

@@ -7,14 +7,13 @@ import {
   toCommitRevision,
 } from "../../../shared/api/mod.ts";
 import { isGateEdit, readChanges } from "../../../shared/api/history/mod.ts";
-import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
 import { findRecord, listShownSources } from "../../../shared/api/state/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
 import type { PinnedRelease, SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../deps.ts";
-import { FINAL_STEP, type Progress, resolveCount, type StepSpec } from "../../../shared/releaseset/steps/mod.ts";
+import { divideClusters, type Progress } from "../../../shared/releaseset/steps/mod.ts";
 import { isImage } from "../sources/images.ts";
 
 type Sources = NonNullable<ReleaseSetStatus["sources"]>;
@@ -175,16 +174,5 @@ export function hasOtherClusters(set: ReleaseSet, step: number, clusters: readon
   return !records || clusters.some((cluster) => {
     const before = findRecord(set, cluster.metadata.name)?.step;
     return before !== undefined && (before === step) !== own.has(cluster);
-  });
-}
-
-/** Returns the clusters that each step has if all are available. */
-function divideClusters(set: ReleaseSet, clusters: readonly Cluster[]): { step: StepSpec; own: Cluster[] }[] {
-  const taken = new Set<Cluster>();
-  return [...set.spec.strategy.steps ?? [], FINAL_STEP].map((step) => {
-    const selected = clusters.filter((cluster) => selectsCluster(step.clusters, cluster));
-    const own = selected.slice(0, resolveCount(step.upTo, selected.length)).filter((cluster) => !taken.has(cluster));
-    for (const cluster of own) taken.add(cluster);
-    return { step, own };
   });
 }

@@ -14,7 +14,10 @@ import {
 
 /** GitHub's limit for the description of a commit status. */
 const MAX_LENGTH = 140;
-const NOUNS = [["Delete", "deletion"], ["Recreate", "recreation"], ["Restart", "restart"], ["Hook", "hook"]] as const;
+const NOUNS = [["Unblock", "unblocked rollout"], ["Delete", "deletion"], ["Recreate", "recreation"], [
+  "Restart",
+  "restart",
+], ["Hook", "hook"]] as const;
 
 /** What people are told about a plan: its verdict or, if that is a plain pass, whether anything changes. */
 export type PlanOutcome = PlanResult | "Passed with notes";

@@ -8,8 +8,21 @@ export type PlanVerdict = NonNullable<PlanStatus["verdict"]>;
 
 export type PlanObject = LiveKey;
 
-/** The types of consequences, in the order in which they are shown. `Keep` is a removed object that is not deleted. */
-export const CONSEQUENCE_TYPES = ["Delete", "Recreate", "Reject", "Restart", "Hook", "Image", "Keep", "Note"] as const;
+/**
+ * The types of consequences. `Keep` is a removed object that is not deleted. `Unblock` means that the change removes a hold
+ * from a Release that has yet to deploy the base.
+ */
+export const CONSEQUENCE_TYPES = [
+  "Unblock",
+  "Delete",
+  "Recreate",
+  "Reject",
+  "Restart",
+  "Hook",
+  "Image",
+  "Keep",
+  "Note",
+] as const;
 
 export interface Consequence {
   type: typeof CONSEQUENCE_TYPES[number];
@@ -32,6 +45,8 @@ export interface ReviewedCommit {
   revision: string;
   subject?: string;
   author?: string;
+  /** In an approval, the revision of the same source that is deployed now. */
+  since?: string | undefined;
 }
 
 export interface PlannedRelease {

@@ -17,6 +17,7 @@ import {
 import { formatSubject, listSubjects, type PlanSubject } from "./restrict.ts";
 import { compareNames, describeScope, getApplication, type Member } from "./scope.ts";
 import { describeVersionLabels, formatImageChange, formatVersions, shortenCommit } from "./versions.ts";
+import { parseCommit } from "../queries/revision.ts";
 
 export type SectionType = Consequence["type"] | PlannedRelease["action"] | "Chart" | "Hold" | GapCause;
 
@@ -81,6 +82,7 @@ const TITLES: Record<SectionType, string> = {
   Reject: "Rejected",
   Failure: "Not checked because of an error",
   Unavailable: "Not checked",
+  Unblock: "Waiting changes that the merge lets through",
   Chart: "Charts",
   Image: "Images",
   Uninstall: "Releases that are uninstalled",
@@ -127,10 +129,21 @@ export function summarizePlan(report: PlanReport, { isFull }: SummaryOptions = {
     outcome,
     headline: formatHeadline(report),
     commits: listCommits(report).map((commit) => ({ ...commit, revision: shortenCommit(commit.revision) })),
-    caveat: CAVEATS[report.comparedWith ?? outcome],
+    caveat: [describeCommitRanges(report), CAVEATS[report.comparedWith ?? outcome]].filter(Boolean).join(" ") ||
+      undefined,
     sections,
     diffs,
   };
+}
+
+/** A fetch reads only the last commit, which need not be the one that has made the change. */
+function describeCommitRanges({ commits = [] }: PlanReport): string | undefined {
+  const commands = [...Map.groupBy(commits, ({ since }) => parseCommit(since))].flatMap(([since, [newest]]) => {
+    const head = parseCommit(newest!.revision);
+    return since && head ? `"git log ${shortenCommit(since)}..${shortenCommit(head)}"` : [];
+  });
+  if (commands.length === 0) return undefined;
+  return `Of the commits that arrived together, only the last is listed. To see all, run ${commands.join(" and ")}.`;
 }
 
 /** The report of an earlier version has only the hash. */

@@ -70,7 +70,9 @@ export function reportSync({ metadata, spec, status }: Release, review: ReleaseR
   const doubts = [incomplete, warning].flatMap((message) => message ? { message } : []);
   return {
     comparedWith,
-    commits: next?.commit && next.revision !== active?.revision ? [{ revision: next.revision, ...next.commit }] : [],
+    commits: next?.commit && next.revision !== active?.revision
+      ? [{ revision: next.revision, ...next.commit, since: active?.revision }]
+      : [],
     examined: 1,
     releases: diff || consequences.length > 0 ? [{ ...release, action: active ? "Update" : "Install" }] : [],
     diffs: diff ? [diff] : [],

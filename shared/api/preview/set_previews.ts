@@ -43,6 +43,8 @@ export interface Commit {
   revision: string;
   subject?: string;
   author?: string;
+  /** The revision of this source that the steps have. */
+  since?: string;
 }
 
 /** The first names of `count` Releases. */
@@ -303,11 +305,16 @@ function listCommits({ status }: ReleaseSet, steps: readonly StepStatus[], revis
       revision ? { source: name, revision, ...commit } : []
     );
   const identify = ({ source, revision }: Commit): string => `${source} ${revision}`;
-  const known = new Set(oldest < 0 ? [] : toCommits(all[oldest]!).map(identify));
+  const running = oldest < 0 ? [] : toCommits(all[oldest]!);
+  const known = new Set(running.map(identify));
   const commits = all.slice(newest, Math.max(oldest, newest + 1))
     .filter((other) => mayInclude(all[newest]!, other)).flatMap(toCommits);
   return [...new Map(commits.map((commit) => [identify(commit), commit])).values()]
-    .filter((commit) => !known.has(identify(commit)));
+    .filter((commit) => !known.has(identify(commit)))
+    .map((commit) => {
+      const since = running.find(({ source }) => source === commit.source)?.revision;
+      return since && commit.subject !== undefined ? { ...commit, since } : commit;
+    });
 }
 
 function sumNames(parts: readonly (readonly [count: number, names: string[] | undefined])[]): ReleaseNames {

@@ -1,7 +1,7 @@
 /** Decides whether a step's clusters prove its revision. A step never passes because nothing is left to wait for. @module */
 import { formatNames } from "../../base/format/mod.ts";
 import { findBlockCause, formatClusters, type StepContext } from "./context.ts";
-import type { ClusterState, StepClusters, Verdict } from "./types.ts";
+import type { ClusterState, PlanInput, StepClusters, Verdict } from "./types.ts";
 
 export const SKIP_HINT = "or run convoy approve --skip to continue without this step";
 
@@ -89,14 +89,16 @@ function describeBlocked(blocked: readonly ClusterState[]): Verdict {
   return { reason: "Failed", message: [summary, findBlockCause(blocked)].filter(Boolean).join("; "), isStuck: true };
 }
 
-/** Returns the wait for the Clusters that are listed by name and do not exist. Each belongs to the first step that names it. */
+/** Returns the wait for the Clusters that are listed by name and do not exist. */
 export function checkUnknownClusters({ input, index }: StepContext): Verdict | undefined {
-  const { steps = [] } = input.spec.strategy;
-  const names = input.unknownClusters?.filter((name) => {
-    const naming = steps.findIndex(({ clusters }) => clusters?.names?.includes(name));
-    return index === (naming < 0 ? steps.length : naming);
-  });
+  const names = input.unknownClusters?.filter((name) => findNamingStep(input.spec, name) === index);
   return names?.length ? wait(describeUnknownClusters(names)) : undefined;
+}
+
+/** Returns the index of the step that waits for an unknown Cluster: the first that names it, or else the final one. */
+export function findNamingStep({ strategy: { steps = [] } }: PlanInput["spec"], name: string): number {
+  const index = steps.findIndex(({ clusters }) => clusters?.names?.includes(name));
+  return index < 0 ? steps.length : index;
 }
 
 export function describeUnknownClusters(names: readonly string[]): string {

@@ -1,7 +1,7 @@
 /** The planner of a ReleaseSet. It sends no request and reads no clock. @module */
-export { hasRolledOut, resolveCount, type StepContext } from "./context.ts";
+export { getSoakMs, hasRolledOut, resolveCount, type StepContext } from "./context.ts";
 export { ClusterRecords } from "./cluster_records.ts";
-export { describeUnknownClusters } from "./evidence.ts";
+export { describeUnknownClusters, findNamingStep } from "./evidence.ts";
 export { needsRestore } from "./restores.ts";
 export { checkUpdate } from "./gates.ts";
 export { copyDefined, FINAL_STEP, planRollout } from "./plan.ts";
@@ -9,3 +9,4 @@ export { numberRevisions, StepRecord } from "./record.ts";
 export { describeStep } from "./summary.ts";
 export { SoakTimer } from "./soak_timer.ts";
 export * from "./types.ts";
+export * from "./layout.ts";

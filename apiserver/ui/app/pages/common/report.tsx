@@ -36,6 +36,7 @@ const EXPLANATIONS: Partial<Record<PlanOutcome, string>> = {
 };
 
 const STYLES: Record<SectionType, [Tone, IconName]> = {
+  Unblock: ["warn", "warn"],
   Uninstall: ["bad", "trash"],
   Delete: ["bad", "trash"],
   Recreate: ["bad", "replicas"],
