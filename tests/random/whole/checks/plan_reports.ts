@@ -166,8 +166,6 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   if (!before && after?.["web"] && !planned) fail("diff", "is repaired by the merge, but the plan has");
   if (!before || !after || before["widget"] === "rejected" || after["widget"] === "rejected") return;
 
-  // This diff starts at the deployed Render. `checkPredictions` verifies where it ends.
-  if (hasConsequence(planned, "Unblock")) return world.count("unblocked rollouts planned");
   const leavesObjects = planned?.action === "Uninstall" &&
     (app.has("orphan") || world.readRelease(release)?.spec.observeOnly);
   const expected = leavesObjects ? [] : listDifferences(app, before, after).sort();
