@@ -23,7 +23,7 @@ import { digestBaseInputs, digestReaders, listReaders } from "./base_inputs.ts";
 import { deletePlan } from "./reconcile.ts";
 import { readReason } from "./status.ts";
 
-/** Annotation: a digest of the Releases that read the repository when the Plan was created. */
+/** Annotation: a digest of the Releases and sets that read the repository when the Plan was created. */
 const KNOWN_READERS = "convoy.kumodo.io/plan-readers";
 /** Annotation: how many consecutive Plans before this one had a transient failure. */
 const RETRIES = "convoy.kumodo.io/plan-retries";
@@ -71,7 +71,7 @@ export async function reconcilePullRequests(
   if (repository?.spec.pullRequests && !listing) return { await: "change" };
   const base = parseCommit(repository?.status?.artifact?.revision) ?? "";
   const heads = [...listing?.mergeQueue ?? [], ...listing?.items ?? []];
-  const readers = heads.length > 0 ? listReaders(ctx, repository!) : [];
+  const readers = heads.length > 0 ? listReaders(ctx, repository!) : { releases: [], sets: [] };
   const basis = { base, readers: digestReaders(readers) };
   let inputs: Promise<string | undefined> | undefined;
   const needed = new Set<Plan | undefined>();

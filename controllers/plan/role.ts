@@ -7,6 +7,7 @@ import {
   OCI_REGISTRIES,
   type Plan,
   PLANS,
+  RELEASE_SETS,
   RELEASES,
 } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
@@ -104,28 +105,30 @@ function runMaintenance(ctx: RoleContext, plans: Informer<Plan>, reconciler: Pla
 
 function runPullRequests(ctx: RoleContext, plans: Informer<Plan>): Promise<void> {
   const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
-  const releases = ctx.informers.for(RELEASES);
+  const readers = [ctx.informers.for(RELEASES), ctx.informers.for(RELEASE_SETS)];
   repositories.addIndex(BY_LISTING, ({ spec }) => spec.pullRequests ? ["listed"] : []);
   return runRoleController(ctx, {
     name: "pullrequestplan",
     informer: repositories,
-    waitForInformers: [plans, releases],
+    waitForInformers: [plans, ...readers],
     reconcile: (key, { signal }) =>
       reconcilePullRequests(ctx, repositories.get(key), plans.byIndex(BY_REPOSITORY, key), signal),
     addHandlers(enqueue): (() => void)[] {
       const onPlan = (plan: Plan): void => listPlannedSources(plan).forEach((key) => enqueue.add(key));
-      const onRelease = (): void =>
+      const onReader = (): void =>
         repositories.byIndex(BY_LISTING, "listed").forEach((repository) =>
           enqueue.addAfter(keyOf(repository), RELEASES_DELAY_MS)
         );
       return [
-        releases.addHandler({
-          onAdd: onRelease,
-          onUpdate(old, release) {
-            if (old.metadata.generation !== release.metadata.generation) onRelease();
-          },
-          onDelete: onRelease,
-        }),
+        ...readers.map((informer) =>
+          informer.addHandler({
+            onAdd: onReader,
+            onUpdate(old, reader) {
+              if (old.metadata.generation !== reader.metadata.generation) onReader();
+            },
+            onDelete: onReader,
+          })
+        ),
         plans.addHandler({ onAdd: onPlan, onUpdate: onPlan, onDelete: onPlan }),
         repositories.addHandler({
           onUpdate(old, repository) {

@@ -87,6 +87,23 @@ Deno.test("a base commit that changes no input costs one paced write, and any ot
   assert.deepEqual(writes.filter(({ at }, i) => i > 0 && at - writes[i - 1]!.at < 1_000), []);
 });
 
+Deno.test("a result is renewed when a set changes or goes, although its Releases stay as they are", async () => {
+  await using f = await start("GitHub");
+  const { client } = f.system;
+  const set = { namespace: NS, name: "web" };
+  const head = await f.open(1, BROKEN);
+  await f.untilStatus(head, /^failure/);
+  const readPlan = async () =>
+    (await client.list<Plan>(PLANS)).items.find(({ status }) => status?.result)!.metadata.name;
+  const first = await readPlan();
+  const strategy = { steps: [{ name: "all", clusters: { names: ["c1"] }, approval: "Required" }] };
+  await client.patch(RELEASE_SETS, set, { type: "merge", body: { spec: { strategy } } });
+  await until(async () => await readPlan() !== first);
+  const second = await readPlan();
+  await client.delete(RELEASE_SETS, set);
+  await until(async () => await readPlan() !== second);
+});
+
 Deno.test("each commit of a merge queue gets the status of its own plan", async () => {
   await using f = await start("GitHub");
   const { host, system } = f;
