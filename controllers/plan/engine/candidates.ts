@@ -145,8 +145,8 @@ export function createAwaitedLister(
   async function list(location: string): Promise<string[]> {
     const ids: string[] = [];
     for (const { subject, change } of byLocation.get(location) ?? []) {
-      const { before = [] } = await predictor.render({ before: change?.before }, signal);
-      ids.push(...listProvided(getRelease(subject), before));
+      const { before = [], isBroken } = await predictor.render({ before: change?.before }, signal);
+      if (!isBroken) ids.push(...listProvided(getRelease(subject), before));
     }
     return ids;
   }

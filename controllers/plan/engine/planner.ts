@@ -319,6 +319,7 @@ function toPeer(subject: Subject, rendered: RenderedChange | undefined): Planned
     objects: subject.merged ? rendered?.after : [],
     before: rendered?.before,
     isUninstalled: !subject.merged,
+    isBroken: subject.merged !== undefined && rendered?.isBroken === true,
   };
 }
 

@@ -166,7 +166,7 @@ function explainFailure({ kind }: RenderFailure): Gap | undefined {
   return kind === "Invalid" ? undefined : { message, cause: kind === "Unavailable" ? kind : "Limitation" };
 }
 
-async function useRenderer<T>(
+export async function useRenderer<T>(
   ctx: PlanContext,
   side: ReleaseSide,
   run: (renderer: SideRenderer) => Promise<T>,

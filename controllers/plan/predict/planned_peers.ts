@@ -2,7 +2,7 @@
 import { type Release, tenantKey } from "../../../shared/api/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { getGroupVersionKind, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { type EntryKey, entryKey, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
@@ -14,6 +14,7 @@ import { type Edit, listEdits } from "./diff.ts";
 import type { BaseRender } from "./render_change.ts";
 import { StoredPeers } from "../../../shared/release/peers/stored_peers.ts";
 import { activePin } from "../../../shared/api/state/mod.ts";
+import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -38,7 +39,7 @@ export class PlannedPeers {
   readonly #others: readonly PlannedPeer[];
 
   constructor(private readonly ctx: PlanContext, private readonly release: Release, peers: readonly PlannedPeer[]) {
-    this.#others = peers.filter((peer) => keyOf(peer.release) !== keyOf(release));
+    this.#others = peers.filter((peer) => keyOf(peer.release) !== keyOf(release) && !peer.isBroken);
   }
 
   /** Returns the Releases that may take over objects, but could not be rendered. */
@@ -50,6 +51,23 @@ export class PlannedPeers {
 
   listChanges(): Edit[] {
     return listPeerChanges(this.#others);
+  }
+
+  /** Lists the removals first, so that the last entry of an object that moves is its new manifest. */
+  listChangesIn(namespace: string): { key: EntryKey; desired: Unstructured | undefined }[] {
+    const changes = this.#others.flatMap((peer) =>
+      listPeerChanges([peer]).filter(({ to }) => to || peer.isUninstalled || peer.release.spec.prune).flatMap(
+        ({ from, to }) => {
+          const object = (to ?? from)!;
+          if (resolveObjectNamespace(object, peer.release, { namespaced: true }) !== namespace) return [];
+          return {
+            key: entryKey({ ...getGroupVersionKind(object), namespace, name: object.metadata.name }),
+            desired: to,
+          };
+        },
+      )
+    );
+    return [...changes.filter(({ desired }) => !desired), ...changes.filter(({ desired }) => desired)];
   }
 
   listObjects(): Objects {

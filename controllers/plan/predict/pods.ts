@@ -6,15 +6,12 @@ import { builtinResource } from "../../../shared/api/mod.ts";
 import { type CheckedPreview, isOutage, type ReportContext } from "./report_previews.ts";
 import { findMissing, isProvided, POD_REFERENCES } from "./missing_objects.ts";
 import { findPlannedLevel, listViolations, readLiveLevel } from "./pod_security.ts";
-import { parseAmount, parseExceededQuota, totalUsage } from "../../../shared/release/changes/quota_usage.ts";
 import { type ObjectPreview, orUnknown } from "../../../shared/release/preview/object_preview.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { impersonation } from "../../../shared/cluster/apply/mod.ts";
-import { isHook } from "../../../shared/render/pipeline/mod.ts";
 
 const PODS = builtinResource("", "pods", "Pod");
-const WORKLOAD =
-  /^(apps\/v1 (Deployment|StatefulSet|DaemonSet|ReplicaSet)|batch\/v1 (Cron)?Job|v1 ReplicationController)$/;
+const WORKLOAD = /^(apps\/(Deployment|StatefulSet|DaemonSet|ReplicaSet)|batch\/(Cron)?Job|\/ReplicationController)$/;
 const OWNER_KINDS: Readonly<Record<string, string>> = { Deployment: "ReplicaSet", CronJob: "Job" };
 const OWNER_UID = "00000000-0000-0000-0000-000000000000";
 
@@ -22,8 +19,8 @@ export type Workload = ObjectPreview & { desired: Unstructured };
 
 /** @param isAssumed counts the template as changed whatever the live one is */
 export function startsPods(preview: ObjectPreview, isAssumed = false): preview is Workload {
-  const { live, desired, cause, effect } = preview;
-  if (cause || !desired || !isWorkload(desired) || countPods(desired) === 0) return false;
+  const { key, live, desired, cause, effect } = preview;
+  if (cause || !desired || !isWorkload(key) || countPods(desired) === 0) return false;
   if (isAssumed || !live || effect === "Recreate" || countPods(desired) > countPods(live)) return true;
   return !equalJson(buildPod(live), buildPod(desired));
 }
@@ -49,9 +46,13 @@ export async function previewPods(ctx: ReportContext, workload: Workload): Promi
   }
   if (isKubeMessage(error, "NeedsRole")) {
     return await checkPodSecurity(ctx, workload) ??
-      { key, note: "its Pods had no dry run, because the Release may not create Pods" };
+      {
+        key,
+        templatePath: getTemplatePath(desired).join("."),
+        note: "its Pods had no dry run, because the Release may not create Pods",
+      };
   }
-  return weighQuota(ctx, workload, pod);
+  return pod;
 }
 
 /** Sends the Pod to the namespace of `workload`. It leaves out the references to objects that do not exist yet. */
@@ -108,43 +109,20 @@ export async function checkPodSecurity(
   return { key, cause: "PodSecurity", error, templatePath: getTemplatePath(desired).join(".") };
 }
 
-/** A quota counts the Pod in addition to those that it replaces. It is checked last, so all other rules have passed. */
-function weighQuota(ctx: ReportContext, { key, live, desired }: Workload, pod: CheckedPreview): CheckedPreview {
-  const quota = parseExceededQuota(pod.error ?? "");
-  if (!quota) return pod;
-  let fits = !live || !needsSurge(desired);
-  for (const [resource, quantity] of Object.entries(quota.requested)) {
-    const requested = parseAmount(quantity);
-    const limit = parseAmount(quota.hard[resource]);
-    if (requested > limit) return pod;
-    // Admission adds the same defaults and containers to both templates.
-    const growth = live ? totalUsage([buildPod(desired)], resource) - totalUsage([buildPod(live)], resource) : 0n;
-    const freed = live ? (requested - growth) * BigInt(countPods(live)) : 0n;
-    fits &&= parseAmount(quota.used[resource]) - freed + requested * BigInt(countPods(desired)) <= limit;
-  }
-  if (fits) return { key, note: `quota ${quota.name} has no room for a new Pod until an old one has ended` };
-  if (Number(getField(live, "status", "replicas")) > Number(getField(live, "spec", "replicas"))) {
-    return { ...pod, doubt: "its rollout in progress uses the quota" };
-  }
-  const other = ctx.listEdits().filter((object) => isWorkload(object) && !isHook(object)).find((
-    { metadata: { name, namespace = key.namespace } },
-  ) => namespace === key.namespace && name !== key.name);
-  return { ...pod, doubt: other && `the change also affects ${other.kind} ${other.metadata.name}` };
-}
-
-/** Whether a Deployment stops no Pod before a new one runs. */
-function needsSurge(workload: Unstructured): boolean {
-  const update = getField(workload, "spec", "strategy", "rollingUpdate");
+/** Whether a Deployment replaces its Pods, and stops none before a new one runs. */
+export function needsSurge({ live, desired }: ObjectPreview): boolean {
+  if (!live || !desired || equalJson(buildPod(live), buildPod(desired))) return false;
+  const update = getField(desired, "spec", "strategy", "rollingUpdate");
   if (!update || parseInt(`${getField(update, "maxSurge")}`) === 0) return false;
   const unavailable = `${getField(update, "maxUnavailable")}`;
-  return parseInt(unavailable) * (unavailable.endsWith("%") ? countPods(workload) : 100) < 100;
+  return parseInt(unavailable) * (unavailable.endsWith("%") ? countPods(desired) : 100) < 100;
 }
 
-function isWorkload({ apiVersion, kind }: Unstructured): boolean {
-  return WORKLOAD.test(`${apiVersion} ${kind}`);
+export function isWorkload({ group, kind }: EntryKey): boolean {
+  return WORKLOAD.test(`${group}/${kind}`);
 }
 
-function countPods({ spec }: Unstructured): number {
+export function countPods({ spec }: Unstructured): number {
   return getField(spec, "suspend") === true ? 0 : Number(getField(spec, "replicas") ?? 1);
 }
 
@@ -153,7 +131,7 @@ function getTemplatePath({ kind }: Unstructured): string[] {
 }
 
 /** Builds a Pod as the workload's controller does. It has an owner, because policies often forbid Pods without one. */
-function buildPod(workload: Unstructured): Unstructured & { spec: JsonObject } {
+export function buildPod(workload: Unstructured): Unstructured & { spec: JsonObject } {
   const { apiVersion, kind, metadata: { name, namespace = "" } } = workload;
   const template = getField(workload, ...getTemplatePath(workload));
   const spec: JsonObject = { ...getField(template, "spec") as JsonObject };

@@ -105,7 +105,9 @@ function addFailure({ findings, peers, atBase: { render } }: PredictContext, fai
       OPERATOR_API.test(apiVersion) &&
       [metadata.name, getField(spec, "target", "name"), getField(spec, "secretName")].includes(missingInput)
     );
-  if (cause === "Failure" && render instanceof RenderFailure && render.message === message) {
+  if (
+    cause === "Failure" && render instanceof RenderFailure && omitPositions(render.message) === omitPositions(message)
+  ) {
     findings.addGap("Limitation", undefined, `the render fails with and without the change: ${message}`);
   } else if (creator) {
     findings.addGap(
@@ -115,6 +117,11 @@ function addFailure({ findings, peers, atBase: { render } }: PredictContext, fai
     );
   } else if (kind === "Invalid") findings.add("Reject", undefined, message);
   else findings.addGap(cause, undefined, message);
+}
+
+/** An edit above an error moves it to another line. */
+function omitPositions(text: string): string {
+  return text.replace(/(?<=\.(?:ya?ml|json|tpl|txt|\w+sonnet))(:\d+)+|\bline \d+/g, "");
 }
 
 /** Whether the Release sends its requests to the same cluster and in the same way as without the change. */

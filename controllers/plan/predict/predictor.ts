@@ -2,21 +2,27 @@
 import { RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { createBackgroundTargets, createTargets } from "../../../shared/cluster/target/mod.ts";
-import { createEngines, MissingDependencyCache, RenderGate } from "../../../shared/render/pipeline/mod.ts";
+import {
+  createEngines,
+  MissingDependencyCache,
+  recordSourceReads,
+  RenderGate,
+} from "../../../shared/render/pipeline/mod.ts";
 import { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import type { ClusterEdits, PlanContext, ReleaseChange, ReleaseSide, RenderedChange } from "./types.ts";
 import { addIndexes, getReleaseInformers, listInformers } from "../../../shared/release/common/mod.ts";
 import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
-import { checkReader, explainChangedRead } from "./cluster_reads.ts";
+import { checkReader, explainChangedRead, useRenderer } from "./cluster_reads.ts";
 import { Pacer } from "./pacer.ts";
 import { findEdited } from "./placeholders/references.ts";
 import { recordBase } from "./planned_peers.ts";
 import { predict } from "./predict.ts";
-import { renderChange } from "./render_change.ts";
+import { renderChange, type RenderedSides } from "./render_change.ts";
 import { findSideSource, RenderFailure } from "./side_renderer.ts";
 import { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
+import type { Source } from "../../../shared/release/render/source.ts";
 
 /** The owner label of a dry run needs a UID, also for a Release that does not exist yet. */
 const PLANNED_UID = "00000000-0000-0000-0000-000000000000";
@@ -50,6 +56,7 @@ export class Predictor {
     return {
       before: from,
       after: to,
+      isBroken: isBroken(change, sides),
       readsCluster: sides.lookups.length > 0 || sides.readsCapabilities,
       predict: (peers, signal, fleet) => predict({ ...ctx, fleet, signal }, change, sides, peers),
       checkReads: (edits, signal) => explainChangedRead({ ...ctx, signal }, change, sides, () => edits),
@@ -121,5 +128,26 @@ async function hasChangedInputs(
   const from = await findSideSource(ctx, before);
   const to = await findSideSource(ctx, after);
   if (from instanceof RenderFailure || to instanceof RenderFailure) return undefined;
-  return from.content !== to.content || from.valuesContent !== to.valuesContent || !equalJson(from.images, to.images);
+  if (from.valuesContent !== to.valuesContent || !equalJson(from.images, to.images)) return true;
+  if (from.content === to.content) return false;
+  // If files are missing, the content is the whole artifact. The failure depends only on what was read before it.
+  if (from.content !== from.artifact.digest) return true;
+  const { spec, metadata } = after.release;
+  const digestReads = async ({ artifact, path }: Source): Promise<string> =>
+    (await recordSourceReads(ctx.artifacts, artifact, path, spec.render, metadata.namespace)).reads;
+  if (await digestReads(from) !== await digestReads(to)) return true;
+  for (const side of [before, after]) {
+    const job = await useRenderer(ctx, side, (renderer) => renderer.prepare());
+    if (!needsRepair(job)) return true;
+  }
+  return false;
+}
+
+/** A new Release does not count, because the change may also create the input that it lacks. */
+function isBroken({ before, pending }: ReleaseChange, { base, merged }: RenderedSides): boolean {
+  return (before ?? pending) !== undefined && [base, merged].every((side) => !side || needsRepair(side));
+}
+
+function needsRepair(result: unknown): boolean {
+  return result instanceof RenderFailure && result.cause === "Failure";
 }

@@ -43,6 +43,8 @@ export interface RenderedChange {
   /** Unset if the side does not exist or cannot be rendered. The objects are shared and must not be modified. */
   before?: readonly Unstructured[] | undefined;
   after?: readonly Unstructured[] | undefined;
+  /** Whether no side can be rendered until somebody repairs the Release. It then creates and gives up no object. */
+  isBroken: boolean;
   /** Whether the merged side has called `lookup` or may use `.Capabilities`. */
   readsCluster: boolean;
   /** Reads the cluster and sends dry runs. It also reports why a side could not be rendered. */
@@ -68,6 +70,7 @@ export interface PlannedPeer {
   /** The `before` of its {@link RenderedChange}. */
   before?: readonly Unstructured[] | undefined;
   isUninstalled?: boolean;
+  isBroken?: boolean;
 }
 
 /** The Releases on all clusters, as the change leaves them. */

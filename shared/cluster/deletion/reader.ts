@@ -26,7 +26,7 @@ export const VOLUMES = builtIn("PersistentVolume", false);
 export const CRDS = builtIn("CustomResourceDefinition", false, "apiextensions.k8s.io");
 
 /** Kinds whose spec or status matters. All others are listed as metadata only, so Secret data is not transferred. */
-const FULLY_LISTED: ReadonlySet<string> = new Set([PODS.kind, CLAIMS.kind, API_SERVICES.kind]);
+const FULLY_LISTED: ReadonlySet<string> = new Set([PODS.kind, CLAIMS.kind, API_SERVICES.kind, "ResourceQuota"]);
 
 export function isForbidden(error: unknown): error is StatusError {
   return error instanceof StatusError && error.code === 403;

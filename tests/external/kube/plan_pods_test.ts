@@ -62,7 +62,27 @@ function toTexts(files: Files): Record<string, string> {
   );
 }
 
+const service = (name: string) => object("v1", "Service", `shop/${name}`, { spec: { ports: [{ port: 80 }] } });
+const shopQuota = (cpu: string) =>
+  object("v1", "ResourceQuota", "shop/all", {
+    spec: { hard: { "requests.cpu": cpu, "requests.storage": "2Gi", services: "2" } },
+  });
+const shop = (replicas: number, pod: object = {}, spec: object = {}): Files => ({
+  "web/shop": [workload("shop/shop", pod, { replicas, ...spec })],
+});
+
 const BASE: Files = {
+  "platform/quota": [shopQuota("1")],
+  "platform/shop": [
+    namespace("shop", "baseline"),
+    object("v1", "LimitRange", "shop/cpu", {
+      spec: { limits: [{ type: "Container", defaultRequest: { cpu: "100m" } }] },
+    }),
+    object("v1", "ResourceQuota", "shop/jobs", { spec: { hard: { pods: "1" }, scopes: ["Terminating"] } }),
+    object("v1", "ResourceQuota", "apps/pods", { spec: { hard: { pods: "20" }, scopes: ["BestEffort"] } }),
+  ],
+  ...shop(2),
+  "web/service": [service("shop")],
   "platform/apps": [namespace("apps", "baseline")],
   "platform/rules": [
     namespace("tight", "baseline"),
@@ -191,6 +211,44 @@ const CASES: [name: string, files: Files, verdict: PlanVerdict, text: RegExp][] 
     "PassedWithNotes",
     /exceeded quota/,
   ],
+  ["replicas that exceed a quota together", shop(15), "Failed", /quota all.* 1\.5 of requests.cpu.* 1\b/],
+  ["replicas that fill a quota, outside the scope of another", shop(10), "Passed", /replicas: 10/],
+  ["requests that replace a default", shop(10, cpu("100m")), "Passed", /replicas: 10/],
+  ["a rolling update that cannot end", shop(2, cpu("500m"), { strategy: {} }), "Failed", /1\.1 of requests.cpu/],
+  ["a quota that is raised enough", { ...shop(15), "platform/quota": [shopQuota("2")] }, "Passed", /replicas: 15/],
+  ["a quota that is raised too little", { ...shop(25), "platform/quota": [shopQuota("2")] }, "Failed", /quota all/],
+  [
+    "replicas that an autoscaler overrides",
+    {
+      ...shop(15),
+      ...add(object("autoscaling/v2", "HorizontalPodAutoscaler", "shop/shop", {
+        spec: { maxReplicas: 20, scaleTargetRef: { apiVersion: "apps/v1", kind: "Deployment", name: "shop" } },
+      })),
+    },
+    "Passed",
+    /replicas: 15/,
+  ],
+  ["two Services with room for one", add(service("a"), service("b")), "Failed", /3 of services/],
+  ["Services of two Releases", { ...add(service("a")), "platform/new": [service("b")] }, "Failed", /3 of services/],
+  ["two Services that replace one", { "web/service": [service("a"), service("b")] }, "Passed", /Service/],
+  [
+    "a Service that moves to another Release",
+    { "web/service": [service("a")], "platform/new": [service("shop")] },
+    "Passed",
+    /Service/,
+  ],
+  [
+    "claims that exceed a quota together",
+    add(workload("shop/set", {}, { ...CLAIMS, replicas: 3 }, "StatefulSet")),
+    "Failed",
+    /3Gi of requests.storage/,
+  ],
+  [
+    "too many replicas under a role that may not read quotas",
+    { "limited/web": [workload("apps/limited", {}, { replicas: 19 })] },
+    "Failed",
+    /21 of pods/,
+  ],
   ["a Secret with a wrong type", add(object("v1", "Secret", "apps/s", { immutable: "yes" })), "Failed", /rejected/],
   ["an invalid object in a new namespace", fresh({}, "baseline", { replicas: -1 }), "Failed", /spec.replicas/],
   ["a violation in a new namespace", fresh(HOST), "Failed", /refused.*hostNetwork/],
@@ -240,6 +298,11 @@ simulatedPods.test("a plan fails for the Pods that a cluster refuses, and for no
       "PassedWithNotes",
       /validation passes/,
     );
+    await mergeAndRollOut(system, "web");
+  });
+
+  await t.step("a change that fills a quota rolls out", async () => {
+    await expectVerdict({ ...shop(10), "web/service": [service("a"), service("b")] }, "Passed", /replicas: 10/);
     await mergeAndRollOut(system, "web");
   });
 

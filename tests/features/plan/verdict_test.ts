@@ -77,6 +77,43 @@ Deno.test("a Release that is broken with and without a change does not fail its 
   await expectVerdict(system, { "invalid/b.yaml": INVALID.replace("invalid", "second") }, "Failed");
 });
 
+Deno.test("a Release that cannot be rendered with or without a change neither excuses nor fails it", async (t) => {
+  const names = ["web", "overlay", "syntax"];
+  await using system = await startWithFiles(
+    Object.fromEntries([...names, "gone"].map((name) => [`${name}/a.yaml`, configMap(name, {})])),
+  );
+  await system.repository.commit({ "hub/gone.yaml": releaseSet("gone"), "hub/a.yaml": configMap("a", {}, NS) });
+  await bootstrap(system);
+  await system.untilRolledOut("gone-c1");
+  assert.equal((await runConvoy(system.ready.kubeconfig!, "pause", "fleet")).code, 0);
+  for (const name of names) await deploy(system, name);
+  await system.repository.commit({
+    "gone/a.yaml": null,
+    "hub/gone.yaml": null,
+    "overlay/kustomization.yaml": "resources: [../missing]",
+    "syntax/b.yaml": "a: [",
+  });
+  await system.addRelease("never", { spec: { createNamespace: {}, render: { targetNamespace: "typo" } } });
+  const typo = { "web/b.yaml": configMap("b", {}, "typo") };
+  const edit = { "syntax/c.yaml": configMap("c", {}) };
+  const cases: [name: string, files: Record<string, string>, verdict: PlanVerdict][] = [
+    ["a new folder", { "next/README.md": "Text" }, "Passed"],
+    ["a missing namespace", typo, "Failed"],
+    ["a missing namespace, with an edit of the broken Release", { ...typo, ...edit }, "Failed"],
+    ["an object of the broken Release", { "web/b.yaml": configMap("syntax", {}), ...edit }, "Failed"],
+    ["an error that moves to another line", { "syntax/b.yaml": "# Text\na: [" }, "PassedWithNotes"],
+    ["a repair with a new error", { "gone/a.yaml": "a: [" }, "Failed"],
+  ];
+  for (const [name, files, verdict] of cases) {
+    await t.step(name, async () => void await expectVerdict(system, files, verdict));
+  }
+  const repair = {
+    "missing/kustomization.yaml": "resources: [a.yaml]",
+    "missing/a.yaml": configMap("overlay", { a: "b" }),
+  };
+  assert.deepEqual((await planChange(system, repair)).releases.map(({ name }) => name), ["overlay"]);
+});
+
 Deno.test("what a held parent has yet to create neither fails a check nor is missed by it", async (t) => {
   await using system = await startWithFiles({ "web/a.yaml": configMap("a", {}), "hub/web.yaml": childRelease("web") });
   await bootstrap(system);
@@ -105,6 +142,16 @@ Deno.test("what a held parent has yet to create neither fails a check nor is mis
     "platform/a.yaml": namespace("fresh"),
   });
   await expectVerdict(system, moved, "PassedWithNotes");
+});
+
+Deno.test("a Cluster that may not read quotas gets a note, and an outage of that read is no pass", async () => {
+  await using system = await startWithFiles({ "web/a.yaml": deployment("a") });
+  await deploy(system, "web");
+  const files = { "web/a.yaml": deployment("a", { replicas: 15 }) };
+  system.cluster().faults.set({ refuse: [{ resource: "resourcequotas", code: 403 }] });
+  assert.match(readText(await expectVerdict(system, files, "Passed")), /not compared with quotas/);
+  system.cluster().faults.set({ refuse: [{ resource: "resourcequotas", code: 500 }] });
+  await expectVerdict(system, files, "Unavailable");
 });
 
 Deno.test("a missing input fails a check, unless an operator may create it", async () => {

@@ -1,12 +1,9 @@
 /** Finds the stale objects whose deletion makes room in a ResourceQuota. @module */
 import { type ClusterReader, unlessForbidden } from "../../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../../shared/cluster/drift/mod.ts";
-import type { Resource, Unstructured } from "../../../../shared/kube/client/mod.ts";
-import { builtinResource } from "../../../../shared/api/mod.ts";
+import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { getField } from "../../../../shared/base/json_fields/mod.ts";
-import { parseAmount, parseExceededQuota, totalUsage } from "../../../../shared/release/changes/quota_usage.ts";
-
-const QUOTAS: Resource = builtinResource("", "resourcequotas", "ResourceQuota");
+import { parseAmount, parseExceededQuota, QUOTAS, totalUsage } from "../../../../shared/release/changes/quota_usage.ts";
 
 interface QuotaRejection {
   message: string;

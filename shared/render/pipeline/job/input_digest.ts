@@ -21,6 +21,13 @@ export type InputStore = Pick<ArtifactStore, "files" | "pathDigest">;
 /** What a render reads: files of the artifact only, also remotes, or files that cannot be determined. */
 type Inputs = "Local" | "Remote" | "Unknown";
 
+interface Recording {
+  value: Inputs;
+  digest: string;
+  /** The digest of the reads that were made, even if they ended with an error. */
+  reads: string;
+}
+
 /** No path is taken from decrypted content, so the inputs can be found without keys. */
 const KEEP_ENCRYPTED: FileDecryptor = {
   decryptFiles: (files) => Promise.resolve([...files]),
@@ -45,17 +52,28 @@ export async function digestSourceInputs(
   render: FileSettings,
   tenant?: string,
 ): Promise<string> {
+  const { value, digest } = await recordSourceReads(artifacts, artifact, path, render, tenant);
+  if (value !== "Remote") return digest;
+  // The path digest selects the version of a remote that can move.
+  return `${digest} ${await artifacts.pathDigest(artifact, path, selectFileSettings(render).kustomize?.components)}`;
+}
+
+/** Collects the files of a render of `path`, without rendering them. @throws ArtifactError */
+export function recordSourceReads(
+  artifacts: InputStore,
+  artifact: ArtifactRef,
+  path: string,
+  render: FileSettings,
+  tenant?: string,
+): Promise<Recording> {
   const folder = cleanPath(path);
   const settings = selectFileSettings(render);
-  const { value, digest } = await record(artifacts, artifact, [folder, settings], tenant, async (files) => {
+  return record(artifacts, artifact, [folder, settings], tenant, async (files) => {
     if (!files.file(folder) && !files.isFolder(folder)) return "Unknown";
     const source = new SourceWithPlaceholders(files);
     await collectFiles(source, folder, settings, { decryption: KEEP_ENCRYPTED, valuesRepository: NO_FILES });
     return source.inputs;
   });
-  if (value !== "Remote") return digest;
-  // The path digest selects the version of a remote that can move.
-  return `${digest} ${await artifacts.pathDigest(artifact, path, settings.kustomize?.components)}`;
 }
 
 /** Returns a digest of the files that a render reads from the values repository. @throws ArtifactError */
@@ -79,7 +97,7 @@ async function record(
   key: object,
   tenant: string | undefined,
   collect: (files: SourceFiles) => Promise<Inputs>,
-): Promise<{ value: Inputs; digest: string }> {
+): Promise<Recording> {
   const recorder = recorders.getOrInsertComputed(
     artifacts,
     () => ({ cache: new ReadCache<Inputs>(artifacts), gate: new RenderGate() }),
@@ -94,7 +112,7 @@ async function record(
       throw error;
     }
   });
-  return result.value === "Unknown" ? { ...result, digest: artifact.digest } : result;
+  return { ...result, reads: result.digest, digest: result.value === "Unknown" ? artifact.digest : result.digest };
 }
 
 /** Replaces remotes, which may not be fetched yet, with placeholders. Their own digests cover their content. */
