@@ -80,7 +80,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "PruneBlocked":
       return [
         step("diff", "show what would be deleted", " --from previous"),
-        step("sync", "delete these objects and their data", " --confirm-prune"),
+        step("sync", "confirm the deletion, which can include data", " --confirm-prune"),
       ];
     case "RestoreBlocked": {
       const set = release.metadata.labels?.[RELEASE_SET];
