@@ -117,7 +117,9 @@ function isExcused(world: World, run: PlanRun, { subject, object }: NotChecked):
   const inherits = object !== undefined && release?.wasDropped === true && (release.hasOrphans || app.has("keep"));
   // A Release that cannot be rendered may take over the object.
   const mayHandOver = hasConsequence(run.report.releases.find(({ name }) => name === subject!.name), "Delete") &&
-    world.apps.some((other) => !renderDraft(other, run.draft) || isUnmodeled(world, run, other));
+    world.apps.some((other) =>
+      !renderDraft(other, run.draft) || isUnmodeled(world, run, other) || lacksGeneratedInput(world, other)
+    );
   return isAmbiguous || lacksBase || hidesLiveValues || adopts || inherits || mayHandOver ||
     isUnmodeled(world, run, app) ||
     lacksGeneratedInput(world, app);
