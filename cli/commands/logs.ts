@@ -5,6 +5,7 @@ import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import type { ConnectOptions } from "../common/connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
 import {
+  describeLostHook,
   findNamedOwners,
   listPodOwners,
   type LogSource,
@@ -79,6 +80,8 @@ export function addLogs(program: Command, { print, printError, clock }: CommandI
       await withWarnedConnection(options, clock, async (api) => {
         const details = await readReleaseDetails(api, name);
         const { release } = details;
+        const lost = describeLostHook(details);
+        if (lost) printError(`note: ${lost}`);
         let owners = object || selector && !options.hooks
           ? listPodOwners(details)
           : selectPodOwners(details, options.hooks === true);

@@ -1,4 +1,5 @@
 /** Selects the containers whose logs `convoy logs` prints. @module */
+import { RELEASE_SET } from "../../shared/api/mod.ts";
 import type { LiveNode } from "../../shared/api/live/mod.ts";
 import { mayOwnPods } from "../../shared/cluster/inspect/mod.ts";
 import type { EntryKey } from "../../shared/status/inventory/mod.ts";
@@ -47,6 +48,18 @@ export function selectPodOwners(details: ReleaseDetails, onlyHooks: boolean): Po
     hooks,
   ];
   return candidates.map((owners) => owners.filter(mayOwnPods)).find((owners) => owners.length > 0) ?? [];
+}
+
+/** Explains how to get the log of a failed hook that the return to an earlier Render has deleted or run again. */
+export function describeLostHook({ release: { metadata, status }, hooks }: ReleaseDetails): string | undefined {
+  const [current, failed, ...earlier] = status?.history?.toReversed() ?? [];
+  if (failed?.result !== "HookFailed" || hooks.some(({ state }) => state === "Failed")) return undefined;
+  const { renderRef } = current!;
+  if (renderRef === failed.renderRef || !earlier.some((entry) => entry.renderRef === renderRef)) return undefined;
+  const fix = metadata.labels?.[RELEASE_SET]
+    ? "pin the ReleaseSet's step to the failed revision"
+    : "deploy it without spec.remediation.rollback";
+  return `a hook of ${failed.revision} failed, and the rollback has removed its log. To run it again and keep the log, ${fix}`;
 }
 
 /** Finds `NAME` or `KIND/NAME` among the owners and the objects below them. @throws UsageError */

@@ -133,12 +133,12 @@ Deno.test("enabling the tests of a ReleaseSet runs them, and a failure holds the
     "web/values.yaml": "{app: v1, test: broken}",
   });
   await system.addRepository();
-  const rollOut = async (settings: object): Promise<CommandResult> => {
+  const rollOut = async (settings: object, strategy: object = {}): Promise<CommandResult> => {
     const template = { spec: { source: { git: { repository: "apps", path: "web" } }, ...settings } };
     const spec = {
       clusters: { selector: {} },
       template,
-      strategy: { steps: [{ upTo: 1, soak: "1s" }, { soak: "1s" }] },
+      strategy: { steps: [{ upTo: 1, soak: "1s" }, { soak: "1s" }], ...strategy },
     };
     await system.apply(RELEASE_SETS, {
       apiVersion: API_VERSION,
@@ -157,4 +157,21 @@ Deno.test("enabling the tests of a ReleaseSet runs them, and a failure holds the
   await system.repository.commit({ "web/values.yaml": "{app: v1, test: ok}" });
   assert.equal((await convoy(system, "sync releaseset/web --wait")).code, 0);
   assert.equal((await production.list(JOBS)).items.length, 1);
+
+  await rollOut(TESTED, { onFailure: "Rollback" });
+  assert.doesNotMatch((await convoy(system, "logs web-c1")).err, /rollback/);
+  const broken = await system.repository.commit({ "web/values.yaml": "{app: v2, test: broken}" });
+  assert.equal((await convoy(system, "sync releaseset/web --wait")).code, 1);
+  await system.until(
+    "web-c1",
+    ({ status }) => status!.history!.at(-1)!.result === "Succeeded",
+    "the rollback",
+    120_000,
+  );
+  assert.match(
+    (await convoy(system, "logs web-c1")).err,
+    /the rollback has removed its log.* pin the ReleaseSet's step/,
+  );
+  await convoy(system, `pin releaseset/web --step 1 --revision ${broken} --wait`);
+  assert.match((await convoy(system, "logs web-c1")).err, /^Job\S* apps\/smoke: /);
 });
