@@ -12,6 +12,7 @@ import {
   type Release,
   RELEASE_SET,
   type ReleaseSet,
+  SET_ITEM,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import {
@@ -31,7 +32,7 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { keyOf, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { sha256 } from "../../shared/hub/mod.ts";
+import { releaseName, sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { type BranchInput, type BranchLookup, groupBranchInputs } from "./branch_inputs.ts";
 import { NotificationFailure } from "./failure.ts";
@@ -57,10 +58,14 @@ export interface CommitInputs extends BranchLookup {
   heartbeats: Staleness;
 }
 
-/** `Unverified` means that the commit was rolled out, but the Release is not known to be healthy now. */
+/**
+ * - `Stopped`: the commit has failed in an earlier step of the Release's set.
+ * - `RollingOut`: the commit is applied, and its rollout or that of a child has no result yet.
+ * - `Unverified`: the commit was rolled out, but the Release is not known to be healthy now.
+ */
 export type Progress = typeof WORST_FIRST[number];
 
-const WORST_FIRST = ["Failed", "Waiting", "Degraded", "Unverified", "Succeeded"] as const;
+const WORST_FIRST = ["Failed", "Stopped", "Waiting", "Degraded", "RollingOut", "Unverified", "Succeeded"] as const;
 
 /** Returns the ReleaseSets that still have to create a Release. The map says which existing ones use the repository. */
 export type FindIncompleteSets = (repository: GitRepository, existing: Map<string, boolean>) => Promise<ReleaseSet[]>;
@@ -79,15 +84,17 @@ export async function planCommitStatus(
   const { status } = notification;
   const repository = getFollowedRepository(inputs, notification);
   const sha = parseCommit(repository.status?.artifact?.revision);
-  const listRead = (release: Release): BranchInput[][] => groupBranchInputs(inputs, release, repository);
+  if (!sha) return undefined;
+  const target = getTargetDigest(notification);
+  const last = status?.commit?.target === target ? status.commit : undefined;
+  const reported = last?.state === "Pending" ? last.sha : sha;
+  const listRead = (release: Release): BranchInput[][] => groupBranchInputs(inputs, release, repository, reported);
   const isUser = (release: Release): boolean => listRead(release).length > 0;
   const releases = all.filter((release) =>
     isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release) && isUser(release) &&
     !isLeftBehind(release, inputs.findSet(release))
   );
-  if (!sha || releases.length === 0) return undefined;
-  const target = getTargetDigest(notification);
-  const last = status?.commit?.target === target ? status.commit : undefined;
+  if (releases.length === 0) return undefined;
   const findUnfinished = async (commit: string): Promise<CommitSummary | undefined> => {
     const parents = inputs.listParents(notification.metadata.namespace!)
       .filter((parent) => deploysCommits(parent) && isUser(parent) && !releases.includes(parent));
@@ -97,8 +104,10 @@ export async function planCommitStatus(
     if (releases.some(({ status }) => status?.healthSummary?.undeployed)) {
       return { state: "Pending", description: "Waiting for the children of a parent Release" };
     }
-    const existing = all.filter(({ metadata }) => !metadata.deletionTimestamp);
-    const sets = await findIncompleteSets(repository, new Map(existing.map((one) => [one.metadata.name, isUser(one)])));
+    const existing = all.flatMap((one) =>
+      listMemberNames(one, inputs.findSet(one)).map((name) => [name, isUser(one)] as const)
+    );
+    const sets = await findIncompleteSets(repository, new Map(existing));
     return sets.length > 0 ? summarizeIncomplete(sets) : undefined;
   };
   if (last?.state === "Pending" && last.sha !== sha) {
@@ -111,13 +120,14 @@ export async function planCommitStatus(
     const results = listRead(release).map((group) => readGroupProgress(inputs, release, group, sha));
     const progress = WORST_FIRST.find((progress) => results.includes(progress))!;
     const verdict = set && readSetProgress(release, set, sha);
-    return verdict === "Failed" || (verdict && progress === "Succeeded") ? verdict : progress;
+    if (verdict === "Waiting") return progress === "Succeeded" ? verdict : progress;
+    return verdict && progress !== "Failed" ? verdict : progress;
   });
   const known = last?.sha === sha ? last : undefined;
   let summary = summarizeProgress(byProgress, known?.state);
   if (summary.state === "Success" && known?.state !== "Success") {
     const unfinished = await findUnfinished(sha);
-    if (unfinished && known) return undefined;
+    if (unfinished && known?.state === "Pending") return undefined;
     summary = unfinished ?? summary;
   }
   const { state, description } = summary;
@@ -156,6 +166,12 @@ function describeHold(
 function hasApplied(release: Release, groups: readonly Input[][], sha: string): boolean {
   return readReleaseState(release).conditions.Applied.current?.status === "True" &&
     groups.every((group) => group.some(({ applied }) => parseCommit(applied) === sha));
+}
+
+/** An adopted Release also stands for the one that its set would have created. */
+function listMemberNames({ metadata, spec }: Release, set: ReleaseSet | undefined): string[] {
+  if (!set || metadata.deletionTimestamp) return [];
+  return [metadata.name, releaseName(set.metadata.name, spec.cluster.name, metadata.labels?.[SET_ITEM])];
 }
 
 /** Whether a set no longer selects the Release and keeps it, so that it gets no further commit. */
@@ -210,14 +226,18 @@ export function summarizeProgress(
   const total = formatCount(releases.length, "Release");
   // An outage after a successful rollout is not the commit's result.
   const failed = byProgress.get("Failed") ?? (before === "Success" ? undefined : byProgress.get("Degraded"));
+  const formatReleases = (list: Release[]): string => formatNames(list.map(({ metadata }) => metadata.name).sort());
   if (failed) {
-    const names = formatNames(failed.map(({ metadata }) => metadata.name).sort());
-    return { state: "Failure", description: `${failed.length} of ${total} failed: ${names}` };
+    return { state: "Failure", description: `${failed.length} of ${total} failed: ${formatReleases(failed)}` };
   }
+  const stopped = byProgress.get("Stopped");
+  if (stopped) return { state: "Failure", description: `Failed in a step before ${formatReleases(stopped)}` };
   if (byProgress.get("Succeeded")?.length === releases.length) {
     return { state: "Success", description: `Rolled out to ${total}` };
   }
-  const isSettled = before === "Failure" || (before === "Success" && !byProgress.has("Waiting"));
+  // Unknown health does not show that a failure has ended.
+  const isSettled = (before === "Failure" && byProgress.has("Unverified")) ||
+    (before === "Success" && !byProgress.has("Waiting"));
   return { state: isSettled ? before : "Pending", description: `Rolling out to ${total}` };
 }
 
@@ -236,13 +256,15 @@ export function readCommitProgress(inputs: CommitInputs, release: Release, input
   const { state, cause, rollout } = readProgress(release, input, sha);
   const { Failed, Degraded } = readSignals(release, inputs.heartbeats);
   if (state === "Succeeded" && Failed.absent) return "Succeeded";
-  if (state === "Succeeded") return Degraded.present ? "Degraded" : "Unverified";
+  if (state === "Succeeded" && Degraded.present) return "Degraded";
+  if (state === "Succeeded") return release.status?.healthSummary?.promoting ? "RollingOut" : "Unverified";
   // A rollout that timed out during an outage has failed, although it can still finish.
   const hasFailed = state === "Failed" || (state === "Held" && isFailedResult(rollout?.result ?? ""));
   const isUnrelated = cause?.reason === "SourceFailed" && !lacksFiles(inputs, release, input);
   if (hasFailed && Failed.present && !isUnrelated) return "Failed";
   const isDeployed = release.status?.source && matchesRevision(input.applied ?? input.selected, sha);
-  return isDeployed ? "Unverified" : "Waiting";
+  if (!isDeployed) return "Waiting";
+  return state === "RollingOut" ? state : "Unverified";
 }
 
 /** Whether SourceFailed is caused by a new commit of the input, such as by a missing path, and not by a fetch. */
@@ -254,11 +276,12 @@ function lacksFiles({ repositories }: CommitInputs, release: Release, { use, sel
 }
 
 /** Returns what a set knows about the commit that the conditions of its Release do not show: a check or a rollback. */
-function readSetProgress(release: Release, set: ReleaseSet, sha: string): "Failed" | "Waiting" | undefined {
+function readSetProgress(release: Release, set: ReleaseSet, sha: string): Progress | undefined {
   const [found] = findRevisions(set, sha);
-  const verdict = found && readSetVerdict(set, found.revision, findReleaseStep(set, release));
+  const step = findReleaseStep(set, release);
+  const verdict = found && readSetVerdict(set, found.revision, step);
   if (verdict?.cause === "StepFailed" && ["RolledBack", "CheckFailed"].includes(verdict.failure.reason ?? "")) {
-    return "Failed";
+    return step !== undefined && step > verdict.step ? "Stopped" : "Failed";
   }
   return verdict && "hasChecks" in verdict && verdict.hasChecks ? "Waiting" : undefined;
 }

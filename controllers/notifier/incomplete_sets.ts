@@ -27,7 +27,7 @@ export class IncompleteSetFinder {
 
   /**
    * Returns the sets that lack a selected Release of the repository, or whose Releases are unknown.
-   * @param existing the Releases of the namespace, each with whether it uses the repository
+   * @param existing the Releases of the namespace's sets, each with whether it uses the repository
    */
   async find(
     notification: Notification,
