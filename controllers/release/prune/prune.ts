@@ -44,7 +44,7 @@ export type PruneContext =
   & Uses<"events" | "status" | "now" | "rendered" | "objects" | "artifacts" | "metrics" | "pruneCache" | "inventory">;
 
 /**
- * Deletes the stale objects, or orphans them with `spec.prune: false`. Call only once the Render is applied and healthy.
+ * Deletes the stale objects, or orphans them with `spec.prune: false`. Call only when `nextStep` asks for it.
  *
  * @param handoverErrors why an object could not be handed over to the Release that claims it, by entry ID
  */
