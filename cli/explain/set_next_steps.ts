@@ -31,7 +31,7 @@ export function suggestSetCommands(set: ReleaseSet, now: number): SetCommand[] {
 
 function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCommand[] {
   const { name } = set.metadata;
-  const { step, nextRevision, checks = [] } = status;
+  const { step, nextRevision, queuedRevision, checks = [] } = status;
   const isNameUsable = /^[\w.][\w.-]*$/.test(status.name ?? "") && findStep(set, status.name!) === step;
   const flag = ` --step ${isNameUsable ? status.name : step}`;
   const run = (verb: string, flags: string, purpose: string): NextStep => ({
@@ -46,6 +46,13 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
     : [];
   const tree = run("tree", "", "show the Releases of each step");
   const skip = run("approve", `${flag} --skip --reason TEXT`, "continue without this step");
+  if (queuedRevision) {
+    return [
+      tree,
+      run("pin", `${flag} --revision ${queuedRevision}`, "deploy the queued revision now, without this step's gates"),
+      run("unpin", flag, "then let it pass the step"),
+    ];
+  }
   switch (status.reason) {
     case "WaitingForApproval":
       return [

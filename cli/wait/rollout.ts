@@ -13,6 +13,7 @@ import {
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
 import {
+  describeSetWait,
   DesignedWaits,
   followsSource,
   formatSetHeadline,
@@ -123,7 +124,7 @@ async function checkChildren(
       } else if (waiting.has(set)) waits.push(`${title} still waits: ${message}`);
       else if (status === "False") {
         pending = { pending: `${title}: ${message}`, failsIfLasting: `${title} failed: ${message}` };
-      } else if (status !== "True") pending ??= { pending: `${title}: ${message}` };
+      } else if (status !== "True") pending ??= { pending: `${title}: ${describeSetWait(set)}` };
     }
     for (const child of releases) {
       if (family.has(keyOf(child))) continue;

@@ -81,6 +81,7 @@ const step = z.object({
   trigger: trigger.optional().describe("Why the step has that revision."),
   passed: z.boolean().optional().describe("Whether that revision has passed the step."),
   nextRevision: z.string().optional().describe("A revision that has passed the earlier steps and waits for this one."),
+  queuedRevision: z.string().optional().describe("A newer revision that waits for the step's running rollout."),
   passedRevision: z.string().optional().describe("The last revision that passed the step and was not withdrawn."),
   previousRevision: z.string().optional().describe("The different revision that passed the step before that."),
   failedRevision: z.string().optional().describe("The revision that was rolled back. Only a sync tries it again."),

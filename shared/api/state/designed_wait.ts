@@ -25,7 +25,15 @@ export function isPromotion(wait: DesignedWait | undefined): boolean {
   return wait === "RollingOut" || wait === "Verifying";
 }
 
-const SET_HOLDS = ["WaitingForApproval", "WaitingForWindow", "WaitingForSync", "Frozen", "Pinned", "ObserveOnly"];
+/** The reasons of a set or a step that is `Held`. */
+export const SET_HOLDS = [
+  "WaitingForApproval",
+  "WaitingForWindow",
+  "WaitingForSync",
+  "Frozen",
+  "Pinned",
+  "ObserveOnly",
+];
 
 /** The objects of one namespace. */
 export interface Neighbors {

@@ -2,6 +2,7 @@
 import { formatNames } from "../../base/format/mod.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
+import { type DesignedWait, SET_HOLDS } from "./designed_wait.ts";
 import { listSteps } from "./promotion.ts";
 import { describeStep, findClusterStep, summarizeRevision } from "./set_actions.ts";
 import { getRolloutCondition } from "./set_verdict.ts";
@@ -11,7 +12,7 @@ const OUTAGES = ["ClusterUnreachable", "ClusterSuspended"];
 
 export interface SetHeadline {
   summary: string;
-  /** Why the step has failed. */
+  /** Why the step has failed, or what ends its wait. */
   cause?: string | undefined;
   /** It is unset if the headline concerns the whole set or its inputs. */
   step?: StepStatus;
@@ -29,6 +30,8 @@ export function selectHeadlineStep(steps: readonly StepStatus[], newest: string 
     // The pin keeps a fix from the later step.
     ({ state, step }) => state === "Pinned" && step < (rolledBack?.step ?? 0),
     ({ state }) => state === "RolledBack",
+    // The queued revision can be the fix for a stuck rollout, and no approval lets it through.
+    ({ queuedRevision }) => queuedRevision !== undefined,
     ({ state }) => state === "WaitingForApproval",
     ({ state }) => state === "Pinned",
     ({ state }) => state !== "Pending",
@@ -47,17 +50,36 @@ export function readSetHeadline(set: ReleaseSet): SetHeadline {
 
 /** Returns the summary and the cause as one line. */
 export function formatSetHeadline(set: ReleaseSet): string {
-  const { summary, cause } = readSetHeadline(set);
+  return formatHeadline(readSetHeadline(set));
+}
+
+/** Says why a parent waits for the set. A held step does not delay a parent, so any other open step comes first. */
+export function describeSetWait(set: ReleaseSet, wait?: DesignedWait): string {
+  const headline = readSetHeadline(set);
+  if (wait === "Held" || !headline.step) return formatHeadline(headline);
+  const busy = listSteps(set).filter(({ reason }) => reason !== undefined && !SET_HOLDS.includes(reason));
+  const step = selectHeadlineStep(busy, set.status?.revision);
+  return formatHeadline(step ? explainStep(set, step) : headline);
+}
+
+function formatHeadline({ summary, cause }: SetHeadline): string {
   return cause ? `${summary}: ${cause}` : summary;
 }
 
 function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
-  const { step, reason, message, revision, nextRevision, failedRevision } = status;
+  const { step, reason, message, revision, nextRevision, queuedRevision, failedRevision } = status;
   const title = describeStep(set, step).replace(/^s/, "S");
   const entries = set.status?.history?.filter((entry) => entry.step === step) ?? [];
   const isDeployed = entries.at(-1)?.result === "Deployed";
   if (reason === "WaitingForApproval") {
     return { summary: `${title} waits for approval of ${nameRevision(set, nextRevision)}` };
+  }
+  if (queuedRevision) {
+    const queued = nameRevision(set, queuedRevision);
+    return {
+      summary: `${title} is still rolling out ${nameRevision(set, revision)}, so ${queued} is queued`,
+      cause: `To deploy it now, pin the step to revision ${queuedRevision} and then unpin it`,
+    };
   }
   if (reason === "WaitingForSync") return { summary: `${title} waits for a manual sync of its Releases` };
   if (reason === "Pinned" && isDeployed) return { summary: `${title} is pinned to ${nameRevision(set, revision)}` };

@@ -4,6 +4,7 @@ import type { JsonObject } from "../../base/json/mod.ts";
 import { degradeAfterRetries, degraded, healthy, matchCondition, progressing, suspended } from "./helpers.ts";
 import type { Assessment, HealthContext } from "./types.ts";
 import {
+  describeSetWait,
   describeUnhealthy,
   type DesignedWait,
   DesignedWaits,
@@ -29,7 +30,7 @@ export function assessReleaseSet(object: JsonObject, ctx: HealthContext): Assess
   if (rollout.status === "False") return { ...degraded(message), isUndeployed: true };
   if (rollout.status === "True") return healthy(message);
   const wait = new DesignedWaits(ctx.listNeighbors).find(set);
-  return { ...assessWait(wait, message), isPromoting: isPromotion(wait), isUndeployed: true };
+  return { ...assessWait(wait, describeSetWait(set, wait)), isPromoting: isPromotion(wait), isUndeployed: true };
 }
 
 export function assessRelease(object: JsonObject, ctx: HealthContext): Assessment {

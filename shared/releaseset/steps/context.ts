@@ -32,6 +32,8 @@ export interface StepResult {
   waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
   /** How to deploy a queued revision, if the step keeps its own for a rollout or for a wait that has no timeout. */
   queueHint?: string | undefined;
+  /** The revision that `queueHint` is about. */
+  queuedRevision?: string | undefined;
 }
 
 /** Converts a number or a percentage to a count out of `total`. Percentages are rounded up. */

@@ -43,7 +43,8 @@ export function planStep(context: StepContext): StepResult {
   const next = selectNext(context);
   if (!next) return result;
   if (!isFree(context, result.running) && !mayEndWait(result, next)) {
-    return { ...result, queueHint: describeQueue(result, next) };
+    const queueHint = describeQueue(result, next);
+    return queueHint ? { ...result, queueHint, queuedRevision: next.revision } : result;
   }
 
   const { revision } = next;

@@ -112,6 +112,7 @@ export function describeStep(result: StepResult, updates: Updates): void {
       reason: blocked ? "Failed" : verdict?.reason,
       message: message.slice(0, MAX_MESSAGE_LENGTH) || undefined,
       nextRevision: waiting || state === "WaitingForApproval" ? revision : undefined,
+      queuedRevision: state === "Progressing" ? result.queuedRevision : undefined,
       checks: status.checks?.filter(({ name }) => step.checks?.some((check) => check.name === name)),
       soakEndsAt: state === "Soaking" ? status.soakEndsAt : undefined,
       finishedAt: status.passed && verdict && !waiting ? promoted?.finishedAt ?? status.finishedAt : undefined,

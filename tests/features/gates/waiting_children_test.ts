@@ -1,6 +1,6 @@
 /** A child that waits as designed neither fails its parent nor delays other applications. */
 import assert from "node:assert/strict";
-import { API_VERSION, NOTIFICATIONS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { API_VERSION, NOTIFICATIONS, RELEASE_SET, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
@@ -247,4 +247,82 @@ Deno.test("the parent and the commit status name a set's approval, and a failed 
       new RegExp(`failed on 1 cluster: prod \\(${cause}`),
     );
   }
+});
+
+/** Returns the statuses of a commit, each as its state and description. */
+function listStatuses({ requests }: Receiver, sha: string): string[] {
+  return requests.filter(({ path }) => path.endsWith(sha)).map(({ body }) => `${body.state}: ${body.description}`);
+}
+
+function untilMatch(read: () => Promise<string> | string | undefined, expected: RegExp): Promise<unknown> {
+  return eventually(async () => {
+    assert.match(await read() ?? "", expected);
+    return true;
+  }, { ...WAIT, timeout: 90_000 });
+}
+
+const webImage = (image: string) => ({ "web/app.yaml": deployment("web", { image, namespace: NS }) });
+
+Deno.test("the Releases of a deleted set hold a commit status only once another set adopts them", async () => {
+  await using receiver = new Receiver();
+  await using system = await start(set("web", "v1"), { flags: { notificationHosts: receiver.url } });
+  await addNotification(system, receiver);
+  const removal = await system.repository.commit({ "hub/web.yaml": null });
+  await convoy(system, "sync fleet --wait");
+  await untilMatch(() => listStatuses(receiver, removal).at(-1), /^success: Rolled out to 2 Releases/);
+
+  const body = { metadata: { labels: { [RELEASE_SET]: "shop" } } };
+  for (const name of ["web-staging", "web-prod"]) {
+    await system.client.patch(RELEASES, { namespace: NS, name }, { type: "merge", body });
+  }
+  const rename = await system.repository.commit(set("shop", "v2", { ...APPROVAL, template: app("web", "v2") }));
+  await convoy(system, "sync fleet --wait");
+  await untilMatch(() => listStatuses(receiver, rename).at(-1), /shop waits at step 2/);
+  assert.doesNotMatch(listStatuses(receiver, rename).join(), /success/);
+  await convoy(system, "approve shop");
+  await untilMatch(() => listStatuses(receiver, rename).at(-1), /^success: Rolled out to 4 Releases/);
+  assert.equal(await readVersion(system, "prod", "web"), "v2");
+});
+
+Deno.test("a commit status blames no later step for a rollback, and is pending during the retry", async () => {
+  await using receiver = new Receiver();
+  const web = set("web", "v1", { strategy: { onFailure: "Rollback" }, template: { timeout: "20s" } });
+  await using system = await start(web, { flags: { notificationHosts: receiver.url } });
+  const sha = await system.repository.commit(webImage("img:broken"));
+  await untilMatch(() => convoy(system, "status fleet"), /was rolled back/);
+  await addNotification(system, receiver);
+  await untilMatch(() => listStatuses(receiver, sha)[0], /^failure: . of 4 Releases failed: (fleet, )?web-staging$/);
+  await convoy(system, "sync fleet");
+  await convoy(system, "sync releaseset/web");
+  await untilMatch(() => listStatuses(receiver, sha).slice(1).join(), /^pending: Rolling out to 4 Releases,failure/);
+
+  const body = { spec: { releases: { names: ["web-prod"] }, commitStatus: { context: "prod" } } };
+  await system.client.patch(NOTIFICATIONS, { namespace: NS, name: "github" }, { type: "merge", body });
+  await untilMatch(() => listStatuses(receiver, sha).at(-1), /^failure: Failed in a step before web-prod$/);
+});
+
+Deno.test("a stuck step is named before a later approval, and does not keep a removed set", async () => {
+  const strategy = { onChange: "Queue" };
+  await using system = await start({ ...set("web", "v1", { strategy }), ...set("db", "v1"), "hub/other.yaml": "" });
+  await system.repository.commit(set("web", "v2", { ...APPROVAL, strategy }));
+  await convoy(system, "sync fleet --wait");
+  await system.repository.commit(webImage("img:broken"), "Break");
+  await untilMatch(() => convoy(system, "status fleet"), /Step 1 is rolling out [^"]*"/);
+
+  const fix = await system.repository.commit({ ...webImage("img:1"), "hub/db.yaml": null }, "Fix");
+  await convoy(system, "sync fleet");
+  await untilMatch(
+    () => convoy(system, "status fleet"),
+    new RegExp(`Step 1 is still rolling out .*, so .*${fix.slice(0, 7)}.* is queued`),
+  );
+  await untilMatch(() => convoy(system, "events fleet"), /Deleted 1 object: ReleaseSet\S* default\/db/);
+  assert.equal(await readVersion(system, "prod", "db"), "v1");
+  const status = await convoy(system, "status releaseset/web");
+  assert.match(status, /State: +Progressing: step 1 of 2.* is queued behind/);
+  assert.match(status, /convoy approve web/);
+  await convoy(system, `${/^ +convoy (pin .*?) +#/m.exec(status)![1]} --wait`);
+  await convoy(system, /^ +convoy (unpin .*?) +#/m.exec(status)![1]!);
+  await convoy(system, `wait releaseset/web --step 1 --revision ${fix}`);
+  assert.match(await convoy(system, "status releaseset/web"), /State: +WaitingForApproval/);
+  assert.equal(await readVersion(system, "prod", "web"), "v1");
 });

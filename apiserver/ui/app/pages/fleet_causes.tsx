@@ -5,6 +5,7 @@ import {
   formatSetHeadline,
   getRolloutCondition,
   readReleaseState,
+  readSetHeadline,
   type ReleaseState,
   type ShownCondition,
   summarizeRelease,
@@ -107,14 +108,14 @@ function findCause(model: ReleaseState): ShownCondition | undefined {
     : cause;
 }
 
-/** Lists the ReleaseSets that have failed or wait at a gate. Their Releases can be ready, so the grid does not show that. */
+/** Lists the ReleaseSets that have failed, or wait at a gate or in a queue. Their Releases can be ready, so the grid does not show that. */
 export function StoppedSets({ namespace }: { namespace: string }): JSX.Element | null {
   const { data = [] } = useList<ReleaseSet>(RELEASE_SETS, { namespace });
   const stopped = data.flatMap((set) => {
     const deletion = findCondition(set, "DeletionBlocked");
     const rows = deletion ? [{ set, condition: deletion, gate: 0 }] : [];
     const condition = getRolloutCondition(set);
-    const gate = SET_GATES.indexOf(condition?.reason ?? "");
+    const gate = readSetHeadline(set).step?.queuedRevision ? 0 : SET_GATES.indexOf(condition?.reason ?? "");
     return condition && (condition.status === "False" || gate >= 0) ? [...rows, { set, condition, gate }] : rows;
   }).sort((a, b) => a.gate - b.gate);
   if (stopped.length === 0) return null;

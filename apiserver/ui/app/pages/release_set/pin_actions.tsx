@@ -44,6 +44,7 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
     ...listShownSteps(set).flatMap((status) => [
       ...rollBackOnce(status.step),
       ...pins.some(({ step }) => step === status.step) ? [unpin(set, status.step, [status.step])] : pin(set, status),
+      ...pinQueued(set, status),
       ...canRollBack ? listHistoryActions(set, status) : [],
     ]),
   ];
@@ -95,6 +96,17 @@ function pin(set: ReleaseSet, { step, revision: current }: StepStatus): SetActio
     location: `step/${step}`,
     label: "Pin",
     title: `Pin ${describeStep(set, step)}`,
+  }];
+}
+
+function pinQueued(set: ReleaseSet, { step, queuedRevision }: StepStatus): SetAction[] {
+  if (!queuedRevision) return [];
+  return [{
+    ...requestPin(set, step, () => queuedRevision, {}),
+    id: `pin/${step}/${queuedRevision}`,
+    location: `step/${step}`,
+    label: "Pin queued",
+    title: `Pin ${describeStep(set, step)} to the queued revision`,
   }];
 }
 

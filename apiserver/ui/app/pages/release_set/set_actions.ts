@@ -44,7 +44,8 @@ export function findRemedy(set: ReleaseSet, actions: readonly SetAction[]): Reme
     return action && { action, label };
   };
   if (set.spec.suspend) return offer("suspend");
-  const { step, state, nextRevision } = readSetHeadline(set).step ?? {};
+  const { step, state, nextRevision, queuedRevision } = readSetHeadline(set).step ?? {};
+  if (queuedRevision) return offer(`pin/${step}/${queuedRevision}`);
   if (state === "WaitingForApproval") return offer(`approve/${step}/${nextRevision}`, "Review");
   if (state === "RolledBack") return offer("sync", "Retry");
   if (listActivePins(set, Date.now()).some((pin) => pin.step === step)) return offer(`pin/${step}`);
