@@ -36,12 +36,14 @@ export function readPlanOutcome(report: PlanReport): PlanOutcome {
 /** The line contains only counts, so it needs no escaping. */
 export function formatHeadline(report: PlanReport): string {
   const { releases } = report;
-  const notChecked = combineNotChecked(report);
+  const gaps = combineNotChecked(report);
+  const errors = gaps.filter(({ cause }) => cause === "Failure").length;
   const outcome = readPlanOutcome(report);
   if (outcome === "Unchanged") return "No changes: no Release is affected.";
   const problems = [
     ...countConsequences(report, "Reject", "rejection"),
-    ...notChecked.length > 0 ? [`${formatCount(notChecked.length, "part")} not checked`] : [],
+    ...errors > 0 ? [formatCount(errors, "error")] : [],
+    ...gaps.length > errors ? [`${formatCount(gaps.length - errors, "part")} not checked`] : [],
   ];
   const verdict = problems.length > 0 ? `${outcome}: ${problems.join(", ")}. ` : "";
   if (releases.length === 0) return `${verdict}The effect of the change is unknown.`;

@@ -75,7 +75,7 @@ Deno.test("an incomplete plan never reads as no changes", () => {
   assert.equal(formatHeadline(empty), "No changes: no Release is affected.");
   const cases = [
     [{}, /Failing: [^]*Not checked because of an error/],
-    [{ cause: "Failure" }, /Failing: [^]*Not checked because of an error/],
+    [{ cause: "Failure" }, /Failing: 1 error[^]*Not checked because of an error/],
     [{ cause: "Unavailable" }, /Incomplete: [^]*A later plan[^]*Not checked:?\n/],
     [{ cause: "Limitation" }, /Passed with notes: [^]*effects that are not shown[^]*Not checked before the merge/],
   ] as const;
@@ -83,7 +83,7 @@ Deno.test("an incomplete plan never reads as no changes", () => {
     for (const format of [formatPlanText, formatPlanMarkdown]) {
       const text = format({ ...empty, notChecked: [{ ...gap, message: "the reason" }] });
       assert.match(text, expected);
-      assert.match(text, /: 1 part not checked. The effect of the change is unknown[^]*the reason/);
+      assert.match(text, /: 1 (error|part not checked). The effect of the change is unknown[^]*the reason/);
       assert.doesNotMatch(text, /no change|0 of/i);
     }
   }
