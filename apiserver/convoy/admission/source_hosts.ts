@@ -21,10 +21,8 @@ export function checkSourceHost(
   const text = getUrl(object);
   // A snapshot copies the URL of an existing source, and reports a denial in its own status.
   if (findQuota(kind)?.name !== "maxSources" || old && getUrl(old) === text || isSnapshot(object)) return;
-  const [, authority] = /^(?:https?|ssh|oci):\/\/([^/]+)/i.exec(text) ?? /^([^/:]+):(?!\/\/)/.exec(text) ?? [];
-  const host = authority && URL.parse(`https://${authority}`)?.hostname.replace(/^\[|\]$/g, "");
   try {
-    if (host) limits?.getHostPolicy(namespace)?.checkHost(host);
+    limits?.getHostPolicy(namespace)?.checkUrl(text);
   } catch (error) {
     if (!(error instanceof HostDeniedError)) throw error;
     const name = getString(object, "metadata", "name");

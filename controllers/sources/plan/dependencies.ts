@@ -13,7 +13,6 @@ import type { EditedSources, SourceObject } from "./contract.ts";
 import { findDependencies } from "../../../shared/hub/source_use/mod.ts";
 import { SourceFailure } from "../common/mod.ts";
 import { findOrigin, type NamespaceSources, toDependency } from "../dependencies/mod.ts";
-import { newAddressFailure } from "../git/mod.ts";
 import { getSourceId, isRepository, type SourceCatalog } from "./catalog.ts";
 import type { PlanFetcher } from "./fetcher.ts";
 import { UnplannedFetch } from "../../common/remote/mod.ts";
@@ -91,7 +90,7 @@ async function fetchDependency(
     if (origin.failure) throw new SourceFailure("Unsupported", origin.failure.message);
     // Each file has its own address. Otherwise a change could read any URL below a source's with its credentials.
     const isFile = dependency.type === "File" || dependency.type === "Resource";
-    if (!used && (origin.id === "" || isFile)) throw newAddressFailure(dependency.repository);
+    if (!used && (origin.id === "" || isFile)) throw fetcher.refuseAddress(dependency.repository, namespace);
     if (!used && origin.id !== findOriginId(sources.filter(mayUse))) {
       const problem = `No Grant allows namespace ${release.metadata.namespace} to use the source that provides it`;
       throw new UnplannedFetch("HostNotAllowed", problem);

@@ -72,6 +72,11 @@ export class PlanFetcher {
     return fetched;
   }
 
+  /** Returns the failure for an address that no source of the namespace uses yet. */
+  refuseAddress(url: string, _namespace: string): SourceFailure {
+    return newAddressFailure(url);
+  }
+
   /** Fetches the ref of an edited repository, without the change. */
   async fetchRef(repository: GitRepository, existing: GitRepository): Promise<FetchResult> {
     const download: GitDownload<FetchResult> = (secrets, context, signal) =>

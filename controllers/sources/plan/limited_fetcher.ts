@@ -38,6 +38,10 @@ export class LimitedFetcher extends PlanFetcher {
     return this.#limit(args[1], () => super.fetchDependency(...args));
   }
 
+  override refuseAddress(url: string, namespace: string): SourceFailure {
+    return this.#limit({ namespace }, () => super.refuseAddress(url, namespace));
+  }
+
   #limitGit<T>(metadata: { namespace?: string }, fetch: (fetcher: PlanFetcher) => Promise<T>): Promise<T> {
     const fetchWith = (key: unknown): Promise<T> => {
       if (!this.#fetchers.has(key)) this.#fetchers.set(key, this.#createFetcher());

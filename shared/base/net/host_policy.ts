@@ -59,6 +59,13 @@ export class HostPolicy {
     if (!isAllowed) throw this.#deny(host, port, "; use an allowed host, or ask an administrator to add it");
   }
 
+  /** Checks the URL of a source by its host alone. @throws HostDeniedError */
+  checkUrl(url: string): void {
+    const [, authority] = /^(?:https?|ssh|oci):\/\/([^/]+)/i.exec(url) ?? /^([^/:]+):(?!\/\/)/.exec(url) ?? [];
+    const host = authority && URL.parse(`https://${authority}`)?.hostname.replace(/^\[|\]$/g, "");
+    if (host) this.checkHost(host);
+  }
+
   /**
    * Resolves a host and returns its allowed addresses. The caller must connect to these, and not resolve the name again.
    * @throws HostDeniedError, or the resolver's error

@@ -203,3 +203,18 @@ Deno.test("sourceHosts: a plan does not share a fetch between namespaces with di
   assert.deepEqual(releases.map(({ namespace }) => namespace), [NS]);
   assert.deepEqual(notChecked.map(({ message }) => /namespace (\S+) may not connect/.exec(message)?.[1]), teams);
 });
+
+Deno.test("sourceHosts: a plan fails for a new address only if its host is not allowed", async () => {
+  await using servers = await RemoteServers.start();
+  await servers.repository.commit({ "web/map.yaml": configMap("web", {}, NS) });
+  await using system = await startSystem({ namespaceLimits: [{ namespaces: [NS], sourceHosts: ["127.0.0.1"] }] });
+  await system.addRepository({ url: servers.gitUrl, ref: { branch: "main" } });
+  await system.addRelease("web");
+  await system.untilRolledOut("web");
+  for (const [host, expected] of [["127.0.0.1", "Limitation"], ["localhost", "Failure"]]) {
+    const { notChecked } = await planChange({ ...system, repository: servers.repository } as System, {
+      "web/kustomization.yaml": `resources: ["https://${host}:${new URL(servers.gitUrl).port}/base.yaml"]`,
+    });
+    assert.deepEqual(notChecked.map(({ cause }) => cause), [expected]);
+  }
+});

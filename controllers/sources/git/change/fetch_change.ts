@@ -9,7 +9,7 @@ import type { FetchedCommit, RemoteRepository } from "../repository.ts";
 import { readCommit } from "../read_commit.ts";
 import { commitFiles } from "./commit_files.ts";
 import { fetchMergeHistory, type History, merge } from "./merge.ts";
-import { UnplannedFetch } from "../../../common/remote/mod.ts";
+import { connectionFailure, getHostLimit, UnplannedFetch } from "../../../common/remote/mod.ts";
 
 export type Change = Pick<Plan["spec"], "ref" | "files">;
 
@@ -81,7 +81,13 @@ export async function fetchChange(
   }
 }
 
+/** A denial by the host limit is certain without a connection, so it takes precedence. */
 export function newAddressFailure(url: string): SourceFailure {
+  try {
+    getHostLimit()?.checkUrl(url.replace(/^oci:\/\/(?=docker\.io\b)/, "$&registry-1."));
+  } catch (error) {
+    return connectionFailure(error, printable(url));
+  }
   const message = `A plan does not contact ${printable(url)}, because the address is not in use yet`;
   return new UnplannedFetch("HostNotAllowed", message);
 }
