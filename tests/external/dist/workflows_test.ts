@@ -44,6 +44,8 @@ Deno.test("the workflows run every suite, and every task that .ci/run calls", ()
   );
   const called = new Set(commands.match(/(?<=deno task )[\w:]+/g));
   if (called.has("ok")) called.add("test");
+  // The task needs a repository as its input. A test of test:kube replays a small one.
+  if (called.has("test:kube")) called.add("test:history");
   if (/test:kind(?!.*--suite)/.test(commands)) called.add("test:e2e");
   const words: string[] = read(".ci/run").replace(/^\s*#.*/gm, "").match(/(?<=task (-\S+ )?)[\w:]+|[\w:]+(?= --)/g)!;
   const required = Object.keys(config.tasks).filter((task) => /^test\b/.test(task) || words.includes(task));

@@ -50,7 +50,11 @@ export function listMistakes({ report, hasPassed }: CheckedPlan, merge: Merge): 
   };
   const planned = new Set(listPlannedEffects(report, merge).filter(isComparable));
   const actual = new Set(listEffects(merge).filter(isComparable));
-  for (const effect of planned.difference(actual)) mistakes.push(`Planned, but did not happen: ${effect}`);
+  for (const effect of planned.difference(actual)) {
+    // A failed Release holds the deletions of its parent, and those of objects that it may take over.
+    const isHeld = merge.failures.size > 0 && effect.startsWith("Delete ");
+    if (!isHeld) mistakes.push(`Planned, but did not happen: ${effect}`);
+  }
   for (const effect of actual.difference(planned)) mistakes.push(`Happened, but was not planned: ${effect}`);
   return mistakes;
 }
