@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { runCommandLine } from "../../../cli/program.ts";
 import { type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { hasReason, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import {
   condition,
@@ -359,7 +360,7 @@ spec:
     await app.deploy("a");
     await app.commit({ "templates/all.yaml": STATE, "crds/thing.yaml": crd(group, "newer") });
     await app.deploy("b");
-    assert.deepEqual((await app.system.inventory(app.name)).inventory?.map(({ name }) => name), ["state"]);
+    assert.deepEqual(managedEntries(await app.system.inventory(app.name)).map(({ name }) => name), ["state"]);
     await app.remove();
     const { spec, metadata } = await app.real.client.get<Unstructured>(CRDS, { name: `things.${group}` });
     assert.match(JSON.stringify(spec), /newer/);
