@@ -30,9 +30,13 @@ export function parseRegistryAddress(text: string, insecure: boolean): RegistryA
     );
   }
   const { host } = url;
-  // As in Helm and Docker, Docker Hub's short name stands for its API host.
-  if (host === "docker.io") url.host = "registry-1.docker.io";
+  url.host = toApiHost(host);
   return { origin: url.origin, host, prefix };
+}
+
+/** As in Helm and Docker, Docker Hub's short name stands for its API host. */
+export function toApiHost(host: string): string {
+  return host === "docker.io" ? "registry-1.docker.io" : host;
 }
 
 /** Joins the registry's path prefix and a repository name. @throws SourceFailure (InvalidReference) */

@@ -1,5 +1,5 @@
 /** HTTP and OCI registry clients with authentication, digest checks and signature verification. @module */
-export { parseRegistryAddress, repositoryPath } from "./address.ts";
+export { parseRegistryAddress, repositoryPath, toApiHost } from "./address.ts";
 export { defaultRegistryLimits, RegistryClient, type RegistryLimits, writeChunks } from "./client.ts";
 export { type Credentials, readCredentials } from "./credentials.ts";
 export { getRegistryCredentials } from "./credential_helper.ts";

@@ -13,6 +13,10 @@ export interface Failure {
   isRejected: boolean;
 }
 
+export function isOnlyUnhealthy(failures: Map<string, Failure>): boolean {
+  return failures.size > 0 && !failures.values().some(({ isRejected }) => isRejected);
+}
+
 export interface Merge {
   before: Snapshot;
   /** Taken as soon as the commit had its result, so that a premature success shows. */
@@ -64,8 +68,9 @@ function listStatusMistakes({ statuses, failures, before, after }: Merge): strin
   const expected = failures.size > 0
     ? { applications: "failed", all: "failed" }
     : { applications: "success", all: "running" };
-  const isUnhealthy = failures.size > 0 && !failures.values().some(({ isRejected }) => isRejected);
-  if (isUnhealthy ? Object.values(statuses).includes("success") : !isDeepStrictEqual(statuses, expected)) {
+  if (
+    isOnlyUnhealthy(failures) ? Object.values(statuses).includes("success") : !isDeepStrictEqual(statuses, expected)
+  ) {
     mistakes.push(`The commit statuses are ${JSON.stringify(statuses)} instead of ${JSON.stringify(expected)}`);
   }
   for (const [id, object] of after.objects) {

@@ -18,7 +18,7 @@ import { FakeGitHost } from "../../support/git_host/fake_git_host.ts";
 import { startGitHttp } from "../../support/sources/git_http.ts";
 import { APPLICATION_LABELS, OWN_FOLDER } from "./applications.ts";
 import { isHook, ObservedCluster, type Snapshot } from "./cluster.ts";
-import type { CheckedPlan, Failure, Merge } from "./compare.ts";
+import { type CheckedPlan, type Failure, isOnlyUnhealthy, type Merge } from "./compare.ts";
 
 const TIMEOUT_SECONDS = 240;
 
@@ -109,7 +109,7 @@ export class Pipeline {
       if (failure) failures.set(name, failure);
     }));
     // The status of an unhealthy application can stay pending.
-    const isUnhealthy = (): boolean => failures.size > 0 && !failures.values().some(({ isRejected }) => isRejected);
+    const isUnhealthy = (): boolean => isOnlyUnhealthy(failures);
     const first = names.length > 0 ? await this.#untilResult(commit, "applications", isUnhealthy) : "success";
     const early = first === "success" ? await this.cluster.takeSnapshot() : undefined;
     await waits;

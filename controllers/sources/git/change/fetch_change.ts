@@ -2,6 +2,7 @@
 import type { Commit, Plan } from "../../../../shared/api/mod.ts";
 import { isCommit } from "../../../../shared/render/pipeline/mod.ts";
 import { type FetchedArtifact, printable, SourceFailure } from "../../common/mod.ts";
+import { toApiHost } from "../../registry/mod.ts";
 import { type FetchContext, type FetchSpec, openRemote, type Secrets, verify } from "../fetch_source.ts";
 import { isPartial, readFiles, type SubmoduleCheck } from "../read_files.ts";
 import { formatRevision, isInvalidName, pickRef, type RefSpec, type ResolvedRef } from "../remote_refs.ts";
@@ -84,7 +85,7 @@ export async function fetchChange(
 /** A denial by the host limit is certain without a connection, so it takes precedence. */
 export function newAddressFailure(url: string): SourceFailure {
   try {
-    getHostLimit()?.checkUrl(url.replace(/^oci:\/\/(?=docker\.io\b)/, "$&registry-1."));
+    getHostLimit()?.checkUrl(url.replace(/(?<=^oci:\/\/)[^/]+/, toApiHost));
   } catch (error) {
     return connectionFailure(error, printable(url));
   }
