@@ -3,6 +3,7 @@ import type { SetRevisionStatus, StepStatus } from "../kinds/release_set_status.
 import { matchesRevision } from "../queries/revision.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
 import { hasExpired, type Holder } from "./expiry.ts";
+import { isCurrent } from "./is_current.ts";
 
 type Approvals = NonNullable<ReleaseSet["spec"]["approvals"]>;
 export type StepApproval = NonNullable<Approvals["steps"]>[number];
@@ -68,6 +69,11 @@ export function formatStepRevision({ revision, step }: StepRevision): string {
 export function parseStepRevision(text: string | undefined): StepRevision | undefined {
   const [, revision, step] = /^([0-9a-f]+)\/(\d+)$/.exec(text ?? "") ?? [];
   return revision === undefined ? undefined : { revision, step: Number(step) };
+}
+
+/** Whether the steps in the status are planned for the set's current spec and inputs. */
+export function hasCurrentSteps(set: ReleaseSet): boolean {
+  return isCurrent(set.status, set) && !hasUnrecordedInputs(set);
 }
 
 /** Whether the set cannot record its inputs as a revision, so that its revisions and steps can be older than them. */

@@ -10,21 +10,16 @@ import {
   type ReleaseSet,
   SET_REVISION,
 } from "../../api/mod.ts";
-import {
-  findClusterStep,
-  getRolloutCondition,
-  hasUnrecordedInputs,
-  isCurrent,
-  listSteps,
-} from "../../api/state/mod.ts";
+import { findClusterStep, getRolloutCondition, hasCurrentSteps, listSteps } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { createManifestFinder, releaseName, setLabel } from "../../hub/mod.ts";
-import { ignoreNotFound, keyOf, type KubeClient } from "../../kube/client/mod.ts";
+import { ignoreNotFound, keyOf, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
 import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ChangeSet, ObjectChange } from "./change_set.ts";
 import { loadSetPreview } from "./handover.ts";
 import type { ApplyItem } from "../desired/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 
 export async function waitForUnfinishedSets(
   { release, client, inventory }: Uses<"release" | "client" | "inventory">,
@@ -43,7 +38,7 @@ export async function waitForUnfinishedSets(
   for (const namespace of new Set(children.map((entry) => entry.namespace).filter(Boolean))) {
     for (const set of (await client.list<ReleaseSet>(RELEASE_SETS, { namespace })).items) {
       const isRemoved = removed.has(entryId({ group: GROUP, kind: "ReleaseSet", namespace, name: set.metadata.name }));
-      if (isRemoved || !owners.has(getOwner(set)?.release ?? "") || set.spec.items?.pullRequests) continue;
+      if (isRemoved || !owners.has(getOwner(set)?.release ?? "") || followsPullRequests(set)) continue;
       for (const entry of stale.filter((entry) => changes.get(entry)?.action !== "Keep")) {
         const change = await decide(client, set, entry, releases.get(entry));
         if (change) changes.set(entry, change);
@@ -64,20 +59,28 @@ export async function previewAdoptions(
   if (sets.length === 0) return changes;
   for (const entry of stale.filter(({ group, kind }) => group === GROUP && kind === "Release")) {
     const removed = await ignoreNotFound(client.get<Release>(RELEASES, entry));
-    const set = removed && sets.find((set) => isMember(removed, set));
-    if (set) {
-      changes.set(entry, {
-        action: "Keep",
-        reason: "Protected",
-        message: `ReleaseSet ${keyOf({ metadata: set })} adopts it`,
-      });
+    for (const { namespace, name, object } of sets) {
+      const adoption = decideAdoption({ ...object, metadata: { namespace, name } }, removed);
+      if (adoption) changes.set(entry, adoption);
     }
   }
   return changes;
 }
 
-function isMember({ metadata }: Release, set: { namespace?: string | undefined; name: string }): boolean {
-  return metadata.namespace === set.namespace && metadata.labels?.[RELEASE_SET] === setLabel(set.name);
+/** Returns what becomes of a removed Release once the set has written it, if the set adopts it. */
+function decideAdoption(set: ReleaseSet | Unstructured, removed: Release | undefined): ObjectChange | undefined {
+  if (!isWithinReach(set, removed) || followsPullRequests(set)) return undefined;
+  if (removed.metadata.labels?.[RELEASE_SET] !== setLabel(set.metadata.name)) return undefined;
+  return { action: "Keep", reason: "Protected", message: `ReleaseSet ${keyOf(set)} adopts it` };
+}
+
+function isWithinReach(set: ReleaseSet | Unstructured, removed: Release | undefined): removed is Release {
+  if (!removed || removed.metadata.deletionTimestamp) return false;
+  return removed.metadata.namespace === set.metadata.namespace;
+}
+
+function followsPullRequests({ spec }: ReleaseSet | Unstructured): boolean {
+  return Boolean(getField(spec, "items", "pullRequests"));
 }
 
 async function decide(
@@ -91,17 +94,15 @@ async function decide(
   const wait: ObjectChange | undefined = isFinished ? undefined : { action: "Wait", reason: "MayBeClaimed", message };
   // Deleting a set leaves its Releases in place.
   if (entry.group !== GROUP || entry.kind !== "Release") return entry.kind === "ReleaseSet" ? undefined : wait;
-  if (!removed || removed.metadata.deletionTimestamp || entry.namespace !== set.metadata.namespace) return undefined;
-  if (!isMember(removed, set.metadata)) {
-    return wait && await mayNeed(client, set, removed) ? wait : undefined;
-  }
+  if (!isWithinReach(set, removed)) return undefined;
+  const adoption = decideAdoption(set, removed);
+  if (!adoption) return wait && await mayNeed(client, set, removed) ? wait : undefined;
   // Without a parent, the Release would follow its source until the set has written it.
-  if (!removed.metadata.annotations?.[SET_REVISION]) return { action: "Wait", reason: "Claimed", message };
-  return { action: "Keep", reason: "Protected", message: `ReleaseSet ${keyOf(set)} has adopted it` };
+  return removed.metadata.annotations?.[SET_REVISION] ? adoption : { action: "Wait", reason: "Claimed", message };
 }
 
 async function mayNeed(client: KubeClient, set: ReleaseSet, removed: Release): Promise<boolean> {
-  if (!isCurrent(set.status, set) || hasUnrecordedInputs(set)) return true;
+  if (!hasCurrentSteps(set)) return true;
   const cluster = removed.spec.cluster.name;
   const step = listSteps(set)[(findClusterStep(set, cluster) ?? 0) - 1];
   if (!step) return listSteps(set).some(({ ownClusters = 0, clusterNames = [] }) => ownClusters > clusterNames.length);
