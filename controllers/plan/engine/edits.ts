@@ -5,8 +5,8 @@ import { specContains } from "../../../shared/api/releaseset/mod.ts";
 import { followsSource, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
-import { APPLY_MANAGER, resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
-import { getHubName, getOwner, withOwnerLabel } from "../../../shared/cluster/target/mod.ts";
+import { APPLY_MANAGER, desiredObject, resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
+import { getHubName, getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
@@ -153,7 +153,7 @@ export class EditFinder {
       const resource = FOLLOWED_RESOURCES.find(({ kind }) => kind === manifest.kind)!;
       const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal };
       try {
-        const stored = await client.apply<Unstructured>(resource, withOwnerLabel(manifest, parent), options);
+        const stored = await client.apply<Unstructured>(resource, desiredObject(manifest, parent, resource), options);
         const { managedFields: _, ...metadata } = stored.metadata;
         return { ...stored, metadata, status: live?.["status"] ?? {} };
       } catch (error) {

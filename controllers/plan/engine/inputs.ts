@@ -18,6 +18,7 @@ import type { PlanSides } from "./plan_sides.ts";
 import type { Edit, PlanContext } from "./types.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
 import { readFreeze } from "../../../shared/api/state/mod.ts";
+import { excuseExistingFailure } from "../predict/existing_failures.ts";
 
 /** Whether the merge may change files of the GitRepository with this key. */
 export function changesRepository({ repositories }: OpenChange, key: string): boolean {
@@ -66,17 +67,16 @@ export function findChangedAccess(view: PlanSides, release: Release): Gap | unde
   const live = readGrantedAccess(view, "live", release);
   const merged = readGrantedAccess(view, "merged", release);
   if (equalJson(live, merged)) return undefined;
-  const isDeniedAtBase = readGrantedAccess(view, "base", release).denied === merged.denied;
-  return merged.denied
-    ? {
-      cause: isDeniedAtBase ? "Limitation" : "Failure",
-      message: `After the change, the Release cannot be updated: ${merged.denied}`,
-    }
-    : {
+  if (!merged.denied) {
+    return {
       cause: "Limitation",
       message:
         "The change edits what a Grant allows it, and a plan uses only the current Grants. Merge the Grant first",
     };
+  }
+  const error = readGrantedAccess(view, "base", release).denied;
+  const existing = excuseExistingFailure({ message: merged.denied }, { error });
+  return existing ?? { cause: "Failure", message: `After the change, the Release cannot be updated: ${merged.denied}` };
 }
 
 /** Names the freeze of the Release's Cluster, if the change removes it. */

@@ -1,18 +1,21 @@
 /** Compares what the clusters of a ReleaseSet wait for at the base and after the merge. @module */
 import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
-import { describeStep, listActivePins, listSteps, POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
+import { describeStep, listSteps } from "../../../shared/api/state/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import {
+  deployNothing,
   describeUnknownClusters,
   divideClusters,
   findNamingStep,
-  getSoakMs,
+  getPinnedSteps,
+  getUptimeMs,
+  listChecks,
   listUnknownClusters,
   type StepLayout,
   type StepSpec,
 } from "../../../shared/releaseset/steps/mod.ts";
-import type { PreviewedSet } from "../predict/set.ts";
+import { listHoldingPins, type PreviewedSet } from "../predict/set.ts";
 
 /** A selection of clusters at which every rollout stops. */
 interface Fault {
@@ -41,9 +44,9 @@ export class SetGates {
       index: findNamingStep(set.spec, name),
       message: describeUnknownClusters([name]),
     }));
-    const deploys = (cluster: Cluster): boolean =>
-      byCluster.get(getName(cluster))!.some(({ content }) => typeof content === "string" || !content.spec.observeOnly);
-    const last = this.#layout.findLastIndex(({ own }) => own.some(deploys));
+    const last = this.#layout.findLastIndex(({ own }) =>
+      !deployNothing(own.map((cluster) => ({ members: byCluster.get(getName(cluster))! })))
+    );
     for (const [index, { step, selected }] of this.#layout.entries()) {
       if (index >= last || selected.length > 0) continue;
       const message = `${describeStep(set, index + 1)} selects no cluster, so every rollout stops there: ` +
@@ -85,6 +88,7 @@ export class SetGates {
       if (strategy.commits === "Follow" && base.set.spec.strategy.commits !== "Follow") {
         return ["the steps (commits: Follow)"];
       }
+      if (getPinnedSteps(this.set, now).has(from + 1)) return [];
       if (awaitsApproval && this.#layout[to]!.step.approval === "Required") return [];
       const lifted = listLiftedSettings(base.set, this.set);
       if (base.#isPinned(from, now) && !this.#isPinned(to, now)) lifted.push("the pin of a step");
@@ -103,11 +107,11 @@ export class SetGates {
       const kept = match <= to ? this.#layout[match]?.step : undefined;
       // The soak period and its checks hold only the clusters of later steps.
       const soaking = match < to ? kept : undefined;
-      const gates = (step.checks ?? []).filter((check) => check.when === "Before" || index < from)
-        .filter((check) => !contains((check.when === "Before" ? kept : soaking)?.checks, check))
-        .map(({ name }) => `check ${name}`);
+      const before = listChecks(step, "Before").filter((check) => !contains(kept?.checks, check));
+      const during = listChecks(step, "Soak").filter((check) => index < from && !contains(soaking?.checks, check));
+      const gates = [...before, ...during].map(({ name }) => `check ${name}`);
       if (step.approval === "Required" && kept?.approval !== "Required") gates.push("approval");
-      if (index < from && soaking && measureSoak(soaking) < measureSoak(step)) gates.push("full soak period");
+      if (index < from && soaking && getUptimeMs(soaking) < getUptimeMs(step)) gates.push("full soak period");
       return gates.map((gate) => `the ${gate} of ${describeStep(base.set, index + 1)}`);
     });
     const overtaken = base.#layout.slice(0, from).flatMap(({ own }) => own.map(getName))
@@ -130,7 +134,7 @@ export class SetGates {
   }
 
   #isPinned(index: number, now: number): boolean {
-    return listActivePins(this.set, now).some(({ step }) => step <= index + 1);
+    return listHoldingPins(this.set, index + 1, now).length > 0;
   }
 }
 
@@ -141,10 +145,6 @@ function listLiftedSettings({ spec: before }: ReleaseSet, { spec: after }: Relea
   if (before.strategy.windows?.length && mayOpenEarlier) lifted.push("the current time windows");
   if (onChange !== "Queue" && before.strategy.onChange === "Queue") lifted.push("older revisions (onChange: Queue)");
   return lifted;
-}
-
-function measureSoak(step: StepSpec): number {
-  return step.soak === undefined ? POD_SETTLE_MS : getSoakMs(step);
 }
 
 function contains(list: readonly unknown[] | undefined, value: unknown): boolean {

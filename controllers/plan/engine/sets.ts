@@ -9,7 +9,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
-import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
+import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { NotFetched, PlanSide } from "../../sources/plan/mod.ts";
@@ -22,7 +22,9 @@ import { changesRepository, listInputEdits, listLiftedFreeze, readsChangedReposi
 import { estimateMember, previewMember } from "./set_members.ts";
 import type { Edit, PlanContext, Subject } from "./types.ts";
 import { SetGates } from "./set_gates.ts";
-import { findReleaseStep, isCurrent, listSteps } from "../../../shared/api/state/mod.ts";
+import { findReleaseStep, hasCurrentSteps, listSteps } from "../../../shared/api/state/mod.ts";
+import { excuseExistingFailure } from "../predict/existing_failures.ts";
+import { hasUnappliedSettings } from "../../../shared/release/desired/mod.ts";
 
 const MAX_FAULTS = 5;
 
@@ -74,8 +76,9 @@ export async function expandSet(
   const merged = await previewSide(ctx, view, "merged", set, releases);
   if ("notFetched" in merged) {
     if (!isTouched && !(base && "set" in base)) return [];
-    if (merged.cause !== "Failure" || !equalJson(base, merged)) return merged;
-    return { cause: "Limitation", notFetched: `It fails with and without the change: ${merged.notFetched}` };
+    const error = base && "notFetched" in base ? base.notFetched : undefined;
+    const existing = excuseExistingFailure({ cause: merged.cause, message: merged.notFetched }, { error });
+    return existing ? { cause: existing.cause, notFetched: existing.message } : merged;
   }
   const change = { base: base && "set" in base ? base : undefined, merged, edits };
   const faults = merged.gates.listNewFaults(change.base?.gates, (name) => hasCluster(view, set, name));
@@ -96,8 +99,9 @@ function hasCluster(view: PlanSides, set: ReleaseSet, name: string): boolean {
 }
 
 /** False if the set reports that the Release has the base, so that an edit of its gates needs no render. */
-function mayWait({ change }: PlanContext, { set }: SetSide, live: Release | undefined): boolean {
-  if (!live || live.status?.next || !isCurrent(set.status, set)) return true;
+function mayWait({ change, clock }: PlanContext, { set }: SetSide, live: Release | undefined): boolean {
+  if (!live || live.status?.next || hasUnappliedSettings(live, clock.now())) return true;
+  if (!hasCurrentSteps(set)) return true;
   const step = listSteps(set)[(findReleaseStep(set, live) ?? 0) - 1];
   if (!step || step.pending) return true;
   return (set.status?.sources ?? []).some(({ name, namespace = set.metadata.namespace, revision }) =>
@@ -218,7 +222,10 @@ async function describeMember(
     merged: live ?? estimate,
     consequence: { type: "Reject", message: `ReleaseSet ${set.metadata.name} cannot write the Release: ${cause}` },
   });
-  if (typeof content === "string") return before?.content === content ? undefined : reject(content);
+  if (typeof content === "string") {
+    const error = typeof before?.content === "string" ? before.content : undefined;
+    return excuseExistingFailure({ message: content }, { error }) ? undefined : reject(content);
+  }
 
   const old = typeof before?.content === "object" ? before.content : undefined;
   const isEdited = old?.digest !== content.digest;
@@ -246,8 +253,8 @@ async function describeMember(
     return { ...subject, base: base ?? live, merged, holds, edits: listEdits(view, change, merged) };
   } catch (error) {
     if (!isRejection(error)) throw error;
-    if (isEdited) return reject(error.message);
-    const message = `Its ReleaseSet cannot write it, with or without the change: ${error.message}`;
-    return { ...subject, base: estimate, obstacle: { cause: "Limitation", message } };
+    const message = `its ReleaseSet cannot write it: ${error.message}`;
+    const obstacle = excuseExistingFailure({ message }, { hasSameInputs: !isEdited });
+    return obstacle ? { ...subject, base: estimate, obstacle } : reject(error.message);
   }
 }

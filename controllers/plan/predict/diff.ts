@@ -20,7 +20,9 @@ export function toDiff(content: ComparedRenders): Prediction["diff"] {
 
 /** Lists the changed fields of the spec, except those whose only effect is on the objects. */
 export function listChangedSettings(before: Release, after: Release): string[] {
-  const select = ({ spec: { source: _, render, ...settings } }: Release): Record<string, unknown> => ({
+  const select = (
+    { spec: { source: _source, pinnedInputs: _inputs, render, ...settings } }: Release,
+  ): Record<string, unknown> => ({
     ...settings,
     "render.targetNamespace": render.targetNamespace,
     "render.helm.upgradeCRDs": render.helm?.upgradeCRDs ?? false,

@@ -1,6 +1,7 @@
 import type { Consequence, GapCause, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Prediction } from "./types.ts";
 import { entryKey } from "../../../shared/status/inventory/mod.ts";
+import { type BaseAttempt, excuseExistingFailure } from "./existing_failures.ts";
 
 const POSSIBILITIES: Partial<Record<Consequence["type"], string>> = {
   Delete: "it may be deleted",
@@ -34,6 +35,13 @@ export class Findings {
       ...object && { object: entryKey(object) },
       ...message && { message },
     });
+  }
+
+  /** Adds a rejection, or only a note if the base meets it too. */
+  addRejection(object: PlanObject | undefined, message: string, base: BaseAttempt): void {
+    const existing = excuseExistingFailure({ message }, base);
+    if (existing) this.addGap(existing.cause, object, existing.message);
+    else this.add("Reject", object, message);
   }
 
   addHold(message: string | undefined): void {

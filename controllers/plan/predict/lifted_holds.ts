@@ -1,5 +1,5 @@
 /** Reports what a Release has yet to deploy, if the change removes a hold that keeps it waiting. @module */
-import { activeRender } from "../../../shared/api/mod.ts";
+import { activeRender, type Release } from "../../../shared/api/mod.ts";
 import { readAwaitedRevision } from "../../../shared/api/preview/mod.ts";
 import { selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
@@ -8,31 +8,64 @@ import { listChartChanges, listImageConsequences } from "../../../shared/release
 import { type HoldContext, listRolloutHolds } from "../../../shared/release/preview/preview_holds.ts";
 import { type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import type { ClusterContext } from "./cluster_context.ts";
-import { compareSides, toDiff } from "./diff.ts";
+import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
 import { NEW_RENDER } from "./predict_rollout.ts";
 import type { MergedRender, RenderedSides } from "./render_change.ts";
 import { RenderFailure } from "./side_renderer.ts";
 import type { ReleaseChange } from "./types.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { hasUnappliedSettings, type PendingRollout } from "../../../shared/release/desired/mod.ts";
 
-type Context = Pick<ClusterContext, "release" | "findings" | "client"> & { deployed: StoredRender | undefined };
+type Context = Pick<ClusterContext, "release" | "releases" | "findings" | "client" | "clock"> & {
+  deployed: StoredRender | undefined;
+};
 
-/** Names the holds that the change removes from a Release that has not deployed the base. */
-export async function listLiftedHolds(
-  { release, deployed }: Context,
-  { before, lifted = [] }: ReleaseChange,
+/** Reports the holds that the change removes from a Release that has not deployed the base. Returns whether there are any. */
+export async function reportLiftedHolds(
+  ctx: Context,
+  change: ReleaseChange,
   base: RenderedSides["base"],
   readHoldContext: () => Promise<HoldContext>,
-): Promise<readonly string[]> {
-  if (selectMode(release) !== "Manage" || base instanceof RenderFailure) return [];
-  if (!before || !base) return lifted;
-  const keepsSpec = equalJson(before.release.spec, release.spec);
-  if (selectMode(before.release) !== "Manage" || (keepsSpec && lifted.length === 0)) return [];
-  if (equalJson(base.real, deployed?.objects)) return [];
-  const ctx = await readHoldContext();
-  const rollout = { rendered: { renderRef: NEW_RENDER, revision: "the base", digest: "" }, objects: base.shown };
-  const held = await listRolloutHolds({ ...ctx, release: { ...ctx.release, spec: before.release.spec } }, rollout);
+): Promise<boolean> {
+  const { release, deployed, findings, clock } = ctx;
+  if (base instanceof RenderFailure) return false;
+  const before = change.before?.release;
+  const sides = [before ?? release, release];
+  const settings = before ? listWaitingSettings(ctx, before) : [];
+  const isManaged = sides.every((side) => selectMode(side) === "Manage");
+  const hasNewObjects = !base || !equalJson(base.real, deployed?.objects);
+  const awaitsApply = isManaged && (hasNewObjects || sides.every((side) => hasUnappliedSettings(side, clock.now())));
+  if (!awaitsApply && settings.length === 0) return false;
+
+  const lifted = [...change.lifted ?? []];
+  if (awaitsApply && before && base && !equalJson(before.spec, release.spec)) {
+    const renderRef = hasNewObjects ? NEW_RENDER : activeRender(release.status)!.renderRef;
+    const rollout = { rendered: { renderRef, revision: "the base", digest: "" }, objects: base.shown };
+    lifted.push(...await listOwnLiftedHolds(await readHoldContext(), before, rollout));
+  }
+  if (lifted.length === 0) return false;
+  findings.add("Unblock", undefined, `It no longer waits for ${lifted.join(", or for ")}`);
+  if (settings.length > 0) findings.add("Note", undefined, `Waiting settings: ${settings.join(", ")}`);
+  return true;
+}
+
+/** Lists the settings of the base that a set or a parent has yet to write to the Release, unless the change reverts them. */
+function listWaitingSettings({ release, releases }: Context, before: Release): string[] {
+  const live = releases.get(keyOf(release));
+  if (!live) return [];
+  const remaining = listChangedSettings(live, release);
+  return listChangedSettings(live, before).filter((field) => remaining.includes(field));
+}
+
+async function listOwnLiftedHolds(
+  ctx: HoldContext,
+  { spec }: Release,
+  rollout: Pick<PendingRollout, "rendered" | "objects">,
+): Promise<string[]> {
+  const held = await listRolloutHolds({ ...ctx, release: { ...ctx.release, spec } }, rollout);
   const remaining = new Set((await listRolloutHolds(ctx, rollout)).map(({ reason }) => reason));
-  return [...lifted, ...held.filter(({ reason }) => !remaining.has(reason)).map(({ reason }) => `its hold ${reason}`)];
+  return held.filter(({ reason }) => !remaining.has(reason))
+    .map(({ reason, message }) => `its hold ${reason} (${message})`);
 }
 
 /**

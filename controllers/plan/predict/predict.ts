@@ -30,7 +30,8 @@ import { hasSecretInputs, type RenderFacts } from "../../../shared/masking/mod.t
 import { listChartChanges, listImageConsequences } from "../../../shared/release/diff/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { settingsDigest } from "../../../shared/release/desired/mod.ts";
-import { compareWithDeployed, listLiftedHolds } from "./lifted_holds.ts";
+import { compareWithDeployed, reportLiftedHolds } from "./lifted_holds.ts";
+import { excuseExistingFailure } from "./existing_failures.ts";
 
 type PredictContext = Omit<ClusterContext, "target"> & {
   deployed: StoredRender | undefined;
@@ -105,11 +106,11 @@ function addFailure({ findings, peers, atBase: { render } }: PredictContext, fai
       OPERATOR_API.test(apiVersion) &&
       [metadata.name, getField(spec, "target", "name"), getField(spec, "secretName")].includes(missingInput)
     );
-  if (
-    cause === "Failure" && render instanceof RenderFailure && omitPositions(render.message) === omitPositions(message)
-  ) {
-    findings.addGap("Limitation", undefined, `the render fails with and without the change: ${message}`);
-  } else if (creator) {
+  const existing = excuseExistingFailure(failure, {
+    error: render instanceof RenderFailure ? render.message : undefined,
+  });
+  if (existing) findings.addGap(existing.cause, undefined, existing.message);
+  else if (creator) {
     findings.addGap(
       "Limitation",
       undefined,
@@ -117,11 +118,6 @@ function addFailure({ findings, peers, atBase: { render } }: PredictContext, fai
     );
   } else if (kind === "Invalid") findings.add("Reject", undefined, message);
   else findings.addGap(cause, undefined, message);
-}
-
-/** An edit above an error moves it to another line. */
-function omitPositions(text: string): string {
-  return text.replace(/(?<=\.(?:ya?ml|json|tpl|txt|\w+sonnet))(:\d+)+|\bline \d+/g, "");
 }
 
 /** Whether the Release sends its requests to the same cluster and in the same way as without the change. */
@@ -163,8 +159,7 @@ async function predictUpdate(
   const { prediction } = findings;
   const { namespace = "", name } = release.metadata;
   for (const doubt of sides.doubts) findings.addGap("Limitation", undefined, doubt);
-  const lifted = await listLiftedHolds(ctx, change, sides.base, () => toHoldContext(ctx));
-  if (lifted.length > 0) findings.add("Unblock", undefined, `It no longer waits for ${lifted.join(", or for ")}`);
+  const isUnblocked = await reportLiftedHolds(ctx, change, sides.base, () => toHoldContext(ctx));
   prediction.isChanged ||= merged.isChanged;
   if (!prediction.isChanged) return;
   if (sides.encryptedFiles.size > 0 && deployed) {
@@ -187,7 +182,7 @@ async function predictUpdate(
   const changes = content?.changes ?? [];
   prediction.charts = listChartChanges((base ?? activeRender(release.status))?.chart, merged.chart, changes);
   prediction.consequences.push(...listImageConsequences(changes.filter(({ from }) => from)));
-  const showsAll = lifted.length > 0 && await compareWithDeployed(ctx, merged);
+  const showsAll = isUnblocked && await compareWithDeployed(ctx, merged);
   if (base && deployed && !isDeployed(base.real) && !showsAll) {
     findings.add(
       "Note",
@@ -251,9 +246,9 @@ async function useCluster(ctx: PredictContext, run: (ctx: ClusterContext) => Pro
   }
   try {
     const failure = await catchFailures(release, async () => await run({ ...ctx, target: await getTarget(ctx) }));
-    if (failure?.cause === "Failure" && keepsSettings(ctx)) {
-      findings.addGap("Limitation", undefined, `it fails with and without the change: ${failure.message}`);
-    } else if (failure) findings.addGap(failure.cause, undefined, failure.message);
+    if (!failure) return;
+    const { cause, message } = excuseExistingFailure(failure, { hasSameInputs: keepsSettings(ctx) }) ?? failure;
+    findings.addGap(cause, undefined, message);
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     // The message may quote Secret data.

@@ -134,8 +134,7 @@ async function reportBlocked(
       rendered: { ...input.rendered, objects: baseline.shown },
       plan: { ...input.plan, isChanged: () => false },
     });
-  if (atBase === message) findings.addGap("Limitation", undefined, `it fails with and without the change: ${message}`);
-  else findings.add("Reject", undefined, message);
+  findings.addRejection(undefined, message, { error: typeof atBase === "string" ? atBase : undefined });
 }
 
 /** Uses only the manifests that the author may read, so that the result confirms no guess. */

@@ -133,8 +133,7 @@ async function reportFailure(ctx: ReportContext, preview: CheckedPreview, delete
   const message = templatePath ? `its Pods are refused: ${text}` : text;
   const doubt = await findDoubt(around, preview);
   if (doubt) findings.addGap("Limitation", key, `the dry run fails, but ${doubt}: ${message}`);
-  else if (ctx.isUnedited(key)) findings.addGap("Limitation", key, `it fails with and without the change: ${message}`);
-  else findings.add("Reject", key, message);
+  else findings.addRejection(key, message, { hasSameInputs: ctx.isUnedited(key) });
 }
 
 async function findDoubt(ctx: ReportContext & Surroundings, preview: CheckedPreview): Promise<string | undefined> {

@@ -17,6 +17,7 @@ import { describeParentLimit } from "../../../shared/releaseset/removal/parent_l
 import { planRemoval } from "../../../shared/releaseset/removal/removal.ts";
 import { checkUninstalls } from "../../../shared/releaseset/removal/uninstalls.ts";
 import type { PullRequestSelection, SetResolution } from "../../../shared/releaseset/resolve/mod.ts";
+import { getPinnedSteps, listChecks } from "../../../shared/releaseset/steps/mod.ts";
 
 /** A set and the objects around it, on one side of a change. */
 export interface SetPreviewInput extends SetResolution {
@@ -36,6 +37,8 @@ export interface PreviewedMember {
   live: Release | undefined;
   /** The desired Release without pins, or why the set cannot write it. */
   content: ReleaseContent | string;
+  /** False if it only observes. */
+  deploys: boolean;
   /** What an update waits for. */
   holds: string[];
 }
@@ -72,16 +75,19 @@ export async function previewSet(deps: ParentDeps, input: SetPreviewInput): Prom
   const byName = new Map(selected.map((cluster) => [cluster.metadata.name, cluster]));
   const hasCollision = desired.some(({ content }) => "isCollision" in content);
   return {
-    members: new Map(members.map(({ cluster, item, live, content, excluded, problem }): [string, PreviewedMember] => [
-      live?.metadata.name ?? releaseName(set.metadata.name, cluster, item),
-      {
-        cluster,
-        item,
-        live,
-        content: excluded === "Blocked" ? problem!.message : content!,
-        holds: listHolds(set, byName.get(cluster), live, now),
-      },
-    ])),
+    members: new Map(
+      members.map(({ cluster, item, live, content, deploys, excluded, problem }): [string, PreviewedMember] => [
+        live?.metadata.name ?? releaseName(set.metadata.name, cluster, item),
+        {
+          cluster,
+          item,
+          live,
+          deploys,
+          content: excluded === "Blocked" ? problem!.message : content!,
+          holds: listHolds(set, byName.get(cluster), live, now),
+        },
+      ]),
+    ),
     deletions: await previewDeletions(deps, input, { selected, members, unmatched, hasCollision }),
   };
 }
@@ -126,24 +132,28 @@ async function previewDeletions(
 function listHolds(set: ReleaseSet, cluster: Cluster | undefined, live: Release | undefined, now: number): string[] {
   const { suspend, strategy: { steps = [], windows = [] } } = set.spec;
   const holds = suspend ? ["is paused"] : [];
-  const own = cluster ? findStep(set, cluster, live) : 0;
+  const own = cluster ? findStep(set, cluster, live, now) : 0;
   if (own > 1) holds.push(`updates the cluster in ${describeStep(set, own)}, after the earlier steps`);
-  for (const [index, { approval, checks }] of steps.slice(0, own).entries()) {
+  for (const [index, spec] of steps.slice(0, own).entries()) {
     const step = describeStep(set, index + 1);
-    if (approval === "Required") holds.push(`needs an approval for ${step}`);
-    if (checks?.some((check) => check.when === "Before")) holds.push(`runs checks before ${step}`);
+    if (spec.approval === "Required") holds.push(`needs an approval for ${step}`);
+    if (listChecks(spec, "Before").length > 0) holds.push(`runs checks before ${step}`);
   }
-  for (const { step } of listActivePins(set, now)) {
-    if (step <= own) holds.push(`has a pin on ${describeStep(set, step)}`);
-  }
+  for (const step of listHoldingPins(set, own, now)) holds.push(`has a pin on ${describeStep(set, step)}`);
   if (cluster && windows.length > 0) holds.push("starts updates only in its time windows");
   return holds.map((hold) => `ReleaseSet ${set.metadata.name} ${hold}`);
 }
 
+/** Lists the numbers of the pinned steps that keep new revisions from the step with this number. */
+export function listHoldingPins(set: ReleaseSet, number: number, now: number): number[] {
+  return listActivePins(set, now).map(({ step }) => step).filter((step) => step <= number);
+}
+
 /** A step with `upTo` chooses its clusters during the rollout, so this assumes that it chooses the same ones again. */
-function findStep(set: ReleaseSet, cluster: Cluster, live: Release | undefined): number {
+function findStep(set: ReleaseSet, cluster: Cluster, live: Release | undefined, now: number): number {
   const { steps = [] } = set.spec.strategy;
   const recorded = live && findReleaseStep(set, live);
+  if (recorded && getPinnedSteps(set, now).has(recorded)) return recorded;
   const index = steps.findIndex(({ clusters, upTo = "100%" }, index) =>
     selectsCluster(clusters, cluster) && (upTo === "100%" || recorded === index + 1)
   );

@@ -55,6 +55,14 @@ export function overridesDigest(release: Release, now: number): string {
   return key === "" ? "none" : sha256(key).slice(0, 32);
 }
 
+/** Whether the spec has other settings or overrides than the last apply. */
+export function hasUnappliedSettings(release: Release, now: number): boolean {
+  const settings = settingsDigest(release);
+  const overrides = overridesDigest(release, now);
+  const { appliedSettings = settings, appliedOverrides = overrides } = release.status ?? {};
+  return appliedSettings !== settings || appliedOverrides !== overrides;
+}
+
 /** Plans the apply of `renderRef`. The result depends only on stored state, not on caches. */
 export function planApply(
   ctx: Uses<"release" | "status" | "wallTime" | "syncRequest">,

@@ -2,7 +2,7 @@
 import type { CheckStatus, StepCheck } from "../../api/mod.ts";
 import { findSkip } from "../../api/state/mod.ts";
 import type { CheckRequest, ClusterState, Verdict } from "./types.ts";
-import type { StepContext } from "./context.ts";
+import { listChecks, type StepContext } from "./context.ts";
 
 /** Returns the checks that have neither passed nor been waived. */
 export function readOpenChecks(
@@ -12,10 +12,10 @@ export function readOpenChecks(
   states: readonly ClusterState[],
   soak?: CheckRequest["soak"],
 ): CheckStatus[] {
-  if (!step.checks?.some((check) => check.when === phase)) return [];
+  if (listChecks(step, phase).length === 0) return [];
   const clusters = states.map(({ cluster }) => cluster);
   const open: CheckStatus[] = [];
-  status.checks = step.checks.flatMap((check) => {
+  status.checks = step.checks!.flatMap((check) => {
     const { name } = check;
     const last = status.checks?.find((result) => result.name === name);
     if (check.when !== phase) return last ?? [];

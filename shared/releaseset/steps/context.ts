@@ -1,5 +1,5 @@
 /** What the planner knows while it plans one step, and the questions that it asks about a cluster. @module */
-import { durationMs } from "../../api/mod.ts";
+import { durationMs, type StepCheck } from "../../api/mod.ts";
 import { POD_SETTLE_MS } from "../../api/state/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import type { ClusterRecords } from "./cluster_records.ts";
@@ -45,9 +45,19 @@ export function getSoakMs({ soak }: StepSpec): number {
   return soak === undefined ? 0 : durationMs(soak);
 }
 
+/** Returns how long new Pods must stay up before the step passes. */
+export function getUptimeMs(step: StepSpec): number {
+  return step.soak === undefined ? POD_SETTLE_MS : getSoakMs(step);
+}
+
+/** Lists the checks that hold the step's own clusters (`Before`), or only those of later steps (`Soak`). */
+export function listChecks(step: StepSpec, phase: StepCheck["when"]): StepCheck[] {
+  return step.checks?.filter(({ when }) => when === phase) ?? [];
+}
+
 /** Whether the step accepts Pods before the health loop has seen them stay up. */
 export function hasShortSoak(step: StepSpec): boolean {
-  return step.soak !== undefined && getSoakMs(step) < POD_SETTLE_MS;
+  return getUptimeMs(step) < POD_SETTLE_MS;
 }
 
 /** Whether the cluster was already rolled out when its revision finished. Its later problems do not count against that. */

@@ -10,7 +10,7 @@ export function guardsNothing({ own, later }: StepClusters): boolean {
   return own.every(({ excluded }) => excluded === "Observing") && deployNothing(later);
 }
 
-export function deployNothing(clusters: readonly ClusterState[]): boolean {
+export function deployNothing(clusters: readonly { members: readonly { deploys: boolean }[] }[]): boolean {
   return clusters.every(({ members }) => members.every(({ deploys }) => !deploys));
 }
 

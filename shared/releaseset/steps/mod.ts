@@ -1,11 +1,12 @@
 /** The planner of a ReleaseSet. It sends no request and reads no clock. @module */
-export { getSoakMs, hasRolledOut, resolveCount, type StepContext } from "./context.ts";
+export { getSoakMs, getUptimeMs, hasRolledOut, listChecks, resolveCount, type StepContext } from "./context.ts";
 export { ClusterRecords } from "./cluster_records.ts";
-export { describeUnknownClusters, findNamingStep } from "./evidence.ts";
+export { deployNothing, describeUnknownClusters, findNamingStep } from "./evidence.ts";
 export { needsRestore } from "./restores.ts";
 export { checkUpdate } from "./gates.ts";
 export { copyDefined, FINAL_STEP, planRollout } from "./plan.ts";
 export { numberRevisions, StepRecord } from "./record.ts";
+export { getPinnedSteps } from "./step_clusters.ts";
 export { describeStep } from "./summary.ts";
 export { SoakTimer } from "./soak_timer.ts";
 export * from "./types.ts";

@@ -3,6 +3,11 @@ import { listActivePins } from "../../api/state/mod.ts";
 import { isLost, participates, resolveCount, type StepContext } from "./context.ts";
 import type { ClusterState, StepClusters } from "./types.ts";
 
+/** Returns the numbers of the steps that keep their clusters and their revision, whatever the steps select. */
+export function getPinnedSteps(set: Parameters<typeof listActivePins>[0], now: number): Set<number | undefined> {
+  return new Set(listActivePins(set, now).map(({ step }) => step));
+}
+
 /** Gives the step the clusters that it selects and that no earlier step has, as far as `upTo` allows. A pinned step keeps its own. */
 export function assignClusters(context: StepContext, revision: string): StepClusters {
   const { input, step, index, isFinal, taken, records } = context;
@@ -13,7 +18,7 @@ export function assignClusters(context: StepContext, revision: string): StepClus
   const shared = earlier.filter(isSelected);
   const total = shared.length + rest.filter(isSelected).length;
   const room = Math.max(0, resolveCount(step.upTo, total) - shared.length);
-  const pinned = new Set<number | undefined>(listActivePins(input, input.now).map((pin) => pin.step));
+  const pinned = getPinnedSteps(input, input.now);
   const candidates = rest.filter((state) => isSelected(state) && !pinned.has(records.get(state.cluster).step));
   const choose = (): ClusterState[] => {
     if (!pinned.has(index + 1)) {

@@ -14,7 +14,7 @@ import { childRelease } from "../../harness/fixtures/plan_apps.ts";
 import { mergeChange, planChange } from "../../harness/fixtures/plans.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { NS, type System } from "../../harness/system.ts";
+import { NS, type System, targetResource } from "../../harness/system.ts";
 import { startVirtualSystem } from "../../harness/virtual_system.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { OWNER_ANNOTATION } from "../../../shared/cluster/target/mod.ts";
@@ -33,8 +33,8 @@ function manifest(kind: string, name: string, spec: object): Files {
   return { [`hub/${name}.yaml`]: JSON.stringify({ apiVersion: API_VERSION, kind, metadata: { name }, spec }) };
 }
 
-function pipeline(steps: object[], spec: object = {}, strategy: object = {}): Files {
-  const template = { spec: { source: { git: { repository: "apps", path: "web" } } } };
+function pipeline(steps: object[], spec: object = {}, strategy: object = {}, settings: object = {}): Files {
+  const template = { spec: { source: { git: { repository: "apps", path: "web" } }, ...settings } };
   return manifest("ReleaseSet", "web", { ...on("c1", "c2"), template, strategy: { steps, ...strategy }, ...spec });
 }
 
@@ -53,6 +53,18 @@ async function start(files: Files): Promise<System> {
   await system.client.patch(CLUSTERS, { namespace: NS, name: "c1" }, { type: "merge", body });
   await run(system, `bootstrap --git ${system.repository.url} --branch main --path hub -n ${NS}`);
   return system;
+}
+
+/** The role that `bootstrap` gives the root does not include pins. */
+async function allowPins(system: System): Promise<void> {
+  const apiGroup = "rbac.authorization.k8s.io";
+  await system.apply(targetResource(apiGroup, "v1", "rolebindings", "RoleBinding"), {
+    apiVersion: `${apiGroup}/v1`,
+    kind: "RoleBinding",
+    metadata: { namespace: NS, name: "pins" },
+    roleRef: { apiGroup, kind: "ClusterRole", name: "edit" },
+    subjects: [{ kind: "ServiceAccount", namespace: NS, name: "convoy-gitops" }],
+  });
 }
 
 function untilSet(system: System, reason: string, generation = 1): Promise<unknown> {
@@ -110,14 +122,87 @@ Deno.test("a plan shows the waiting revision that an edit of a set lets through"
   await system.until("web-c2", ({ status }) => status?.renderRef === releases.at(-1)!.renderRef, "the planned Render");
 });
 
-Deno.test("a plan shows the waiting revision that an edit of a Release lets through", async () => {
+Deno.test("a plan shows a waiting revision that changes only settings, and names each lifted gate", async (t) => {
+  await using system = await start(pipeline([STAGING, OPEN]));
+  await untilSet(system, "Succeeded");
+  const { status } = await system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "web" });
+  const check = { http: { secretRef: { name: "missing" } }, pass: "body.passes" };
+  const staging = { ...STAGING, checks: [{ ...check, name: "errors" }] };
+  const prod = { ...OPEN, checks: [{ ...check, name: "ticket", when: "Before" }] };
+  const edit = (first: object, last: object, strategy: object = {}, spec: object = {}): Files =>
+    pipeline([first, on("c1"), last], spec, { onChange: "Queue", ...strategy }, { timeout: "9m" });
+  await system.repository.commit(edit(staging, prod));
+  await system.until("web-c1", ({ spec }) => spec.timeout === "9m", "the new setting");
+
+  const rows: Record<string, Files> = {
+    "the check errors of step 1 (staging)": edit(STAGING, prod),
+    "the check ticket of step 3 (prod)": edit(staging, OPEN),
+    "the success of earlier steps": edit(staging, prod, { onFailure: "Continue" }),
+    "older revisions (onChange: Queue)": edit(staging, prod, { onChange: "Restart" }),
+  };
+  for (const [hold, files] of Object.entries(rows)) {
+    await t.step(hold, async () => {
+      const { releases } = await planChange(system, files);
+      const members = releases.filter(({ name }) => name !== "fleet");
+      assert.deepEqual(members.map(({ name, consequences }) => [name, consequences]), [["web-c2", [
+        { type: "Unblock", message: `It no longer waits for ${hold}` },
+        { type: "Note", message: "Waiting settings: spec.timeout" },
+      ]]]);
+    });
+  }
+  await t.step("the change also reverts the setting", async () => {
+    assert.doesNotMatch(await plan(system, pipeline([STAGING, OPEN])), /lets through:[^:]*web on c2/);
+  });
+  await t.step("a manifest cannot set a pin", async () => {
+    const pins = [{ step: 3, revision: status!.revision }];
+    assert.doesNotMatch(await plan(system, edit(STAGING, OPEN, {}, { pins })), /has a pin/);
+  });
+  const moved = edit({ ...STAGING, ...on("c1", "c2") }, OPEN);
+  await t.step("a cluster moves ahead of a pinned step", async () => {
+    await run(system, `pin releaseset/web --step 2 --revision ${status!.revision}`);
+    assert.match(await plan(system, moved), /no longer waits for the pin of a step/);
+  });
+  await t.step("a pinned step keeps its own cluster", async () => {
+    await run(system, `pin releaseset/web --step 3 --revision ${status!.revision}`);
+    assert.doesNotMatch(await plan(system, moved), /unblocked/);
+  });
+  await run(system, "unpin releaseset/web --step 3");
+  await mergeChange(system);
+  await system.until("web-c2", ({ spec }) => spec.timeout === "9m", "the setting that has waited");
+});
+
+Deno.test("a plan shows the waiting revision that an edit of a Release lets through", async (t) => {
   const child = (spec: object = {}): Files => ({ "hub/web.yaml": childRelease("web", spec) });
   await using system = await start(child());
+  await allowPins(system);
   await run(system, "wait fleet");
-  await system.repository.commit({ ...child({ syncPolicy: "Manual" }), ...app(2) });
-  await system.until("web", ({ spec, status }) => spec.syncPolicy === "Manual" && !!status?.next, "the pending Render");
+  async function hold(spec: object, files: Files = {}): Promise<void> {
+    const { generation } = (await system.release("web")).metadata;
+    await system.repository.commit({ ...child(spec), ...files });
+    await system.until("web", ({ status }) => status!.observedGeneration! > generation!, "the hold");
+  }
+  await t.step("nothing waits", async () => {
+    await hold({ suspend: true });
+    assert.doesNotMatch(await plan(system, child()), /unblocked/);
+  });
+  await t.step("only a setting waits", async () => {
+    const settings = { adoptManagers: ["kubectl"] };
+    await hold({ suspend: true, ...settings });
+    assert.match(await plan(system, child(settings)), /1 unblocked rollout/);
+  });
+  const { renderRef } = (await system.release("web")).status!;
+  const rows: Record<string, object> = {
+    "is paused": { suspend: true },
+    "is pinned": { pin: { renderRef, reason: "incident" } },
+    "waits for a sync": { syncPolicy: "Manual" },
+  };
+  for (const [cause, spec] of Object.entries(rows)) {
+    await t.step(cause, async () => {
+      await hold(spec, app(2));
+      assert.match(await plan(system, child()), new RegExp(`1 unblocked rollout[^]*${cause}[^]*1 -> (web:)?2`));
+    });
+  }
   assert.doesNotMatch(await plan(system, child({ syncPolicy: "Manual", timeout: "9m" })), /unblocked/);
-  assert.match(await plan(system, child()), /1 unblocked rollout[^]*1 -> (web:)?2/);
 });
 
 Deno.test("a plan shows what waits for a Cluster, and only the versions if it has Secret inputs", async () => {
