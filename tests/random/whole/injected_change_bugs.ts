@@ -46,6 +46,12 @@ export const CHANGE_BUGS: Record<string, InjectedBug> = {
     script: "app a; sleep 8; pause a; plan a:own",
     rule: /^plan\/hold$/,
   },
+  "unplanned-unblock": {
+    description: "a plan does not say that its change lets a waiting revision through",
+    tamper: misreport("diff", '"type":"Unblock"', '"type":"Note"'),
+    script: "app a set child; sleep 18; lift a",
+    rule: /^plan\/unblock$/,
+  },
   "passing-plan": {
     description: "the plan of a broken commit exits with 1",
     tamper: misreport("diff", '"result":"Failing"', '"result":"Changed"'),

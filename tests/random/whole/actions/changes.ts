@@ -29,6 +29,7 @@ function canHave(world: World, app: App, defect: Defect): boolean {
 /** The edits of a child's spec. */
 function editChild(world: World, app: App, word: string, token: string): Partial<Settings> | undefined {
   if (word === "option") return { option: token };
+  if (word === "lift") return { isManual: false, isPaused: false };
   if (word === "tag") return { imageTag: token };
   if (word === "remove" && !world.apps.some(({ dependency }) => dependency === app)) return { isRemoved: true };
   if (word === "add" && !app.has("set") && !world.readRelease(app)) return { isRemoved: false };

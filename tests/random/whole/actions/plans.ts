@@ -4,10 +4,11 @@ import type { ServedPlanReport } from "../../../../shared/api/plan/mod.ts";
 import { checkReport, isPlanningDisturbed } from "../checks/plan_reports.ts";
 import { checkHeldDeletions, recordPredictions } from "../checks/predictions.ts";
 import { checkText } from "../checks/secrets.ts";
+import type { App } from "../model/app.ts";
 import { SOURCE } from "../model/fixtures.ts";
 import type { World } from "../world.ts";
-import type { Action } from "./action.ts";
-import { announce, CHANGES, draftCommit, publishDraft } from "./changes.ts";
+import { type Action, onApp } from "./action.ts";
+import { announce, CHANGES, changeSettings, draftCommit, publishDraft } from "./changes.ts";
 
 /** The time for which the action waits for the rollouts. Later steps can still confirm a prediction. */
 const ROLLOUT_MS = 20_000;
@@ -39,6 +40,12 @@ async function runPlan(world: World, branch: string): Promise<{ code: number; re
     world.report({ rule: "plan/failed", message: `convoy plan exited with ${code} and no report: ${err}` });
   }
   return undefined;
+}
+
+function mayLift(app: App, world: World): boolean {
+  if (!app.has("child") || isPlanningDisturbed(world)) return false;
+  if (world.apps.some(({ currentSettings }) => currentSettings.isRemoved)) return false;
+  return app.has("set") ? world.getSet(app).pausedStep === undefined : app.currentSettings.isManual;
 }
 
 export const PLANS: Record<string, Action> = {
@@ -82,4 +89,22 @@ export const PLANS: Record<string, Action> = {
       checkHeldDeletions(world);
     },
   },
+
+  /** Makes a commit wait for a child's manual sync or for a pause of its set, and then plans the removal of that hold. */
+  lift: onApp({
+    weight: 12,
+    suits: mayLift,
+    async run(world, app) {
+      if (!mayLift(app, world)) return;
+      if (app.has("set")) {
+        await changeSettings(world, app, { isPaused: true });
+        await world.runUntil(() => false, QUIET_MS);
+        world.beginStep();
+      }
+      await CHANGES["commit"]!.run(world, [`${app.name}:own`]);
+      await world.runUntil(() => false, QUIET_MS);
+      world.beginStep();
+      await PLANS["plan"]!.run(world, [`${app.name}:lift`]);
+    },
+  }),
 };

@@ -5,6 +5,7 @@ import type { App, Content, Draft } from "../model/app.ts";
 import { type Objects, renderDraft } from "../model/expected.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import type { World } from "../world.ts";
+import { checkLiftedHold, isUnblocked } from "./lifted_holds.ts";
 
 /** Retries after a fault may back off for this long. */
 const RECOVERY_MS = 120_000;
@@ -167,6 +168,10 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   }
   if (!before && after?.["web"] && !planned) fail("diff", "is repaired by the merge, but the plan has");
   if (!before || !after || before["widget"] === "rejected" || after["widget"] === "rejected") return;
+
+  checkLiftedHold(world, report, draft, release);
+  // Its diff starts at the deployed Render.
+  if (isUnblocked(planned)) return;
 
   const leavesObjects = planned?.action === "Uninstall" &&
     (app.has("orphan") || world.readRelease(release)?.spec.observeOnly);

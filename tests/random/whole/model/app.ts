@@ -135,6 +135,8 @@ export interface Settings {
   imageTag?: string | undefined;
   observeOnly: boolean;
   isManual: boolean;
+  /** A child set that has `suspend` in Git. */
+  isPaused?: boolean;
   /** A child that is missing from the root's directory, or a set whose override selects an empty directory. */
   isRemoved?: boolean;
   /** A set that no longer selects the second cluster. */
@@ -300,6 +302,7 @@ export class App {
 
   /** Returns the step since which the setting has been on, if it is on. */
   findStart(setting: "isManual" | "observeOnly"): number | undefined {
+    if (!this.currentSettings[setting]) return undefined;
     return this.settings[this.settings.findLastIndex(({ value }) => !value[setting]) + 1]?.step;
   }
 

@@ -137,6 +137,7 @@ export function buildSetSpec(app: App, settings: Settings, spec: object, names: 
     template: { ...app.has("labeled") && { metadata }, spec },
     variables: app.has("vars") ? { option: "wrong" } : {},
     strategy: buildStrategy(app, settings, names),
+    ...settings.isPaused && { suspend: true },
     onUnmatch: app.has("retain") ? "Keep" : "Delete",
     deletionDelay: `${DELETION_DELAY_MS / 1000}s`,
     maxDelete: app.has("guarded") ? "0%" : 2,
