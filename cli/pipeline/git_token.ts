@@ -31,14 +31,9 @@ const PUBLIC_HOSTS: [RegExp, GitHostType[]][] = [
   [/^(gitea\.com|codeberg\.org)$/, ["Gitea"]],
   [/(^|\.)(bitbucket\.org|dev\.azure\.com|visualstudio\.com)$/, []],
 ];
-const GITLAB_DEVELOPER = 30;
 const NO_PLANS = "To continue without plans on pull requests, pass --no-plans";
 
-const access = z.object({ access_level: z.number() }).nullish();
-const repositorySchema = z.object({
-  id: z.number(),
-  permissions: z.object({ project_access: access, group_access: access }).nullish(),
-});
+const repositorySchema = z.object({ id: z.number() });
 
 /** Returns the APIs that the host of an HTTP(S) URL may have. @throws Error if there is none */
 function listCandidates(url: string): GitHost[] {
@@ -101,15 +96,15 @@ async function probeHost(
   const response = await send("GET", root);
   if ([401, 403].includes(response.status)) return "Rejected";
   if (response.status !== 200 || !response.headers.get("content-type")?.includes("json")) return "NotFound";
-  const roles = Object.values(client.parse(response, repositorySchema).permissions ?? {}).flatMap((role) => role ?? []);
-  // GitLab checks the role only for a valid request.
-  const lacksRole = roles.length > 0 && roles.every(({ access_level }) => access_level < GITLAB_DEVELOPER);
+  client.parse(response, repositorySchema);
 
   // A host checks the token's permissions before it rejects this body. GitHub can report a denial as 404.
   const denials = type === "GitHub" ? [401, 403, 404] : [401, 403];
-  const mayPost = async (path: string): Promise<boolean> =>
-    !denials.includes((await send("POST", `${root}/${path}`, { state: {} })).status);
-  if (lacksRole || !await mayPost(`statuses/${"0".repeat(40)}`)) return { denied: "set commit statuses" };
+  const mayPost = async (path: string, state: unknown = {}): Promise<boolean> =>
+    !denials.includes((await send("POST", `${root}/${path}`, { state })).status);
+  // GitLab checks the role only for a valid body. It then finds no such commit.
+  const state = type === "GitLab" ? "pending" : {};
+  if (!await mayPost(`statuses/${"0".repeat(40)}`, state)) return { denied: "set commit statuses" };
   const comments = { GitHub: "pulls", GitLab: "merge_requests/0/notes", Gitea: "issues/0/comments" }[type];
   if (!await mayPost(comments)) return { denied: "comment on pull requests" };
   if (type === "Gitea" && (await send("GET", "user")).status !== 200) return { denied: "read its own user" };

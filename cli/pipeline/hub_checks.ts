@@ -93,10 +93,10 @@ export async function tryRepository(
   const repository = await trial.waitFor<GitRepository>(GIT_REPOSITORIES, findReady);
   const fetched = findReady(repository)!;
   if (fetched.reason === "AuthFailed") {
-    throw new Error(
-      `Convoy cannot fetch ${spec.url}: ${fetched.message}\n` +
-        `Set ${TOKEN_VARIABLE} to a token that may read the repository, or pass --secret NAME`,
-    );
+    const fix = secret && !/^https?:/.test(spec.url)
+      ? `Give the SSH key in Secret "${secret.metadata.name}" read access to the repository`
+      : `Set ${TOKEN_VARIABLE} to a token that may read the repository, or pass --secret NAME`;
+    throw new Error(`Convoy cannot fetch ${spec.url}: ${fetched.message}\n${fix}`);
   }
   if (fetched.status === "False" && fetched.reason !== "RefNotFound") {
     throw new Error(`Convoy cannot fetch ${spec.url}: ${fetched.reason}: ${fetched.message}`);

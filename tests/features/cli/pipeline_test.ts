@@ -65,12 +65,15 @@ function serveHost(type: FakeGitHost["type"], gitUrl: string, access: { writes: 
     if (!url.startsWith(host.apiURL)) return reply(404);
     if (url.endsWith("/access_tokens")) return Response.json({ token: host.token }, { status: 201 });
     if (headers.get("authorization") !== `Bearer ${host.token}`) return reply(401);
-    const roles = { project_access: { access_level: access.level }, group_access: null };
+    // GitLab shows no role that comes from a shared group.
+    const roles = { project_access: null, group_access: null };
     if (url.endsWith("apps")) return Response.json({ id: 1, permissions: type === "GitLab" ? roles : { push: true } });
     if (method !== "POST") return await respond();
     if (!access.writes.test(url)) return reply(403);
     const isInvalid = typeof (await request.clone().json()).state === "object";
-    return isInvalid ? reply(type === "GitLab" ? 400 : 422) : await respond();
+    if (isInvalid) return reply(type === "GitLab" ? 400 : 422);
+    if (access.level < 30) return reply(403);
+    return url.endsWith("0".repeat(40)) ? reply(404) : await respond();
   };
   return host;
 }
