@@ -25,19 +25,20 @@ export interface BranchInput extends Input {
 
 /**
  * Returns groups of inputs that receive a commit together. It must arrive in each group, but only one member may show
- * it: a set updates only the inputs whose files have changed. Without a set, nothing moves a snapshot to another commit.
+ * it: a set updates only the inputs whose files have changed.
+ * @param sha omits the snapshots of other commits that have no set to move them
  */
 export function groupBranchInputs(
   { repositories, releases, findSet }: BranchLookup,
   release: Release,
   repository: GitRepository,
-  sha: string,
+  sha?: string,
 ): BranchInput[][] {
   const inputs = listInputs(release, releases).filter(({ use }) => use.spec.source.git).flatMap((input) => {
     const { namespace, name } = getSourceRef(input.use);
     const named = repositories.get(`${namespace}/${name}`);
     const original = named?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
-    if (original && !findSet(input.use) && named.spec.ref?.commit !== sha) return [];
+    if (sha && original && !findSet(input.use) && named.spec.ref?.commit !== sha) return [];
     // A snapshot that is not cached yet can belong to any source of the set.
     const names = named ? [original ?? name] : findSet(input.use)?.status?.sources?.map((source) => source.name) ?? [];
     const followed = names.map((name) => repositories.get(`${namespace}/${name}`))

@@ -36,6 +36,7 @@ import { releaseName, sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { type BranchInput, type BranchLookup, groupBranchInputs } from "./branch_inputs.ts";
 import { NotificationFailure } from "./failure.ts";
+import { SET_GRACE_MINUTES } from "./missing_sets.ts";
 import { isSelected } from "./selection.ts";
 import { isFailedResult, readSignals, type Staleness } from "./signals.ts";
 
@@ -43,6 +44,13 @@ export type Commit = NonNullable<NotificationStatus["commit"]>;
 
 export interface CommitUpdate {
   commit: Commit;
+  description: string;
+  /** Whether only the description of a failure changes. */
+  isRefresh?: boolean;
+}
+
+interface Hold {
+  reason: string;
   description: string;
 }
 
@@ -66,6 +74,8 @@ export interface CommitInputs extends BranchLookup {
 export type Progress = typeof WORST_FIRST[number];
 
 const WORST_FIRST = ["Failed", "Stopped", "Waiting", "Degraded", "RollingOut", "Unverified", "Succeeded"] as const;
+/** GitHub accepts 1,000 statuses per commit and context, and the final result needs one of them. */
+const MAX_REFRESHES = 100;
 
 /** Returns the ReleaseSets that still have to create a Release. The map says which existing ones use the repository. */
 export type FindIncompleteSets = (repository: GitRepository, existing: Map<string, boolean>) => Promise<ReleaseSet[]>;
@@ -73,6 +83,7 @@ export type FindIncompleteSets = (repository: GitRepository, existing: Map<strin
 /**
  * Returns the next status to send, or undefined if the last one stands.
  * @param all the Releases of the namespace
+ * @param missingSets the labels of the ReleaseSets that are not found, but may return
  * @throws NotificationFailure (SourceNotReady)
  */
 export async function planCommitStatus(
@@ -80,6 +91,7 @@ export async function planCommitStatus(
   notification: Notification,
   all: readonly Release[],
   findIncompleteSets: FindIncompleteSets,
+  missingSets: ReadonlySet<string> = new Set(),
 ): Promise<CommitUpdate | undefined> {
   const { status } = notification;
   const repository = getFollowedRepository(inputs, notification);
@@ -90,12 +102,18 @@ export async function planCommitStatus(
   const reported = last?.state === "Pending" ? last.sha : sha;
   const listRead = (release: Release): BranchInput[][] => groupBranchInputs(inputs, release, repository, reported);
   const isUser = (release: Release): boolean => listRead(release).length > 0;
-  const releases = all.filter((release) =>
-    isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release) && isUser(release) &&
-    !isLeftBehind(release, inputs.findSet(release))
+  const selected = all.filter((release) =>
+    isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release)
   );
-  if (releases.length === 0) return undefined;
+  const releases = selected.filter((release) => isUser(release) && !isLeftBehind(release, inputs.findSet(release)));
+  const absence = describeMissingSet(inputs, selected, repository, missingSets);
+  if (releases.length === 0) {
+    const hasReaders = selected.some((release) => groupBranchInputs(inputs, release, repository).length > 0);
+    if (last?.state !== "Pending" || absence || !hasReaders) return undefined;
+    return { ...supersede(last), description: "No ReleaseSet deploys this commit to the remaining Releases" };
+  }
   const findUnfinished = async (commit: string): Promise<CommitSummary | undefined> => {
+    if (absence) return { state: "Pending", description: absence.description };
     const parents = inputs.listParents(notification.metadata.namespace!)
       .filter((parent) => deploysCommits(parent) && isUser(parent) && !releases.includes(parent));
     if (!parents.every((parent) => hasApplied(parent, listRead(parent), commit))) {
@@ -127,17 +145,56 @@ export async function planCommitStatus(
   let summary = summarizeProgress(byProgress, known?.state);
   if (summary.state === "Success" && known?.state !== "Success") {
     const unfinished = await findUnfinished(sha);
-    if (unfinished && known?.state === "Pending") return undefined;
+    if (unfinished && known?.state === "Pending" && !absence) return undefined;
     summary = unfinished ?? summary;
   }
   const { state, description } = summary;
-  const hold = state === "Pending" ? describeHold(inputs, releases, byProgress.get("Waiting") ?? [], sha) : undefined;
+  const hold = state === "Pending"
+    ? absence ?? describeHold(inputs, releases, byProgress.get("Waiting") ?? [], sha)
+    : undefined;
+  if (state === "Failure" && known?.state === state) return refreshFailure(known, byProgress);
   if (state === known?.state && hold?.reason === known.hold) return undefined;
-  const { hold: _, ...previous } = known ?? {};
+  const { hold: _hold, failure: _failure, ...previous } = known ?? {};
   return {
-    commit: { ...previous, sha, state, target, ...hold && { hold: hold.reason } },
+    commit: {
+      ...previous,
+      sha,
+      state,
+      target,
+      ...hold && { hold: hold.reason },
+      ...state === "Failure" && { failure: description },
+    },
     description: hold?.description ?? description,
   };
+}
+
+/** A failure that stands only because health is unknown keeps its description. */
+function refreshFailure(known: Commit, byProgress: ReadonlyMap<Progress, Release[]>): CommitUpdate | undefined {
+  const { state, description } = summarizeProgress(byProgress, undefined);
+  const { failure, refreshes = 0 } = known;
+  if (state !== "Failure" || description === failure || refreshes >= MAX_REFRESHES) return undefined;
+  return { commit: { ...known, failure: description, refreshes: refreshes + 1 }, description, isRefresh: true };
+}
+
+/** Without its set, a Release does not show which steps and checks the commit has yet to pass. */
+function describeMissingSet(
+  inputs: CommitInputs,
+  releases: readonly Release[],
+  repository: GitRepository,
+  missingSets: ReadonlySet<string>,
+): Hold | undefined {
+  if (missingSets.size === 0) return undefined;
+  const readers = releases.flatMap((release) => {
+    const uses = groupBranchInputs(inputs, release, repository).flat().map(({ use }) => use);
+    const isUncached = release.spec.source.git && !inputs.repositories.get(sourceObjectKey(release));
+    return uses.length > 0 || isUncached ? [release, ...uses] : [];
+  });
+  const name = readers.map(({ metadata }) => metadata.labels?.[RELEASE_SET] ?? "").find((name) =>
+    missingSets.has(name)
+  );
+  if (!name) return undefined;
+  const description = `Waiting up to ${SET_GRACE_MINUTES} minutes in case ReleaseSet ${name} is recreated`;
+  return { reason: "SetNotFound", description };
 }
 
 /** Says what keeps the commit from a Release until a user acts or a planned time arrives. */
@@ -146,7 +203,7 @@ function describeHold(
   releases: readonly Release[],
   waiting: readonly Release[],
   sha: string,
-): { reason: string; description: string } | undefined {
+): Hold | undefined {
   const waits = new DesignedWaits();
   const sets = [...new Set(releases.flatMap((release) => findSet(release) ?? []))];
   const set = sets.find((set) => findRevisions(set, sha).length > 0 && waits.find(set) === "Held");
@@ -277,6 +334,8 @@ function lacksFiles({ repositories }: CommitInputs, release: Release, { use, sel
 
 /** Returns what a set knows about the commit that the conditions of its Release do not show: a check or a rollback. */
 function readSetProgress(release: Release, set: ReleaseSet, sha: string): Progress | undefined {
+  // A recreated set has Releases before it has a status.
+  if (!set.status?.steps && set.spec.strategy.steps?.some(({ checks }) => checks?.length)) return "Waiting";
   const [found] = findRevisions(set, sha);
   const step = findReleaseStep(set, release);
   const verdict = found && readSetVerdict(set, found.revision, step);

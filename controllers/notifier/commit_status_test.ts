@@ -1,6 +1,16 @@
 /** Tests the commit statuses that the notifier sends to GitHub and GitLab. */
 import assert from "node:assert/strict";
-import { CLUSTERS, GIT_REPOSITORIES, GRANTS, NAMESPACES, RELEASE_SET, RELEASE_SETS } from "../../shared/api/mod.ts";
+import {
+  CLUSTERS,
+  GIT_REPOSITORIES,
+  GRANTS,
+  NAMESPACES,
+  NOTIFICATIONS,
+  ORIGINAL_REPOSITORY_ANNOTATION,
+  RELEASE_SET,
+  RELEASE_SETS,
+  RELEASES,
+} from "../../shared/api/mod.ts";
 import { OWNER_ANNOTATION } from "../../shared/cluster/target/mod.ts";
 import { type Conditions, NotifierHarness } from "../../tests/support/notifier/harness.ts";
 import { releaseName, setLabel } from "../../shared/hub/mod.ts";
@@ -313,4 +323,85 @@ Deno.test("GitLab: the result goes to the pipeline that has the running status",
   await fetchCommit(h, "3");
   await h.until(() => h.receiver.requests.length === 3);
   assert.deepEqual(h.receiver.requests.map(({ body }) => body.pipeline_id), [undefined, 12, undefined]);
+});
+
+/** Starts with commit 2 on a standalone Release, and with the only Release of the set `web` at a snapshot of commit 1. */
+async function holdAtSnapshot(h: NotifierHarness, original: string): Promise<void> {
+  const snapshot = { name: "snapshot", annotations: { [ORIGINAL_REPOSITORY_ANNOTATION]: original } };
+  await h.put(GIT_REPOSITORIES, snapshot, { url: "https://git.example.com/team/app", ref: { commit: "1".repeat(40) } });
+  await fetchCommit(h, "2");
+  await deploy(h, "standalone", "2");
+  await h.setRelease("web-prod", {}, {
+    metadata: { labels: { [RELEASE_SET]: "web" } },
+    spec: { source: { git: { repository: "snapshot" } } },
+    status: { source: { revision: revision("1") } },
+  });
+  await addNotification(h, "GitHub");
+}
+
+Deno.test("a commit waits five minutes for a ReleaseSet each time that it is missing", async () => {
+  await using h = await NotifierHarness.start();
+  await holdAtSnapshot(h, "apps");
+  await expectStatuses(h, "github", "2 pending");
+  await addSet(h, "web");
+  await expectStatuses(h, "github", "2 pending");
+  await h.system.client.delete(RELEASE_SETS, { namespace: "default", name: "web" });
+  const deletedAt = h.clock.now();
+  const { body } = await h.until(() => h.receiver.requests[0]);
+  assert.equal(body.description, "Waiting up to 5 minutes in case ReleaseSet web is recreated");
+  await h.until(() => h.receiver.requests[1]);
+  assert.ok(h.clock.now() - deletedAt >= 300_000);
+  await expectStatuses(h, "github", "2 pending", "2 success");
+  await deploy(h, "standalone", "3");
+  await fetchCommit(h, "3");
+  await expectStatuses(h, "github", "3 success");
+  await addSet(h, "web");
+  await expectStatuses(h, "github", "3 pending");
+});
+
+Deno.test("a pending status ends when only the Releases of a removed ReleaseSet are left", async () => {
+  await using h = await NotifierHarness.start();
+  await holdAtSnapshot(h, "apps");
+  await h.system.client.delete(RELEASES, { namespace: "default", name: "standalone" });
+  await expectStatuses(h, "github", "2 pending", "2 error");
+});
+
+Deno.test("a commit does not wait for a missing ReleaseSet of another repository", async () => {
+  await using h = await NotifierHarness.start();
+  await holdAtSnapshot(h, "other");
+  await expectStatuses(h, "github", "2 success");
+});
+
+Deno.test("a commit that all Releases run waits for the checks of a recreated ReleaseSet", async () => {
+  await using h = await NotifierHarness.start();
+  await fetchCommit(h, "2");
+  for (const cluster of ["canary", "prod"]) await addMember(h, "web", cluster);
+  await addNotification(h, "GitHub");
+  const checks = [{ name: "errors", http: { secretRef: { name: "errors" } }, pass: "body.passes" }];
+  await addSet(h, "web", { strategy: { steps: [{ soak: "1m", checks }] } });
+  await expectStatuses(h, "github", "2 pending", "2 pending");
+});
+
+Deno.test("a failure names the Releases that fail now, at most once a minute and 100 times", async () => {
+  await using h = await NotifierHarness.start();
+  const fail = (name: string) => deploy(h, name, "2", { RolloutSucceeded: "False" });
+  const readNext = async () => (await h.until(() => h.receiver.requests.shift())).body.description;
+  await fetchCommit(h, "2");
+  await fail("a");
+  const startedAt = h.clock.now();
+  await addNotification(h, "GitHub");
+  assert.equal(await readNext(), "1 of 1 Release failed: a");
+  await fail("b");
+  await deploy(h, "a", "2");
+  assert.equal(await readNext(), "1 of 2 Releases failed: b");
+  assert.ok(h.clock.now() - startedAt >= 60_000);
+  await h.until(async () => (await h.read("github")).status!.commit!.refreshes === 1);
+  await expectStatuses(h, "github");
+
+  const { spec, status } = await h.read("github");
+  await h.put(NOTIFICATIONS, { name: "github" }, spec, { ...status, commit: { ...status!.commit, refreshes: 100 } });
+  await fail("a");
+  await expectStatuses(h, "github");
+  for (const name of ["a", "b"]) await deploy(h, name, "2");
+  await expectStatuses(h, "github", "2 success");
 });

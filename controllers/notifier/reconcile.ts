@@ -23,6 +23,7 @@ import { type CommitUpdate, planCommitStatus } from "./commit_state.ts";
 import { createDeliveryContext, deliver, type Delivery, type DeliveryContext } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
 import { IncompleteSetFinder } from "./incomplete_sets.ts";
+import { MissingSetTracker } from "./missing_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
 import { rankPost } from "./pacing.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
@@ -32,6 +33,8 @@ import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.t
 /** Continuous transitions postpone a message for at most this multiple of `spec.groupWait`. */
 const MAX_GROUP_WAITS = 10;
 const CACHE_POLL_MS = 1_000;
+/** The shortest time between a commit status and a refresh of its description. */
+const REFRESH_MS = 60_000;
 
 export interface NotifierInputs extends PullRequestInputs {
   notifications: Informer<Notification>;
@@ -46,6 +49,9 @@ export interface NotifierInputs extends PullRequestInputs {
 interface CacheEntry {
   uid: string;
   sets: IncompleteSetFinder;
+  missingSets: MissingSetTracker;
+  /** When the commit status may be refreshed, on the monotonic clock. */
+  refreshAt?: number;
   /** The result of the last status write, which the informer may not have yet. */
   written?: Notification;
   /** The unreported transitions: their digest, and when they began and last changed on the monotonic clock. */
@@ -74,7 +80,13 @@ export class NotificationReconciler {
       return { await: "change" };
     }
     const uid = cached.metadata.uid!;
-    if (this.#cache.get(key)?.uid !== uid) this.#cache.set(key, { uid, sets: new IncompleteSetFinder(this.inputs) });
+    if (this.#cache.get(key)?.uid !== uid) {
+      this.#cache.set(key, {
+        uid,
+        sets: new IncompleteSetFinder(this.inputs),
+        missingSets: new MissingSetTracker(this.inputs),
+      });
+    }
     const entry = this.#cache.get(key)!;
     const { written, outcome } = entry;
     const isBehind = written && isOlder(cached.metadata.resourceVersion!, written.metadata.resourceVersion!);
@@ -117,17 +129,14 @@ export class NotificationReconciler {
         const all = this.inputs.listReleases(notification.metadata.namespace!);
         const selected = all.filter((release) => isSelected(notification, release));
         if (notification.spec.commitStatus) {
-          update = await planCommitStatus(
-            this.inputs,
-            notification,
-            all,
-            entry.sets.find.bind(entry.sets, notification),
-          );
+          const commit = await this.#planCommit(notification, entry, all);
+          update = commit.update;
           const { posts, updates, problem } = await planPosts(this.inputs, notification, selected);
           if (posts.length > 0) status.pullRequests = posts;
           else delete status.pullRequests;
           reportPostProblem(status, problem, now);
           if (!update) ({ pullRequest, after } = selectPost(updates, now));
+          if (commit.waits.length > 0) after = Math.min(after ?? Infinity, ...commit.waits);
         } else if (!status.pending) after = this.#collect(notification, status, entry, selected, now);
       }
     } catch (error) {
@@ -150,6 +159,20 @@ export class NotificationReconciler {
     return backoff > 0
       ? { after: Math.min(backoff, after ?? Infinity) }
       : { delivery: { message, update, pullRequest } };
+  }
+
+  /** Returns the commit status that is due, and the times in ms after which another may be. */
+  async #planCommit(
+    notification: Notification,
+    { sets, missingSets, refreshAt = -Infinity }: CacheEntry,
+    all: readonly Release[],
+  ): Promise<{ update?: CommitUpdate | undefined; waits: number[] }> {
+    const elapsed = this.ctx.clock.monotonic();
+    const missing = missingSets.track(all, elapsed);
+    const findIncomplete = sets.find.bind(sets, notification);
+    const update = await planCommitStatus(this.inputs, notification, all, findIncomplete, new Set(missing.keys()));
+    if (update?.isRefresh && elapsed < refreshAt) return { waits: [refreshAt - elapsed] };
+    return { update, waits: [...missing.values()] };
   }
 
   /** Queues a message once the transitions have settled. Returns the ms that remain until then. */
@@ -209,6 +232,7 @@ export class NotificationReconciler {
       if (delivery.message || delivery.update || delivery.pullRequest) {
         deliveries.inc({ type: notification.spec.type, result: entry.outcome.failure?.reason ?? "Delivered" });
       }
+      if (delivery.update && !entry.outcome.failure) entry.refreshAt = this.ctx.clock.monotonic() + REFRESH_MS;
       entry.isSending = false;
       this.#sending.delete(sending);
       this.inputs.enqueue(key);

@@ -113,6 +113,8 @@ export const notificationStatus = z.object({
   pending: message.optional().describe("The message that has not been delivered yet. Later transitions wait for it."),
   commit: commit.extend({
     hold: z.string().optional().describe("The reason of the hold that the status names, such as WaitingForApproval."),
+    failure: z.string().optional().describe("The description of a failed status."),
+    refreshes: int(1).optional().describe("How often only that description was updated."),
     pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status."),
   })
     .optional().describe("The last commit status that was sent."),

@@ -263,12 +263,14 @@ function untilMatch(read: () => Promise<string> | string | undefined, expected: 
 
 const webImage = (image: string) => ({ "web/app.yaml": deployment("web", { image, namespace: NS }) });
 
-Deno.test("the Releases of a deleted set hold a commit status only once another set adopts them", async () => {
+Deno.test("the Releases of a deleted set hold a commit status briefly, and again once another set adopts them", async () => {
   await using receiver = new Receiver();
   await using system = await start(set("web", "v1"), { flags: { notificationHosts: receiver.url } });
   await addNotification(system, receiver);
   const removal = await system.repository.commit({ "hub/web.yaml": null });
   await convoy(system, "sync fleet --wait");
+  await untilMatch(() => listStatuses(receiver, removal).at(-1), /^pending: .* in case ReleaseSet web is recreated/);
+  await eventually(() => listStatuses(receiver, removal).at(-1)!.startsWith("success"), { ...WAIT, timeout: 330_000 });
   await untilMatch(() => listStatuses(receiver, removal).at(-1), /^success: Rolled out to 2 Releases/);
 
   const body = { metadata: { labels: { [RELEASE_SET]: "shop" } } };
