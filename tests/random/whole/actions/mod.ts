@@ -13,6 +13,7 @@ import { MEMBERS } from "./members.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { REVIEWS } from "./reviews.ts";
 import { REQUESTS } from "./requests.ts";
+import { SETUP } from "./setup.ts";
 import { SHARING } from "./sharing.ts";
 import { SWITCH } from "./switch.ts";
 
@@ -30,6 +31,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...PLANS,
   ...PULL_REQUESTS,
   ...SWITCH,
+  ...SETUP,
   ...SHARING,
   ...FAULTS,
 };
