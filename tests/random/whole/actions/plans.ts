@@ -92,7 +92,7 @@ export const PLANS: Record<string, Action> = {
 
   /** Makes a commit wait for a child's manual sync or for a pause of its set, and then plans the removal of that hold. */
   lift: onApp({
-    weight: 12,
+    weight: 60,
     suits: mayLift,
     async run(world, app) {
       if (!mayLift(app, world)) return;
