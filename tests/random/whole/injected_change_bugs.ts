@@ -58,6 +58,17 @@ export const CHANGE_BUGS: Record<string, InjectedBug> = {
     script: "app a; sleep 8; plan a:syntax unmerged",
     rule: /^plan\/exit$/,
   },
+  "ignored-quota": {
+    description: "a plan overlooks a quota that two Releases exceed together",
+    tamper: (inner) =>
+      withRequest(
+        inner,
+        (request) =>
+          inner.request({ ...request, path: request.path.replace("shop/resourcequotas", "default/resourcequotas") }),
+      ),
+    script: "app a; app b; sleep 8; planload 4 2; planload 3 2",
+    rule: /^plan\/quota$/,
+  },
   "vague-plan": {
     description: "a plan is incomplete without a reason",
     tamper: misread('"ref":"plan-', '"ref":"missing-'),

@@ -14,6 +14,7 @@ import { MUTATIONS } from "./mutations.ts";
 import { REVIEWS } from "./reviews.ts";
 import { REQUESTS } from "./requests.ts";
 import { SETUP } from "./setup.ts";
+import { RESOURCE_QUOTAS } from "./resource_quotas.ts";
 import { SHARING } from "./sharing.ts";
 import { SWITCH } from "./switch.ts";
 
@@ -29,6 +30,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...MUTATIONS,
   ...REVIEWS,
   ...PLANS,
+  ...RESOURCE_QUOTAS,
   ...PULL_REQUESTS,
   ...SWITCH,
   ...SETUP,

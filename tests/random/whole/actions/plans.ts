@@ -18,7 +18,10 @@ const QUIET_MS = 3_000;
 const WRITABLE = ["plans", "renders", "events"];
 
 /** Returns the exit code and the report, unless the command has failed. */
-async function runPlan(world: World, branch: string): Promise<{ code: number; report: ServedPlanReport } | undefined> {
+export async function runPlan(
+  world: World,
+  branch: string,
+): Promise<{ code: number; report: ServedPlanReport } | undefined> {
   const { platform, writes } = world;
   const start = writes.length;
   const running = world.cli(["plan", SOURCE, "--ref", branch, "-o", "json", "--timeout", "40"]);

@@ -159,6 +159,8 @@ export interface Content {
   /** The value in the ConfigMap that a sibling applies. */
   setting?: string | undefined;
   hasExtra: boolean;
+  /** The replicas of a second Deployment, which only unmerged branches have. */
+  load?: number;
   /** Whether the object of the annex is in its second Release. */
   isMoved?: boolean;
   /** With `folders`, the defect of any of them. */

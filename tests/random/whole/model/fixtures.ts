@@ -11,6 +11,8 @@ export const TARGET_NAMESPACE = "shop";
 /** The name of the GitRepository, the HelmRegistry and the OCIRegistry. */
 export const SOURCE = "apps";
 export const TWIN = "twin";
+/** An extended resource, of which each Pod of `Content.load` requests one. */
+export const SLOT = "demo.example/slot";
 /** The suffixes of the two Releases of an annex. */
 export const ANNEX_SIDES = ["left", "right"] as const;
 export const WIDGETS: Resource = {
@@ -87,6 +89,13 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
       ...app.has("keep") && { "convoy.kumodo.io/prune": "Disabled" },
     };
     manifests.push(object("v1", "ConfigMap", "extra", { data: { own } }, { annotations }));
+  }
+  if (content.load) {
+    const labels = { load: app.name };
+    const containers = [{ name: "load", image: "load:v0", resources: { limits: { [SLOT]: "1" } } }];
+    const template = { metadata: { labels }, spec: { containers } };
+    const spec = { replicas: content.load, selector: { matchLabels: labels }, template };
+    manifests.push(object("apps/v1", "Deployment", "load", { spec }));
   }
   if (app.has("unverified")) manifests.push(object("demo.example/v1", "Widget", "lamp", { spec: { own } }));
   if (app.has("hook")) {
