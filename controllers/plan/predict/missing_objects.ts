@@ -14,11 +14,18 @@ export const POD_REFERENCES = {
   RuntimeClass: ["runtimeClassName", "overhead"],
 } as const;
 
+/** The kinds that a Pod needs only in order to start. */
+export const POD_INPUTS = ["Secret", "ConfigMap", "PersistentVolumeClaim"] as const;
+const NAMESPACED: readonly string[] = ["ServiceAccount", ...POD_INPUTS];
+/** The objects that Kubernetes creates in every namespace. */
+const AUTOMATIC = /^(ServiceAccount .*\/default|ConfigMap .*\/kube-root-ca\.crt)$/;
+
+export type PodInput = typeof POD_INPUTS[number];
 type PodReference = keyof typeof POD_REFERENCES;
 
 export interface MissingObject {
-  kind: PodReference | "Namespace" | "API";
-  /** `NAMESPACE/NAME` for a ServiceAccount, and `GROUP/KIND` for an API. */
+  kind: PodReference | PodInput | "Namespace" | "API";
+  /** `NAMESPACE/NAME` for a namespaced kind, and `GROUP/KIND` for an API. */
   name: string;
 }
 
@@ -41,8 +48,10 @@ export function listProvided(release: Release, objects: readonly Unstructured[])
   if (isPassive(release)) return [];
   const ids = [...findCustomKinds(objects).keys()].map((name) => `API ${name}`);
   if (release.spec.createNamespace) ids.push(`Namespace ${release.spec.render.targetNamespace}`);
-  for (const object of objects.filter(({ kind }) => kind === "Namespace" || kind in POD_REFERENCES)) {
-    const namespace = resolveObjectNamespace(object, release, { namespaced: object.kind === "ServiceAccount" });
+  for (const object of objects) {
+    const namespaced = NAMESPACED.includes(object.kind);
+    if (!namespaced && object.kind !== "Namespace" && !(object.kind in POD_REFERENCES)) continue;
+    const namespace = resolveObjectNamespace(object, release, { namespaced });
     ids.push(`${object.kind} ${namespace && `${namespace}/`}${object.metadata.name}`);
   }
   return ids;
@@ -54,7 +63,7 @@ export async function isProvided(
   { kind, name }: MissingObject,
 ): Promise<boolean> {
   const id = `${kind} ${name}`;
-  if (kind === "ServiceAccount" && name.endsWith("/default")) return true;
+  if (AUTOMATIC.test(id)) return true;
   if (ctx.peers.listWith(ctx.shown).some(({ release, objects = [] }) => listProvided(release, objects).includes(id))) {
     return true;
   }

@@ -39,6 +39,7 @@ import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { createRenderRedactor } from "../../../shared/masking/mod.ts";
 import { awaitsNamespace, previewInNewNamespace } from "./new_namespaces.ts";
 import { checkPodSecurity, previewPods, startsPods } from "./pods.ts";
+import { checkPodReferences } from "./pod_references.ts";
 import { checkQuotas } from "./resource_quotas.ts";
 
 type Objects = readonly Unstructured[];
@@ -99,7 +100,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   const reported = new Set(results.map(({ key }) => entryId(key)));
   const withheld = preview.results.map(({ key }) => key).filter((key) => !reported.has(entryId(key)));
   const weighed = await checkQuotas(report, checked.flat(), withheld);
-  await reportPreviews(report, [...weighed, ...await checkWithheldPods(report, withheld)]);
+  const unresolved = await checkPodReferences(report, rollout, checked.flat());
+  await reportPreviews(report, [...weighed, ...unresolved, ...await checkWithheldPods(report, withheld)]);
   for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
     if (result.effect || result.note) continue;
     findings.prediction.consequences.push(...predictRestart(result, findHidden(result.key) !== undefined));

@@ -1,6 +1,6 @@
 /**
  * Compares the sum of a change with the ResourceQuotas of its namespaces. A dry run shows only whether one more object
- * fits next to all current ones.
+ * fits next to all current ones. A change that may need room is either compared, or reported as not checked.
  * @module
  */
 import { LRUCache } from "lru-cache";
@@ -15,7 +15,6 @@ import {
   isInScope,
   parseAmount,
   parseExceededQuota,
-  QUOTAS,
   sumAmounts,
   totalUsage,
 } from "../../../shared/release/changes/quota_usage.ts";
@@ -23,19 +22,24 @@ import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { isHook } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { countPods, isWorkload, needsSurge } from "./pods.ts";
-import { type Demand, listDemands, type ObjectChange } from "./quota_demand.ts";
+import { type Limit, listLimits } from "./quota_limits.ts";
+import {
+  addScaleTargets,
+  type Demand,
+  editsScaling,
+  getScaleRange,
+  isQuota,
+  listDemands,
+  mayNeedRoom,
+  type ObjectChange,
+} from "./quota_demand.ts";
 import type { CheckedPreview, ReportContext } from "./report_previews.ts";
 
 /** A change of the Release's own, with the dry run of its Pod if it starts any. */
 interface OwnChange extends ObjectChange {
   podPreview: CheckedPreview | undefined;
-}
-
-/** One entry of a quota's `spec.hard`, as the change leaves it. */
-interface Limit {
-  quota: Unstructured;
-  name: string;
-  hard: bigint;
+  /** Whether the report already rejects the object, or lists it as not checked. */
+  isReported: boolean;
 }
 
 const UNREADABLE =
@@ -54,12 +58,12 @@ export async function checkQuotas(
 ): Promise<CheckedPreview[]> {
   const findManifest = createManifestFinder(ctx.shown, ctx.release, { hooks: true });
   const pods = new Map(previews.filter(({ templatePath }) => templatePath).map((pod) => [entryId(pod.key), pod]));
-  const own = previews.filter(isCounted).map(({ key, live, desired, effect }): OwnChange => {
+  const own = previews.filter(isCounted).map(({ key, live, desired, effect, cause, limitation }): OwnChange => {
     const podPreview = pods.get(entryId(key));
     const next = effect === "Delete" ? undefined : desired ?? findManifest(key);
-    return { key, live, desired: next, pod: podPreview?.desired, podPreview };
+    return { key, live, desired: next, pod: podPreview?.desired, podPreview, isReported: Boolean(cause ?? limitation) };
   });
-  own.push(...withheld.map((key) => ({ key, desired: findManifest(key), podPreview: undefined })));
+  own.push(...withheld.map((key) => ({ key, desired: findManifest(key), podPreview: undefined, isReported: true })));
   const namespaced = own.filter(({ key }) => key.namespace && !goesToHub(ctx.release, key.group));
   const results = new Map<string, CheckedPreview>();
   for (const [namespace, changes] of Map.groupBy(namespaced, ({ key }) => key.namespace)) {
@@ -70,7 +74,12 @@ export async function checkQuotas(
       results.set(entryId(result.key), result);
     }
   }
-  return [...previews.filter((one) => !readRefusal(one) || !results.has(entryId(one.key))), ...results.values()];
+  const isReplaced = (preview: CheckedPreview): boolean => {
+    const result = results.get(entryId(preview.key));
+    if (!result || !readRefusal(preview)) return false;
+    return preview.templatePath !== undefined || result.cause !== undefined;
+  };
+  return [...previews.filter((one) => !isReplaced(one)), ...results.values()];
 }
 
 function isCounted(preview: CheckedPreview): boolean {
@@ -90,12 +99,13 @@ async function checkNamespace(
   all: readonly ObjectChange[],
 ): Promise<CheckedPreview[]> {
   const reader = getReader(ctx);
-  const limits = (await reader.list(QUOTAS, namespace)).flatMap((quota) => listLimits(quota, all));
+  const limits = await listLimits(reader, namespace, all);
   const isLimited = (resource: Resource): boolean => limits.some(({ name }) => countsKind(name, resource));
   if (limits.length === 0) return [];
-  const demands = (await mapLimit(all, (change) => listDemands(ctx, reader, change, isLimited))).flat();
+  const changes = await addScaleTargets(ctx, reader, all);
+  const demands = (await mapLimit(changes, (change) => listDemands(ctx, reader, change, isLimited))).flat();
   const ownById = new Map(own.map((change) => [entryId(change.key), change]));
-  const results = new Map<OwnChange, CheckedPreview>();
+  const results = new Map<EntryKey, CheckedPreview>();
   for (const change of own) {
     // A quota is checked last, so the Pod has passed all other rules.
     const refusal = readRefusal(change.podPreview);
@@ -103,33 +113,65 @@ async function checkNamespace(
     const note = `quota ${refusal.name} has no room for a new Pod until an old one has ended`;
     const isReplacement = change.live && change.key.group !== "batch" && !affectsOthers(change, all);
     const doubt = "the quota has room once the rest of the change is applied and old Pods have ended";
-    results.set(change, isReplacement ? { key: change.key, note } : { ...change.podPreview!, doubt });
+    results.set(change.key, isReplacement ? { key: change.key, note } : { ...change.podPreview!, doubt });
+  }
+  for (const change of isLimited(PODS) ? own.filter((one) => one.desired && editsScaling(one)) : []) {
+    if (demands.some((demand) => demand.resource === PODS && demand.change.scaler === change)) continue;
+    results.set(change.key, explainUncounted(change, "the Pods of its target are unknown"));
   }
   for (const limit of limits) {
-    const shares = demands.filter(({ resource }) => countsKind(limit.name, resource)).map((demand) => {
-      const change = ownById.get(entryId(demand.change.key));
-      return { change, ...weigh(limit, demand, change?.podPreview) };
-    });
-    const used = parseAmount(getField(limit.quota.status, "used", limit.name));
-    const total = used + sumAmounts(shares.map(({ growth }) => growth));
-    for (const { change, headroom } of shares) {
-      if (!change || headroom === undefined || total + headroom <= limit.hard) continue;
-      results.set(change, await reject(ctx, change, limit, total, headroom));
+    for (const result of await checkLimit(ctx, limit, demands, ownById)) {
+      if (result.cause || !results.has(result.key)) results.set(result.key, result);
     }
   }
   return [...results.values()];
+}
+
+/** Rejects the Release's objects that lack room. Its quota or autoscaler gets a note if only later requests are refused. */
+async function checkLimit(
+  ctx: ReportContext,
+  limit: Limit,
+  demands: readonly Demand[],
+  ownById: ReadonlyMap<string, OwnChange>,
+): Promise<CheckedPreview[]> {
+  const findOwn = (change: ObjectChange | undefined): OwnChange | undefined =>
+    change && ownById.get(entryId(change.key));
+  const shares = demands.filter(({ resource }) => countsKind(limit.name, resource))
+    .map((demand) => ({ demand, ...weigh(limit, demand, findOwn(demand.change)?.podPreview) }));
+  const total = limit.used + sumAmounts(shares.map(({ growth }) => growth));
+  const results: CheckedPreview[] = [];
+  for (const { demand, growth, headroom } of shares) {
+    const change = findOwn(demand.change);
+    if (change && headroom !== undefined && total + headroom > limit.hard) {
+      results.push(await reject(ctx, change, limit, total, headroom));
+    }
+    const scaler = findOwn(demand.change.scaler);
+    if (!scaler) continue;
+    const { live } = demand.change;
+    const isScaledUp = live && growth > 0n && (demand.resource !== PODS || demand.count > countPods(live));
+    if (isScaledUp && total > limit.hard) results.push(await reject(ctx, scaler, limit, total, 0n));
+    const count = scaler.desired && getScaleRange(scaler.desired).max;
+    if (demand.resource !== PODS || !count || !Number.isInteger(count)) continue;
+    const peak = total - growth + weigh(limit, { ...demand, count }, change?.podPreview).growth;
+    if (peak <= total || peak <= limit.hard) continue;
+    const excess = formatExcess(ctx, scaler.key, limit, peak, "at the autoscaler's maximum");
+    results.push({
+      key: scaler.key,
+      note: `quota ${limit.quota.metadata.name} may stop it from scaling up: ${excess}`,
+    });
+  }
+  const key = findOwn(limit.edit)?.key;
+  if (key && total > limit.hard) {
+    const excess = formatExcess(ctx, key, limit, total, "after the change");
+    results.push({ key, limitation: `${excess}; existing objects stay, but new ones and replacements may be refused` });
+  }
+  return results;
 }
 
 function getReader({ target, signal }: ReportContext): ClusterReader {
   const byCluster = readers.getOrInsertComputed(signal, () => new LRUCache({ max: 32 }));
   if (!byCluster.has(target.key)) byCluster.set(target.key, new ClusterReader(target, signal));
   return byCluster.get(target.key)!;
-}
-
-function listLimits(quota: Unstructured, changes: readonly ObjectChange[]): Limit[] {
-  const edit = changes.find(({ key }) => key.kind === quota.kind && key.name === quota.metadata.name);
-  return Object.entries(getField(edit ? edit.desired : quota, "spec", "hard") ?? {})
-    .map(([name, amount]) => ({ quota, name, hard: parseAmount(amount) }));
 }
 
 /**
@@ -166,30 +208,45 @@ function weigh(
 async function reject(
   ctx: ReportContext,
   { key, desired }: ObjectChange,
-  { quota, name, hard }: Limit,
+  limit: Limit,
   total: bigint,
   headroom: bigint,
 ): Promise<CheckedPreview> {
+  const { quota, hard, edit } = limit;
   const [needed, when] = total > hard ? [total, "after the change"] : [total + headroom, "during the rollout"];
-  const need = ctx.hasHiddenValues ? `more ${name}` : `${formatAmount(needed, name)} of ${name}`;
-  const error = `exceeded quota ${quota.metadata.name}: namespace ${key.namespace} needs ${need} ${when}, but is ` +
-    `limited to ${formatAmount(hard, name)}; request less, or raise the quota`;
-  const isGuess = getField(desired, "spec", "replicas") !== undefined && await ctx.isApproximate(key, "spec.replicas");
-  return { key, cause: "Quota", error, doubt: isGuess ? "its replica count is a placeholder" : undefined };
+  const excess = formatExcess(ctx, key, limit, needed, when);
+  const error = `exceeded quota ${quota.metadata.name}: ${excess}; request less, or raise the quota`;
+  const result: CheckedPreview = { key, cause: "Quota", error };
+  if (edit && await ctx.isApproximate(edit.key, "spec")) return { ...result, doubt: "the quota has a placeholder" };
+  const field = ["replicas", "minReplicas", "minReplicaCount"].find((name) =>
+    getField(desired?.spec, name) !== undefined
+  );
+  const isGuess = field && await ctx.isApproximate(key, `spec.${field}`);
+  return isGuess ? { ...result, doubt: "its replica count is a placeholder" } : result;
+}
+
+function formatExcess(ctx: ReportContext, key: EntryKey, { name, hard }: Limit, needed: bigint, when: string): string {
+  // The limit can also come from a hidden value.
+  if (ctx.hasHiddenValues) return `namespace ${key.namespace} needs more ${name} ${when} than the quota allows`;
+  const need = `${formatAmount(needed, name)} of ${name}`;
+  return `namespace ${key.namespace} needs ${need} ${when}, but is limited to ${formatAmount(hard, name)}`;
 }
 
 /** Whether another part of the change may make room for the workload's Pods. */
 function affectsOthers(change: ObjectChange, all: readonly ObjectChange[]): boolean {
-  return all.some((other) => other !== change && (isWorkload(other.key) || other.key.kind === QUOTAS.kind));
+  return all.some((other) => other !== change && (isWorkload(other.key) || isQuota(other.key)));
 }
 
 /** Only the dry run remains, which covers one more object. */
 function explainUnreadable(change: OwnChange, all: readonly ObjectChange[]): CheckedPreview[] {
-  const { key, live, desired, podPreview } = change;
+  const { live, podPreview, isReported } = change;
   if (readRefusal(podPreview)) {
     const mayFit = affectsOthers(change, all) || (live && !needsSurge(change));
     return mayFit ? [{ ...podPreview!, doubt: `old Pods may make room, and ${UNREADABLE}` }] : [];
   }
-  const added = podPreview ? countPods(desired!) - (live ? countPods(live) : 0) : 0;
-  return added > 1 ? [{ key, note: `its replicas were not compared with quotas, because ${UNREADABLE}` }] : [];
+  return !isReported && mayNeedRoom(change) ? [explainUncounted(change, UNREADABLE)] : [];
+}
+
+function explainUncounted({ key }: ObjectChange, reason: string): CheckedPreview {
+  return { key, limitation: `it was not compared with quotas, because ${reason}` };
 }

@@ -7,6 +7,6 @@
 export { DeletionGuard } from "./guard.ts";
 export { findKeepMarker, PRUNE_ANNOTATION } from "./markers.ts";
 export { dataLossWarning, isContainerKind, isStorage } from "./objects.ts";
-export { isActivePod, isReadyPod, replacesPods } from "./pods.ts";
+export { isActivePod, isReadyPod, podReferences, replacesPods } from "./pods.ts";
 export { CLAIMS, ClusterReader, PODS, unlessForbidden } from "./reader.ts";
 export type { DeleteOptions, DeletionCause, DeletionScope, Denial, RetainedObject } from "./types.ts";

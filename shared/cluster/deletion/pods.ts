@@ -21,30 +21,38 @@ export function isReadyPod(pod: Unstructured): boolean {
   return getItems(pod, "status", "conditions").some(({ type, status }) => type === "Ready" && status === "True");
 }
 
-/** Returns the objects in its namespace that a pod references, each as `Kind/name`. */
-export function podReferences({ spec }: Unstructured): Set<string> {
+/**
+ * Returns the objects in its namespace that a pod references, each as `Kind/name`. `isRequired` selects those without
+ * which it cannot start.
+ */
+export function podReferences({ spec }: Unstructured, { isRequired = false } = {}): Set<string> {
   const references = new Set<string>();
-  const add = (kind: string, name: unknown) => typeof name === "string" && references.add(`${kind}/${name}`);
-  add("ServiceAccount", getField(spec, "serviceAccountName"));
-  for (const { name } of getItems(spec, "imagePullSecrets")) add("Secret", name);
+  const add = (kind: string, source: unknown, field = "name"): void => {
+    if (isRequired && getField(source, "optional") === true) return;
+    const name = getField(source, field);
+    if (typeof name === "string") references.add(`${kind}/${name}`);
+  };
+  add("ServiceAccount", spec, "serviceAccountName");
+  for (const source of isRequired ? [] : getItems(spec, "imagePullSecrets")) add("Secret", source);
   for (const volume of getItems(spec, "volumes")) {
-    add("PersistentVolumeClaim", getField(volume, "persistentVolumeClaim", "claimName"));
+    add("PersistentVolumeClaim", volume.persistentVolumeClaim, "claimName");
     for (const source of [volume, ...getItems(volume, "projected", "sources")]) {
-      add("ConfigMap", getField(source, "configMap", "name"));
-      add("Secret", getField(source, "secret", "name"));
+      add("ConfigMap", source.configMap);
+      add("Secret", source.secret);
     }
-    for (const { secretName, secretRef, nodePublishSecretRef } of Object.values(volume).filter(isObject)) {
-      add("Secret", secretName ?? getField(secretRef ?? nodePublishSecretRef, "name"));
+    for (const source of Object.values(volume).filter(isObject)) {
+      add("Secret", source, "secretName");
+      add("Secret", source.secretRef ?? source.nodePublishSecretRef);
     }
   }
   for (const container of ["containers", "initContainers", "ephemeralContainers"].flatMap((k) => getItems(spec, k))) {
     for (const source of getItems(container, "envFrom")) {
-      add("ConfigMap", getField(source, "configMapRef", "name"));
-      add("Secret", getField(source, "secretRef", "name"));
+      add("ConfigMap", source.configMapRef);
+      add("Secret", source.secretRef);
     }
     for (const { valueFrom } of getItems(container, "env")) {
-      add("ConfigMap", getField(valueFrom, "configMapKeyRef", "name"));
-      add("Secret", getField(valueFrom, "secretKeyRef", "name"));
+      add("ConfigMap", getField(valueFrom, "configMapKeyRef"));
+      add("Secret", getField(valueFrom, "secretKeyRef"));
     }
   }
   return references;

@@ -27,7 +27,7 @@ export function countsKind(resource: string, { group, plural }: Resource): boole
   return resource.split(".")[0] === plural;
 }
 
-/** Whether the object has all scopes of the quota. No object has `CrossNamespacePodAffinity`. */
+/** Whether the object has all scopes of the quota. */
 export function isInScope(quota: Unstructured, object: Unstructured): boolean {
   const scopes = (getField(quota.spec, "scopes") ?? []) as string[];
   const matchExpressions = [
@@ -47,7 +47,18 @@ function readScopes(object: Unstructured): Record<string, string> {
     [activeDeadlineSeconds ? "Terminating" : "NotTerminating"]: "",
     [hasResources ? "NotBestEffort" : "BestEffort"]: "",
     ...priorityClassName && { PriorityClass: priorityClassName },
+    ...hasCrossNamespaceAffinity(object) && { CrossNamespacePodAffinity: "" },
   };
+}
+
+function hasCrossNamespaceAffinity({ spec }: Unstructured): boolean {
+  const terms = ["podAffinity", "podAntiAffinity"].flatMap((type) => [
+    ...getItems(spec, "affinity", type, "requiredDuringSchedulingIgnoredDuringExecution"),
+    ...getItems(spec, "affinity", type, "preferredDuringSchedulingIgnoredDuringExecution").map((one) =>
+      one.podAffinityTerm
+    ),
+  ]);
+  return terms.map(Object).some(({ namespaces, namespaceSelector }) => namespaces?.length > 0 || namespaceSelector);
 }
 
 export function totalUsage(objects: readonly Unstructured[], resource: string): bigint {

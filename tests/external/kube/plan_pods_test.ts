@@ -85,6 +85,7 @@ const BASE: Files = {
   "web/service": [service("shop")],
   "platform/apps": [namespace("apps", "baseline")],
   "platform/rules": [
+    object("v1", "Secret", "apps/login"),
     namespace("tight", "baseline"),
     object("v1", "ResourceQuota", "tight/cpu", { spec: { hard: { "requests.cpu": "200m" } } }),
     object(`${RBAC}/v1`, "Role", "apps/deployer", { rules: [{ apiGroups: ["apps"], resources: ["*"], verbs: ["*"] }] }),
@@ -227,6 +228,30 @@ const CASES: [name: string, files: Files, verdict: PlanVerdict, text: RegExp][] 
     },
     "Passed",
     /replicas: 15/,
+  ],
+  [
+    "an autoscaler whose minimum exceeds a quota",
+    add(object("autoscaling/v2", "HorizontalPodAutoscaler", "shop/shop", {
+      spec: {
+        minReplicas: 11,
+        maxReplicas: 20,
+        scaleTargetRef: { apiVersion: "apps/v1", kind: "Deployment", name: "shop" },
+      },
+    })),
+    "Failed",
+    /1\.1 of requests.cpu/,
+  ],
+  [
+    "a new quota below the usage",
+    add(object("v1", "ResourceQuota", "shop/new", { spec: { hard: { cpu: "100m" } } })),
+    "PassedWithNotes",
+    /0\.2 of cpu/,
+  ],
+  [
+    "an existing and a missing Secret",
+    web(container({ envFrom: ["login", "nope"].map((name) => ({ secretRef: { name } })) })),
+    "PassedWithNotes",
+    /(?<!Secret login[^]*)need Secret nope/,
   ],
   ["two Services with room for one", add(service("a"), service("b")), "Failed", /3 of services/],
   ["Services of two Releases", { ...add(service("a")), "platform/new": [service("b")] }, "Failed", /3 of services/],

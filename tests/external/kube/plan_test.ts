@@ -55,7 +55,7 @@ const BASELINE = namespace().replace("apps}", "apps, labels: {pod-security.kuber
 const NEW_RULES: [name: string, file: string, text: string, unchecked: string[]][] = [
   ["a stricter policy", "policy", POLICY.replace("'debug'", "'trace'"), ["ConfigMap"]],
   ["a label on a policy", "policy", POLICY.replace("no-debug}", "no-debug, labels: {a: b}}"), []],
-  ["a quota", "limit", limit("ResourceQuota", { hard: { "count/configmaps": "1" } }), ["ConfigMap"]],
+  ["a quota", "limit", limit("ResourceQuota", { hard: { "count/configmaps": "50" } }), ["ConfigMap"]],
   ["a LimitRange", "limit", limit("LimitRange", { limits: [{ type: "Pod", max: { cpu: "1" } }] }), ["Deployment"]],
   ["a Pod Security label", "namespace", BASELINE, ["Deployment"]],
   ["a narrower role", "account", ACCOUNT.replace("configmaps, ", ""), ["ConfigMap"]],

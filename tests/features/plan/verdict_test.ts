@@ -149,7 +149,7 @@ Deno.test("a Cluster that may not read quotas gets a note, and an outage of that
   await deploy(system, "web");
   const files = { "web/a.yaml": deployment("a", { replicas: 15 }) };
   system.cluster().faults.set({ refuse: [{ resource: "resourcequotas", code: 403 }] });
-  assert.match(readText(await expectVerdict(system, files, "Passed")), /not compared with quotas/);
+  assert.match(readText(await expectVerdict(system, files, "PassedWithNotes")), /not compared with quotas/);
   system.cluster().faults.set({ refuse: [{ resource: "resourcequotas", code: 500 }] });
   await expectVerdict(system, files, "Unavailable");
 });
