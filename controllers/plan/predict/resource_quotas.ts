@@ -213,8 +213,8 @@ async function reject(
   headroom: bigint,
 ): Promise<CheckedPreview> {
   const { quota, hard, edit } = limit;
-  const [needed, when] = total > hard ? [total, "after the change"] : [total + headroom, "during the rollout"];
-  const excess = formatExcess(ctx, key, limit, needed, when);
+  const [needed, occasion] = total > hard ? [total, "after the change"] : [total + headroom, "during the rollout"];
+  const excess = formatExcess(ctx, key, limit, needed, occasion);
   const error = `exceeded quota ${quota.metadata.name}: ${excess}; request less, or raise the quota`;
   const result: CheckedPreview = { key, cause: "Quota", error };
   if (edit && await ctx.isApproximate(edit.key, "spec")) return { ...result, doubt: "the quota has a placeholder" };
@@ -225,11 +225,17 @@ async function reject(
   return isGuess ? { ...result, doubt: "its replica count is a placeholder" } : result;
 }
 
-function formatExcess(ctx: ReportContext, key: EntryKey, { name, hard }: Limit, needed: bigint, when: string): string {
+function formatExcess(
+  ctx: ReportContext,
+  key: EntryKey,
+  { name, hard }: Limit,
+  needed: bigint,
+  occasion: string,
+): string {
   // The limit can also come from a hidden value.
-  if (ctx.hasHiddenValues) return `namespace ${key.namespace} needs more ${name} ${when} than the quota allows`;
+  if (ctx.hasHiddenValues) return `namespace ${key.namespace} needs more ${name} ${occasion} than the quota allows`;
   const need = `${formatAmount(needed, name)} of ${name}`;
-  return `namespace ${key.namespace} needs ${need} ${when}, but is limited to ${formatAmount(hard, name)}`;
+  return `namespace ${key.namespace} needs ${need} ${occasion}, but is limited to ${formatAmount(hard, name)}`;
 }
 
 /** Whether another part of the change may make room for the workload's Pods. */

@@ -52,7 +52,7 @@ export function getUptimeMs(step: StepSpec): number {
 
 /** Lists the checks that hold the step's own clusters (`Before`), or only those of later steps (`Soak`). */
 export function listChecks(step: StepSpec, phase: StepCheck["when"]): StepCheck[] {
-  return step.checks?.filter(({ when }) => when === phase) ?? [];
+  return step.checks?.filter((check) => check.when === phase) ?? [];
 }
 
 /** Whether the step accepts Pods before the health loop has seen them stay up. */
