@@ -1,5 +1,6 @@
 /** The grid of applications by clusters. Only the visible rows and columns are rendered. @module */
 import type { JSX } from "preact";
+import { useMemo } from "preact/hooks";
 import { Icon, useViewport, visibleRange } from "../components/mod.ts";
 import { objectHref, withQuery } from "../router.ts";
 import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
@@ -75,7 +76,13 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
   );
 }
 
+/** Preact skips an element that it has already rendered, so scrolling renders only what comes into view. */
 function RowHeader({ row }: { row: Line }): JSX.Element {
+  const href = withQuery({ application: row.name });
+  return useMemo(() => renderRowHeader(row, href), [row, href]);
+}
+
+function renderRowHeader(row: Line, href: string): JSX.Element {
   const { name, releases } = row;
   const all = [...releases.values()];
   const { state, metadata } = all[0]!;
@@ -84,7 +91,7 @@ function RowHeader({ row }: { row: Line }): JSX.Element {
   return (
     <th scope="row" aria-colindex={1}>
       <div class="application">
-        <a class="truncate" href={withQuery({ application: name })} title={`Show only application ${name}`}>{name}</a>
+        <a class="truncate" href={href} title={`Show only application ${name}`}>{name}</a>
         {counts.length > 1 && (
           <span
             class="version version-1"
@@ -175,7 +182,11 @@ interface CellProps {
   density: Density;
 }
 
-export function Cell({ release, version, density }: CellProps): JSX.Element {
+export function Cell(props: CellProps): JSX.Element {
+  return useMemo(() => renderCell(props), [props.release, props.version, props.density]);
+}
+
+function renderCell({ release, version, density }: CellProps): JSX.Element {
   const { metadata: { namespace = "", name }, statuses, tones, words, chart, images } = release;
   // The symbol already shows the state, so a narrow cell has room for the flags only.
   const shownWords = density === "compact" && words.length > 1 ? words.slice(1) : words;
