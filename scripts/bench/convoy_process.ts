@@ -72,14 +72,16 @@ export async function packagedCommand(): Promise<string[]> {
 /**
  * Starts Convoy with default worker counts and data in `dir`.
  * @param inspect the V8 inspector's `HOST:PORT`. Convoy then runs from source, so that profiles name its files.
+ * @param command starts another build of Convoy
  */
 export async function startConvoy(
   dir: string,
   inspect?: string,
   env: Record<string, string> = {},
   flags = ["--role=all"],
+  command?: string[],
 ): Promise<ConvoyProcess> {
-  const [program, verb, ...rest] = inspect ? convoyCommand() : await packagedCommand();
+  const [program, verb, ...rest] = inspect ? convoyCommand() : command ?? await packagedCommand();
   const started = await startMeasured([
     ...[program!, verb!, ...(inspect ? [`--inspect=${inspect}`] : []), ...rest],
     ...["run", ...flags, "--listen=127.0.0.1:0", `--data-dir=${join(dir, "data")}`],
@@ -132,7 +134,7 @@ export class Samples {
 }
 
 /** Returns the current and peak resident memory (MiB) and CPU time (seconds) of a process and its children. */
-export async function readUsage(pid: number): Promise<{ rss: number; peak: number; cpu: number }> {
+export async function readUsage(pid: number): Promise<{ rss: number; peak: number; cpu: number; childCpu: number }> {
   const status = await Deno.readTextFile(`/proc/${pid}/status`);
   const mib = (field: string) => Number(new RegExp(`^${field}:\\s+(\\d+) kB`, "m").exec(status)?.[1] ?? 0) / 1024;
   const stat = await Deno.readTextFile(`/proc/${pid}/stat`);
@@ -144,7 +146,8 @@ export async function readUsage(pid: number): Promise<{ rss: number; peak: numbe
   for (const child of children.split(" ").filter(Boolean)) {
     rss += (await readUsage(Number(child)).catch(() => ({ rss: 0 }))).rss;
   }
-  return { rss, peak: Math.max(rss, mib("VmHWM")), cpu: (fields[11]! + fields[12]! + fields[13]! + fields[14]!) / 100 };
+  const childCpu = (fields[13]! + fields[14]!) / 100;
+  return { rss, peak: Math.max(rss, mib("VmHWM")), cpu: (fields[11]! + fields[12]!) / 100 + childCpu, childCpu };
 }
 
 /** Returns the resident memory of a process without its children, in MiB. */

@@ -1,12 +1,14 @@
 /** The ways to package the benchmark's applications. All of them render the same objects. @module */
 import { appManifests, appName } from "./apps.ts";
-import { type Change, changedFiles } from "./kustomizations.ts";
+import { type AppContents, type Change, changedFiles } from "./kustomizations.ts";
 import { folderSpec, type ReleaseSpecOf } from "./scenario.ts";
 
 export interface AppKind {
   /** Returns the files to commit, by path. */
   changedFiles(change: Change): Record<string, string>;
   releaseSpec: ReleaseSpecOf;
+  /** By default, the four objects of `appManifests`. */
+  contents?: AppContents;
 }
 
 /** Each application has its own folder, so a commit can change any of them. */

@@ -8,11 +8,10 @@ const CONCURRENCY = 32;
 export async function applyDirectly(target: WatchedTarget, change: Change): Promise<{ seconds: number; cpu: number }> {
   const objects = changedObjects(change);
   const cpu = await target.cpu();
-  const startedAt = performance.now();
-  const applying = inParallel(objects, async (object) => {
-    const resource = APP_RESOURCES.find(({ kind }) => kind === object.kind)!;
-    await target.client.apply(resource, object, { fieldManager: "bench", force: true });
-  }, CONCURRENCY);
-  const [arrivedAt] = await Promise.all([target.waitFor(change), applying]);
-  return { seconds: (arrivedAt - startedAt) / 1000, cpu: await target.cpu() - cpu };
+  const seconds = await target.time(change, () =>
+    inParallel(objects, async (object) => {
+      const resource = APP_RESOURCES.find(({ kind }) => kind === object.kind)!;
+      await target.client.apply(resource, object, { fieldManager: "bench", force: true });
+    }, CONCURRENCY));
+  return { seconds, cpu: await target.cpu() - cpu };
 }

@@ -23,15 +23,17 @@ export const FLEET_RESOURCES: readonly Resource[] = [
 const isChart = (app: number): boolean => app % CHART_INTERVAL === 0;
 
 /** Returns the files to commit, by path. */
-export async function fleetFiles(apps: number): Promise<Record<string, string>> {
+export function fleetFiles(apps: number): Record<string, string> {
   const files = appFiles(apps);
   for (let app = 0; app < apps; app++) if (isChart(app)) delete files[`${appName(app)}/app.yaml`];
-  for (const folder of [CHART, `${CHART}/templates`]) {
-    for await (const { name, isFile } of Deno.readDir(join(import.meta.dirname!, folder))) {
-      if (isFile) files[`${folder}/${name}`] = await Deno.readTextFile(join(import.meta.dirname!, folder, name));
-    }
-  }
+  for (const [path, text] of readFleetChart()) files[`${CHART}/${path}`] = text;
   return files;
+}
+
+export function readFleetChart(): [path: string, text: string][] {
+  const dir = join(import.meta.dirname!, CHART);
+  const templates = [...Deno.readDirSync(join(dir, "templates"))].map(({ name }) => `templates/${name}`);
+  return ["Chart.yaml", "values.yaml", ...templates].map((path) => [path, Deno.readTextFileSync(join(dir, path))]);
 }
 
 /** Each Release of the chart has its own values, so that no two share a render. */

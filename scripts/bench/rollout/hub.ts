@@ -13,20 +13,20 @@ export interface Hub extends AsyncDisposable {
   releases: Watches<Release>;
   /** Announces a push to the branch `main` of a repository. */
   sendWebhook(url: string): Promise<void>;
-  /** Waits until this many Releases have rolled out, and the API server receives no more requests. */
-  waitUntilIdle(releases: number): Promise<void>;
+  /** Waits until this many Releases have rolled out and show the commit, and the API server receives no more requests. */
+  waitUntilIdle(releases: number, commit?: string): Promise<void>;
 }
 
 /**
  * @param inspector the V8 inspector's `HOST:PORT`
  * @param flags additional flags of `convoy run`
  */
-export async function startHub(inspector?: string, flags: string[] = []): Promise<Hub> {
+export async function startHub(inspector?: string, flags: string[] = [], command?: string[]): Promise<Hub> {
   await using cleanup = new AsyncDisposableStack();
   const dir = await Deno.makeTempDir({ prefix: "convoy-bench-" });
   cleanup.defer(() => Deno.remove(dir, { recursive: true }));
   const convoy = cleanup.adopt(
-    await startConvoy(dir, inspector, {}, ["--role=all", ...flags]),
+    await startConvoy(dir, inspector, {}, ["--role=all", ...flags], command),
     (process) => process.stop(),
   );
   const releases = cleanup.adopt(new Watches<Release>(convoy.client, [RELEASES], "default"), (w) => w.stop());
@@ -44,8 +44,8 @@ export async function startHub(inspector?: string, flags: string[] = []): Promis
       const text = await response.text();
       if (response.status !== 202) throw new Error(`The webhook failed with HTTP ${response.status}: ${text}`);
     },
-    async waitUntilIdle(count) {
-      await releases.waitFor("rollouts have succeeded", count, (release) => hasCondition(release, "RolloutSucceeded"));
+    async waitUntilIdle(count, commit) {
+      await releases.waitFor("rollouts have succeeded", count, (one) => hasCondition(one, "RolloutSucceeded", commit));
       await waitUntilStable(async () => sum(countApiRequests(await convoy.metrics())), QUIET_MS);
     },
     [Symbol.asyncDispose]: () => owned.disposeAsync(),

@@ -40,34 +40,59 @@ export function changedObjects({ apps, version }: Change): KubeObject[] {
   );
 }
 
-export interface WatchedTarget extends Pick<BenchTargets, "kubeconfigs" | "cpu"> {
+/** The objects of one application. */
+export interface AppContents {
+  resources: readonly Resource[];
+  objects: number;
+  deployments: number;
+}
+
+export interface WatchedTarget extends Pick<BenchTargets, "kubeconfigs" | "cpu">, AsyncDisposable {
   client: KubeClient;
   /** Resolves with `performance.now()` when the cluster has the change. */
   waitFor(change: Change): Promise<number>;
-  /** Waits until the cluster's controllers have processed `count` Deployments. */
+  /** Calls `start`, and returns the seconds until the cluster has the change. */
+  time(change: Change, start: () => Promise<unknown>): Promise<number>;
+  /** Waits until the cluster's controllers have processed the Deployments of `count` applications. */
   waitForControllers(count: number): Promise<unknown>;
 }
 
 type AppObject = KubeObject & { status?: { observedGeneration?: number } };
 
+export async function startTarget(
+  kind: "real" | "simulated",
+  { resources, objects, deployments }: AppContents = { resources: APP_RESOURCES, objects: OBJECTS, deployments: 1 },
+): Promise<WatchedTarget> {
+  await using cleanup = new AsyncDisposableStack();
+  const targets = cleanup.adopt(kind === "real" ? await realTarget() : await simulatedTargets(1), (t) => t.stop());
+  const client = cleanup.adopt(await targets.connect([...targets.kubeconfigs.keys()][0]!), (c) => c.close());
+  const watches = cleanup.adopt(new Watches<AppObject>(client, resources, NAMESPACE), (w) => w.stop());
+  await watches.start();
+  const waitFor = ({ apps, version }: Change): Promise<number> =>
+    watches.waitFor("objects have changed", apps.length * objects, (o) => o.metadata.labels?.version === version);
+  const owned = cleanup.move();
+  return {
+    ...targets,
+    client,
+    waitFor,
+    async time(change, start) {
+      const arrival = waitFor(change);
+      const startedAt = performance.now();
+      const [arrivedAt] = await Promise.all([arrival, start()]);
+      return (arrivedAt - startedAt) / 1000;
+    },
+    waitForControllers: (count) =>
+      watches.waitFor("Deployments are processed", count * deployments, (o) => !!o.status?.observedGeneration),
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
+
 /** Runs `task` with a new target cluster. */
-export async function withTarget<T>(kind: "real" | "simulated", task: (target: WatchedTarget) => Promise<T>) {
-  const targets = kind === "real" ? await realTarget() : await simulatedTargets(1);
-  const client = await targets.connect([...targets.kubeconfigs.keys()][0]!);
-  const watches = new Watches<AppObject>(client, APP_RESOURCES, NAMESPACE);
-  try {
-    await watches.start();
-    return await task({
-      ...targets,
-      client,
-      waitFor: ({ apps, version }) =>
-        watches.waitFor("objects have changed", apps.length * OBJECTS, (o) => o.metadata.labels?.version === version),
-      waitForControllers: (count) =>
-        watches.waitFor("Deployments are processed", count, (o) => o.status?.observedGeneration !== undefined),
-    });
-  } finally {
-    await watches.stop();
-    client.close();
-    await targets.stop();
-  }
+export async function withTarget<T>(
+  kind: "real" | "simulated",
+  task: (target: WatchedTarget) => Promise<T>,
+  contents?: AppContents,
+): Promise<T> {
+  await using target = await startTarget(kind, contents);
+  return await task(target);
 }

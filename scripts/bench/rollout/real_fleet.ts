@@ -30,7 +30,7 @@ export async function benchRealFleet({ releases, controlPlanes, progress }: Real
   const dir = await Deno.makeTempDir({ prefix: "convoy-bench-" });
   cleanup.defer(() => Deno.remove(dir, { recursive: true }));
   const repository = await TestRepository.create(dir);
-  await repository.commit(await fleetFiles(perCluster));
+  await repository.commit(fleetFiles(perCluster));
   progress(`real-fleet: starting ${controlPlanes} control planes`);
   const names = Array.from({ length: controlPlanes }, (_, i) => `real${i + 1}`);
   const targets = await realTargets(names, { controllerManagerFlags: CONTROLLER_MANAGER_FLAGS });

@@ -2,43 +2,48 @@
 import { median } from "../apiserver/run.ts";
 import { createRow, type Row } from "../rows.ts";
 import { benchCommits, benchHelm } from "./commits.ts";
+import { benchCharts, benchFlux } from "./compare/rollouts.ts";
+import { benchSmallCommits, type SmallCommitOptions } from "./compare/small_commits.ts";
 import { benchFleetPlan, benchSmallPlan } from "./plans.ts";
 import { benchRealFleet } from "./real_fleet.ts";
 import { type Measurements, rollOut } from "./scenario.ts";
 import { benchSharing } from "./sharing.ts";
 import { realTarget, simulatedTargets } from "./targets.ts";
 
-/**
- * The benchmark parts: commits to many kustomizations and to one chart with many releases, plans for one kustomization
- * and for a chart on many clusters, first rollouts to a real control plane, to many simulated clusters and to a fleet
- * with unreachable clusters, commits next to another team's slow work, and a first rollout to several control planes.
- */
-export const PARTS = [
-  "commits",
-  "helm",
-  "plan",
-  "fleet-plan",
-  "real",
-  "simulated",
-  "dead",
-  "sharing",
-  "real-fleet",
-] as const;
-export type Part = typeof PARTS[number];
-/** `real-fleet` runs only on request, because it is the heaviest part. */
-export const DEFAULT_PARTS: readonly Part[] = PARTS.filter((part) => part !== "real-fleet");
+interface PartDefinition {
+  releases: number;
+  run(options: RolloutOptions & { releases: number }): Promise<Row[]>;
+  /** A heavy part runs only on request. */
+  isHeavy?: boolean;
+}
 
-export interface RolloutOptions {
-  parts: readonly Part[];
-  /** Releases in each part. @default the size in `SIZES` */
+/** docs/development/benchmarks.md describes the parts. */
+export const PARTS: Record<string, PartDefinition> = {
+  commits: { releases: 500, run: benchCommits },
+  helm: { releases: 500, run: benchHelm },
+  plan: { releases: 500, run: benchSmallPlan },
+  "fleet-plan": { releases: 1_000, run: benchFleetPlan },
+  real: { releases: 1_000, run: (options) => benchTargets(options, "real", options.releases) },
+  simulated: { releases: 10_000, run: (options) => benchTargets(options, "simulated", options.releases) },
+  dead: { releases: 2_000, run: (options) => benchUnreachable(options, options.releases) },
+  sharing: { releases: 12, run: benchSharing },
+  "real-fleet": { releases: 3_000, run: benchRealFleet, isHeavy: true },
+  flux: { releases: 500, run: benchFlux, isHeavy: true },
+  charts: { releases: 20, run: benchCharts, isHeavy: true },
+  "small-commits": { releases: 500, run: benchSmallCommits, isHeavy: true },
+};
+
+export interface RolloutOptions extends Pick<SmallCommitOptions, "baseline" | "idle" | "scale"> {
+  parts: readonly string[];
+  /** Releases in each part. @default the size in `PARTS` */
   releases?: number;
   /** Number of simulated clusters. */
   clusters: number;
   /** Number of control planes in the part "real-fleet". */
   controlPlanes: number;
-  /** Whether the parts "commits", "helm" and "plan" deploy to a real control plane or to a simulated cluster. */
+  /** Whether the parts with one target deploy to a real control plane or to a simulated cluster. */
   target: "real" | "simulated";
-  /** Number of commits or plans that change one application, and of comparisons with and without unreachable clusters. */
+  /** Number of commits or plans that change one application, and of comparisons. */
   rounds: number;
   /** Duration of the steady state measurement in seconds. */
   steady: number;
@@ -47,33 +52,13 @@ export interface RolloutOptions {
   progress(line: string): void;
 }
 
-const SIZES: Record<Part, number> = {
-  commits: 500,
-  helm: 500,
-  plan: 500,
-  "fleet-plan": 1_000,
-  real: 1_000,
-  simulated: 10_000,
-  dead: 2_000,
-  sharing: 12,
-  "real-fleet": 3_000,
-};
 /** The number of Releases that the time and memory goals refer to. */
 const GOAL_RELEASES = 1_000;
 
 export async function benchRollout(options: RolloutOptions): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const part of PARTS) {
-    if (!options.parts.includes(part)) continue;
-    const releases = options.releases ?? SIZES[part];
-    if (part === "commits") rows.push(...await benchCommits({ ...options, releases }));
-    else if (part === "helm") rows.push(...await benchHelm({ ...options, releases }));
-    else if (part === "real-fleet") rows.push(...await benchRealFleet({ ...options, releases }));
-    else if (part === "plan") rows.push(...await benchSmallPlan({ ...options, releases }));
-    else if (part === "fleet-plan") rows.push(...await benchFleetPlan({ ...options, releases }));
-    else if (part === "dead") rows.push(...await benchUnreachable(options, releases));
-    else if (part === "sharing") rows.push(...await benchSharing({ ...options, releases }));
-    else rows.push(...await benchTargets(options, part, releases));
+  for (const [part, { releases, run }] of Object.entries(PARTS)) {
+    if (options.parts.includes(part)) rows.push(...await run({ ...options, releases: options.releases ?? releases }));
   }
   return rows;
 }

@@ -31,11 +31,11 @@ export type RunWorkload = (change: Change, profile?: string) => Promise<Workload
 export async function withConvoy<T>(
   target: WatchedTarget,
   kind: AppKind,
-  options: { releases: number; profile?: string },
+  options: { releases: number; profile?: string; command?: string[] },
   task: (run: RunWorkload) => Promise<T>,
 ): Promise<T> {
   const inspector = options.profile && `127.0.0.1:${await freePort()}`;
-  await using hub = await startHub(inspector);
+  await using hub = await startHub(inspector, [], options.command);
   const { convoy, releases } = hub;
   const repository = await TestRepository.create(hub.dir);
   const clusters = [...target.kubeconfigs];
@@ -59,7 +59,7 @@ export async function withConvoy<T>(
       trigger(),
     ]);
     trigger = () => hub.sendWebhook(repository.url);
-    await hub.waitUntilIdle(options.releases);
+    await hub.waitUntilIdle(options.releases, commit);
     if (profile) await Deno.writeTextFile(profileFile, JSON.stringify(await profile.end()));
     const after = await convoy.metrics();
     const usage = await readUsage(convoy.pid);

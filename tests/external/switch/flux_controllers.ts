@@ -13,7 +13,11 @@ import { HELM_RELEASES, installCrds, minimalCrd } from "./flux_resources.ts";
 const MODULE = join(dirname(fileURLToPath(import.meta.url)), "..", "kube", "flux");
 
 /** Installs the CRDs, with a minimal one for HelmReleases, and starts the controllers. They log to files in `dir`. */
-export async function startFlux(real: RealCluster, dir: string): Promise<AsyncDisposable> {
+export async function startFlux(
+  real: Pick<RealCluster, "client" | "kubeconfig">,
+  dir: string,
+  kustomizeFlags: string[] = [],
+): Promise<AsyncDisposable & { pids: number[] }> {
   const storage = `127.0.0.1:${await freePort()}`;
   await Deno.mkdir(join(dir, "artifacts"));
   const programs = [
@@ -23,21 +27,23 @@ export async function startFlux(real: RealCluster, dir: string): Promise<AsyncDi
       `--storage-adv-addr=${storage}`,
       `--storage-path=${dir}/artifacts`,
     ],
-    ["kustomize-controller"],
+    ["kustomize-controller", ...kustomizeFlags],
   ] as const;
   await using stack = new AsyncDisposableStack();
   await installCrds(real.client, [minimalCrd(HELM_RELEASES)]);
+  const pids: number[] = [];
   for (const [name, ...flags] of programs) {
     const file = await goProgram(name);
     await installCrds(real.client, await readCrds(name));
     const common = ["--metrics-addr=0", "--health-addr=0", "--requeue-dependency=1s"];
     const args = [`KUBECONFIG=${real.kubeconfig}`, file, ...common, ...flags];
-    stack.adopt(startProgram({ dir, name, file: "env", args, detached: false }), async (child) => {
+    const { pid } = stack.adopt(startProgram({ dir, name, file: "env", args, detached: false }), async (child) => {
       child.kill("SIGKILL");
       await child.status;
     });
+    pids.push(pid);
   }
-  return stack.move();
+  return Object.assign(stack.move(), { pids });
 }
 
 async function readCrds(name: string): Promise<Unstructured[]> {
