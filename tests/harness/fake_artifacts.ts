@@ -36,6 +36,11 @@ export class FakeArtifacts implements ArtifactStore {
   pathDigest(ref: { digest: string }): Promise<string> {
     return Promise.resolve(ref.digest);
   }
+  changedPaths(before: { digest: string }, after: { digest: string }): Promise<string[] | undefined> {
+    const old = this.trees.get(before.digest);
+    const tree = this.trees.get(after.digest);
+    return Promise.resolve(old && tree && Object.keys({ ...old, ...tree }).filter((path) => old[path] !== tree[path]));
+  }
   prune(): Promise<void> {
     return Promise.resolve();
   }

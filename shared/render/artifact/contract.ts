@@ -52,6 +52,11 @@ export interface ArtifactStore {
    * the inputs of a render. `extraPaths` lists additional files and directories, relative to `path`.
    */
   pathDigest(ref: ArtifactRef, path: string, extraPaths?: readonly string[]): Promise<string>;
+  /**
+   * Lists the paths that were added, modified or removed, without reading a file. A file also counts under each path at
+   * which a symlink shows it. Returns undefined if `before` is not stored locally. `after` is downloaded if necessary.
+   */
+  changedPaths(before: ArtifactRef, after: ArtifactRef): Promise<string[] | undefined>;
   /** Deletes all artifacts except those in `keep` and those stored recently. */
   prune(keep: ReadonlySet<string>): Promise<void>;
 }

@@ -126,18 +126,39 @@ export class DiskArtifactStore implements ArtifactStore {
       );
     }
     const entries = "file" in found ? [{ ...found.file, path: normalized }] : tree.listEntries(found.folder);
-    const files = entries.filter((e) => resolveDirectoryLink(tree, e) === undefined).map((e) =>
-      this.#file(ref, tree, e)
-    );
-    if (!linked) return files;
-    const linkedEntries = expandDirectoryLinks(tree, entries, this.#limits.entries);
-    return [...files, ...linkedEntries.map(({ entry, linkedAt }) => ({ ...this.#file(ref, tree, entry), linkedAt }))];
+    return [...this.#listPlain(ref, tree, entries), ...linked ? this.#listLinked(ref, tree, entries) : []];
   }
 
   async pathDigest(ref: ArtifactRef, path: string, extraPaths: readonly string[] = []): Promise<string> {
     await this.start();
     const tree = await this.#loadTree(ref.digest) ?? await this.#downloadTree(ref);
     return await this.#paths.get(tree, normalizePath(path), extraPaths) ?? ref.digest;
+  }
+
+  async changedPaths(before: ArtifactRef, after: ArtifactRef): Promise<string[] | undefined> {
+    await this.start();
+    const old = await this.#loadTree(before.digest);
+    if (!old) return undefined;
+    const tree = await this.#loadTree(after.digest) ?? await this.#downloadTree(after);
+    const { written, removed } = tree.changesSince(old);
+    const linked = this.#describeLinked(before, old).symmetricDifference(this.#describeLinked(after, tree));
+    const linkedPaths = Array.from(linked, (text) => text.slice(0, text.indexOf("\0")));
+    return [...new Set([...written.map(({ path }) => path), ...removed, ...linkedPaths])];
+  }
+
+  /** Returns the path and the identity of each file that a symlink shows. */
+  #describeLinked(ref: ArtifactRef, tree: Tree): Set<string> {
+    const files = [...this.#listPlain(ref, tree, tree.links), ...this.#listLinked(ref, tree, tree.links)];
+    return new Set(files.map(({ path, linkedAt, digest }) => [path, linkedAt, digest].join("\0")));
+  }
+
+  #listPlain(ref: ArtifactRef, tree: Tree, entries: readonly TreeEntry[]): ArtifactFile[] {
+    return entries.filter((e) => resolveDirectoryLink(tree, e) === undefined).map((e) => this.#file(ref, tree, e));
+  }
+
+  #listLinked(ref: ArtifactRef, tree: Tree, entries: readonly TreeEntry[]): ArtifactFile[] {
+    return expandDirectoryLinks(tree, entries, this.#limits.entries)
+      .map(({ entry, linkedAt }) => ({ ...this.#file(ref, tree, entry), linkedAt }));
   }
 
   #file(ref: ArtifactRef, tree: Tree, entry: TreeEntry): ArtifactFile {

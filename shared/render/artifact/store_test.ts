@@ -192,3 +192,20 @@ Deno.test("DiskArtifactStore.putEntries() accepts entries in any order and rejec
       await assert.rejects(store.putEntries(entries({ path, ...data("z") })), problem("Unsafe"));
     }
   }));
+
+Deno.test("changedPaths() lists added, modified and removed files, also where a symlink shows them", () =>
+  withFolder(async (dir) => {
+    const store = new DiskArtifactStore(join(dir, "data"));
+    const source = await write(join(dir, "src"), { "lib/a": "1", "lib/b": "1", gone: "1", z: "1" });
+    for (const [name, target] of Object.entries({ all: "lib", one: "lib/a", same: "lib/b" })) {
+      await symlink(target, join(source, name));
+    }
+    const before = ref(await putDirectory(store, source));
+    for (const name of ["gone", "z"]) await rm(join(source, name));
+    const after = ref(await putDirectory(store, await write(source, { "lib/a": "2", new: "1" })));
+    const expected = ["all/a", "gone", "lib/a", "new", "one", "z"];
+    assert.deepEqual((await store.changedPaths(before, after))!.sort(), expected);
+    assert.deepEqual((await store.changedPaths(after, before))!.sort(), expected);
+    assert.deepEqual(await store.changedPaths(after, after), []);
+    assert.equal(await store.changedPaths(ref(`sha256:${"0".repeat(64)}`), after), undefined);
+  }));

@@ -20,6 +20,12 @@ export interface TreeEntry {
   link?: string;
 }
 
+export interface TreeChanges {
+  /** The added and modified entries. */
+  written: TreeEntry[];
+  removed: string[];
+}
+
 /** Returns the SHA-256 hash in hexadecimal. */
 export function sha256(data: Uint8Array | string): string {
   return createHash("sha256").update(data).digest("hex");
@@ -27,7 +33,14 @@ export function sha256(data: Uint8Array | string): string {
 
 /** Compares two strings by their UTF-8 bytes. */
 export function compareBytes(a: string, b: string): number {
-  return Buffer.compare(Buffer.from(a), Buffer.from(b));
+  for (let at = 0; at < a.length && at < b.length; at++) {
+    const left = a.charCodeAt(at);
+    const right = b.charCodeAt(at);
+    if (left === right) continue;
+    // UTF-16 has the same order as UTF-8 only below the surrogates.
+    return left < 0xd800 && right < 0xd800 ? left - right : Buffer.compare(Buffer.from(a), Buffer.from(b));
+  }
+  return a.length - b.length;
 }
 
 /** Sorts entries by path. @throws ArtifactError if a path is duplicated or nested under a file or symlink */
@@ -91,19 +104,44 @@ export function resolvePath(folder: string, name: string): string | undefined {
 
 const MAX_LISTED = 10;
 
-/** An index of an artifact's entries and their parent directories. */
+/** The sorted entries of an artifact. Lookups use binary search, so a new revision needs no index. */
 export class Tree {
-  readonly #byPath = new Map<string, TreeEntry>();
-  readonly #folders = new Set<string>([""]);
+  readonly links: readonly TreeEntry[];
+
   constructor(readonly entries: readonly TreeEntry[]) {
-    for (const entry of entries) {
-      this.#byPath.set(entry.path, entry);
-      for (let at = entry.path.lastIndexOf("/"); at > 0; at = entry.path.lastIndexOf("/", at - 1)) {
-        const folder = entry.path.slice(0, at);
-        if (this.#folders.has(folder)) break;
-        this.#folders.add(folder);
+    this.links = entries.filter((entry) => entry.link !== undefined);
+  }
+
+  #countBefore(bound: string): number {
+    return partitionPoint(this.entries, ({ path }) => compareBytes(path, bound) < 0);
+  }
+
+  /** Returns the entry with exactly this path, without following symlinks. */
+  find(path: string): TreeEntry | undefined {
+    const entry = this.entries[this.#countBefore(path)];
+    return entry?.path === path ? entry : undefined;
+  }
+
+  isFolder(path: string): boolean {
+    return path === "" || this.entries[this.#countBefore(`${path}/`)]?.path.startsWith(`${path}/`) === true;
+  }
+
+  /** Returns what turns `base` into this tree. */
+  changesSince(base: Tree): TreeChanges {
+    const changes: TreeChanges = { written: [], removed: [] };
+    let at = 0;
+    for (const entry of this.entries) {
+      let old = base.entries[at];
+      for (; old && old !== entry && compareBytes(old.path, entry.path) < 0; old = base.entries[++at]) {
+        changes.removed.push(old.path);
+      }
+      if (old?.path === entry.path) at++;
+      if (old?.path !== entry.path || old.sha256 !== entry.sha256 || old.mode !== entry.mode) {
+        changes.written.push(entry);
       }
     }
+    for (const { path } of base.entries.slice(at)) changes.removed.push(path);
+    return changes;
   }
 
   /** Like {@link resolve}, but returns undefined for an unsafe symlink. */
@@ -127,7 +165,7 @@ export class Tree {
         resolved = resolved.slice(0, -1);
         continue;
       }
-      const entry = this.#byPath.get([...resolved, part].join("/"));
+      const entry = this.find([...resolved, part].join("/"));
       if (entry?.link === undefined) {
         resolved = [...resolved, part];
         continue;
@@ -137,19 +175,15 @@ export class Tree {
       rest = [...entry.link.split("/").filter((p) => p !== ""), ...rest];
     }
     const end = resolved.join("/");
-    const file = this.#byPath.get(end);
-    return file ? { file } : this.#folders.has(end) ? { folder: end } : undefined;
+    const file = this.find(end);
+    return file ? { file } : this.isFolder(end) ? { folder: end } : undefined;
   }
 
   /** Lists the files and symlinks under a directory recursively, in byte order. */
   listEntries(folder: string): TreeEntry[] {
     if (folder === "") return [...this.entries];
-    // A directory's entries are contiguous. Use binary search, because many Releases may share one large tree.
-    const prefix = `${folder}/`;
-    const from = partitionPoint(this.entries, ({ path }) => compareBytes(path, prefix) < 0);
-    let end = from;
-    while (end < this.entries.length && this.entries[end]!.path.startsWith(prefix)) end++;
-    return this.entries.slice(from, end);
+    // "0" is the character after "/".
+    return this.entries.slice(this.#countBefore(`${folder}/`), this.#countBefore(`${folder}0`));
   }
 
   /** For a missing path, lists the subdirectories of its closest existing parent. The most similar names come first. */
@@ -165,8 +199,10 @@ export class Tree {
     const prefix = folder && `${folder}/`;
     const letters = new Set(parts[depth]);
     const distance = (name: string): number => new Set(name).symmetricDifference(letters).size;
-    const names = [...this.#folders].filter((f) => f.startsWith(prefix)).map((f) => f.slice(prefix.length))
-      .filter((name) => name !== "" && !name.includes("/")).sort().sort((a, b) => distance(a) - distance(b));
+    const nested = this.listEntries(folder).map((e) => e.path.slice(prefix.length)).filter((p) => p.includes("/"));
+    const names = [...new Set(nested.map((p) => p.slice(0, p.indexOf("/"))))].sort().sort((a, b) =>
+      distance(a) - distance(b)
+    );
     const listed = formatNames(names.map((name) => `"${name}"`), MAX_LISTED);
     return `${depth > 0 ? `"${parts.slice(0, depth).join("/")}/"` : "the root"} contains ${listed || "only files"}`;
   }
