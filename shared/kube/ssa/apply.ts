@@ -1,7 +1,7 @@
 /** Applies a Server-Side Apply patch to one object. @module */
 import type { ApplyRequest, ApplyResult, Obj, SchemaNode } from "./contract.ts";
 import { ConflictError, TypedError } from "./errors.ts";
-import { ItemError } from "./list_items.ts";
+import { ItemError, withSharedElements } from "./list_items.ts";
 import {
   decodeManaged,
   encodeManaged,
@@ -35,6 +35,10 @@ const MAX_ANNOTATION_BYTES = 256 * 1024;
  * @throws ConflictError if the body changes a field of another manager and `force` is not set
  */
 export function applyPatch(request: ApplyRequest): ApplyResult {
+  return withSharedElements(() => checkAndApply(request));
+}
+
+function checkAndApply(request: ApplyRequest): ApplyResult {
   const node = request.kind.schemas.get(request.apiVersion);
   if (!node) throw new Error(`Cannot apply at "${request.apiVersion}": the kind has no such version`);
   const live = request.live ? withoutManagedFields(request.live) : {};

@@ -1,7 +1,7 @@
 /** Computes the difference between two objects as sets of field paths. @module */
 import type { Obj, SchemaNode, Value } from "./contract.ts";
 import { FieldSet } from "./field_set.ts";
-import { itemElement } from "./list_items.ts";
+import { listElements } from "./list_items.ts";
 import { fieldElement } from "./path_element.ts";
 import { getChildNode } from "./schema.ts";
 import { equalValue, getKey, isEmptyObj, isObj } from "./value.ts";
@@ -87,10 +87,11 @@ class Comparer {
   }
 
   compareMaps(node: SchemaNode, before: Obj, after: Obj): void {
-    for (const key of Object.keys(before)) {
+    for (const key in before) {
+      if (before[key] === after[key]) continue;
       this.visitChild(fieldElement(key), getChildNode(node, key), before[key], getKey(after, key));
     }
-    for (const key of Object.keys(after)) {
+    for (const key in after) {
       if (!Object.hasOwn(before, key)) {
         this.visitChild(fieldElement(key), getChildNode(node, key), undefined, after[key]);
       }
@@ -98,8 +99,13 @@ class Comparer {
   }
 
   private compareLists(node: SchemaNode, before: Value[], after: Value[]): void {
-    const x = indexItems(node, before);
-    const y = indexItems(node, after);
+    const { elements, isUnique } = listElements(node, before);
+    const { elements: afterElements } = listElements(node, after);
+    if (elements === afterElements && isUnique) {
+      return elements.forEach((element, i) => this.visitChild(element, node.element, before[i], after[i]));
+    }
+    const x = indexItems(elements, before);
+    const y = indexItems(afterElements, after);
     for (const [element, items] of x) this.compareItems(node, element, items, y.get(element));
     for (const [element, items] of y) if (!x.has(element)) this.compareItems(node, element, undefined, items);
   }
@@ -131,10 +137,10 @@ class Duplicates {
 }
 type Items = Value | Duplicates;
 
-function indexItems(node: SchemaNode, list: Value[]): Map<string, Items> {
+function indexItems(elements: readonly string[], list: Value[]): Map<string, Items> {
   const out = new Map<string, Items>();
-  for (const item of list) {
-    const element = itemElement(node, item);
+  for (const [i, item] of list.entries()) {
+    const element = elements[i]!;
     const existing = out.get(element);
     if (existing === undefined) out.set(element, item);
     else if (existing instanceof Duplicates) existing.items.push(item);

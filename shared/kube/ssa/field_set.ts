@@ -107,34 +107,43 @@ export class FieldSet {
 
   intersection(other: FieldSet): FieldSet {
     if (other === this) return this;
-    const [small, large] = this.nodes.size <= other.nodes.size ? [this, other] : [other, this];
-    const out = new FieldSet();
+    const small = this.nodes.size <= other.nodes.size ? this : other;
+    const large = small === this ? other : this;
+    let out: FieldSet | undefined;
     for (const [element, node] of small.nodes) {
       const otherNode = large.nodes.get(element);
       if (!otherNode) continue;
-      const below = node.below && otherNode.below ? node.below.intersection(otherNode.below) : undefined;
-      out.attach(element, node.member && otherNode.member, below);
+      const member = node.member && otherNode.member;
+      const below = node.below && otherNode.below ? node.below.intersection(otherNode.below) : EMPTY;
+      if (!member && below.empty) continue;
+      out ??= new FieldSet();
+      out.attach(element, member, below);
     }
-    return out;
+    return out ?? EMPTY;
   }
 
   equals(other: FieldSet): boolean {
-    if (other === this) return true;
-    if (this.nodes.size !== other.nodes.size) return false;
-    for (const [element, node] of this.nodes) {
-      const otherNode = other.nodes.get(element);
-      if (!otherNode || otherNode.member !== node.member || !otherNode.below !== !node.below) return false;
-      if (node.below && !node.below.equals(otherNode.below!)) return false;
-    }
-    return true;
+    return this.isContainedIn(other, true);
   }
 
   subsetOf(other: FieldSet): boolean {
+    return this.isContainedIn(other, false);
+  }
+
+  private isContainedIn(other: FieldSet, mustEqual: boolean): boolean {
     if (other === this) return true;
-    for (const [element, node] of this.nodes) {
+    if (mustEqual && this.nodes.size !== other.nodes.size) return false;
+    // Neighboring list items often share their sets, so the same pair would be compared again.
+    let lastOwn: FieldSet | undefined;
+    let lastOther: FieldSet | undefined;
+    for (const [element, { member, below }] of this.nodes) {
       const otherNode = other.nodes.get(element);
-      if (!otherNode || (node.member && !otherNode.member)) return false;
-      if (node.below && !(otherNode.below && node.below.subsetOf(otherNode.below))) return false;
+      if (!otherNode) return false;
+      if (member !== otherNode.member && (member || mustEqual)) return false;
+      if (below === lastOwn && otherNode.below === lastOther) continue;
+      if (!(below ?? EMPTY).isContainedIn(otherNode.below ?? EMPTY, mustEqual)) return false;
+      lastOwn = below;
+      lastOther = otherNode.below;
     }
     return true;
   }

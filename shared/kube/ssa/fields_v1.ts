@@ -26,11 +26,16 @@ export function parseFieldsV1(fields: Obj): FieldSet {
   return set;
 }
 
+interface Level {
+  member: boolean;
+  below: FieldSet | undefined;
+}
+
 class Reader {
   /** True while the input matches the canonical encoding for custom kinds, which lets serialization reuse it. */
   canonical = true;
 
-  readLevel(fields: Value, depth: number): { member: boolean; below: FieldSet | undefined } {
+  readLevel(fields: Value, depth: number): Level {
     if (!isObj(fields)) {
       this.canonical = false;
       if (fields === null) return { member: true, below: undefined };
@@ -40,6 +45,8 @@ class Reader {
     let member = false;
     let set: FieldSet | undefined;
     let previous = "";
+    let lastFields: Value | undefined;
+    let lastNode: Level | undefined;
     for (const key of Object.keys(fields)) {
       if (this.canonical && compareBytes(previous, key) >= 0) this.canonical = false;
       previous = key;
@@ -52,14 +59,16 @@ class Reader {
       const element = readElement(key);
       if (element !== key) this.canonical = false;
       if (element === undefined) continue;
-      const node = this.readLevel(fields[key]!, depth + 1);
+      const node: Level = lastNode && fields[key] === lastFields ? lastNode : this.readLevel(fields[key]!, depth + 1);
+      lastFields = fields[key];
+      lastNode = node;
       set ??= new FieldSet();
       const existing = set.nodes.get(element);
       // Merge keys that are different encodings of the same path element.
       if (!existing) set.nodes.set(element, node);
       else {
-        existing.member ||= node.member;
-        existing.below = existing.below && node.below ? existing.below.union(node.below) : existing.below ?? node.below;
+        const below = existing.below && node.below ? existing.below.union(node.below) : existing.below ?? node.below;
+        set.nodes.set(element, { member: existing.member || node.member, below });
       }
     }
     if (member && !set) this.canonical = false;
@@ -80,17 +89,21 @@ export function serializeFieldsV1(set: FieldSet, order: Order): Obj {
   return out;
 }
 
-function writeLevel(set: FieldSet, order: Order): Obj {
-  const out: Obj = {};
+const LEAF: Obj = Object.freeze({});
+
+function writeLevel(set: FieldSet, order: Order, isMember = false): Obj {
+  const out: Obj = isMember ? { ".": LEAF } : {};
   const elements = order === "builtin" ? set.sorted() : [...set.nodes.keys()].sort(compareBytes);
+  let last: Level | undefined;
+  let child = LEAF;
   for (const element of elements) {
-    const { member, below } = set.nodes.get(element)!;
-    if (!below) {
-      putKey(out, element, {});
-      continue;
+    const node = set.nodes.get(element)!;
+    if (!node.below) child = LEAF;
+    else if (node.below !== last?.below || node.member !== last.member) {
+      child = writeLevel(node.below, order, node.member);
     }
-    const child = writeLevel(below, order);
-    putKey(out, element, member ? { ".": {}, ...child } : child);
+    putKey(out, element, child);
+    last = node;
   }
   return out;
 }

@@ -23,6 +23,53 @@ function getListKeys(list: SchemaNode): ListKeys {
   return keys;
 }
 
+/** The path elements of the items of a list. Lists that share this value have the same keys in the same order. */
+interface ListElements {
+  readonly elements: readonly string[];
+  readonly isUnique: boolean;
+}
+
+/** The last list of each schema, while {@link withSharedElements} runs. */
+let recentLists: Map<SchemaNode, { items: readonly Value[]; result: ListElements }> | undefined;
+
+/**
+ * Runs `task`, which must not modify any list. The body of an apply, the live object and the result mostly have the same
+ * list items, so {@link listElements} then encodes their keys only once.
+ */
+export function withSharedElements<T>(task: () => T): T {
+  recentLists = new Map();
+  try {
+    return task();
+  } finally {
+    recentLists = undefined;
+  }
+}
+
+/** Returns the path elements of all items. Throws ItemError if an item cannot be identified. */
+export function listElements(list: SchemaNode, items: readonly Value[]): ListElements {
+  const recent = recentLists?.get(list);
+  if (recent && haveSameKeys(list, recent.items, items)) return recent.result;
+  const elements = items.map((item) => itemElement(list, item));
+  const result = { elements, isUnique: new Set(elements).size === elements.length };
+  recentLists?.set(list, { items, result });
+  return result;
+}
+
+/** Reports whether two associative lists certainly have the same keys in the same order. */
+export function haveSameKeys(list: SchemaNode, a: readonly Value[], b: readonly Value[]): boolean {
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  const keys = list.listType === "map" ? list.keys : undefined;
+  for (let i = 0; i < a.length; i++) {
+    const x = a[i];
+    const y = b[i];
+    if (x === y) continue;
+    if (!keys || !isObj(x) || !isObj(y)) return false;
+    for (const key of keys) if (x[key] !== y[key]) return false;
+  }
+  return true;
+}
+
 /** Returns the path element of a list item. Throws ItemError if the item cannot be identified. */
 export function itemElement(list: SchemaNode, item: Value): string {
   if (list.listType !== "map") return setElement(item);

@@ -96,19 +96,19 @@ function isEmptyEntry(entry: Obj): boolean {
 /** Serializes entries in the order used by kube-apiserver. Returns undefined if there are none. */
 export function encodeManaged(managed: ManagedEntries, flavor: "custom" | "builtin"): ManagedEntry[] | undefined {
   if (managed.size === 0) return undefined;
-  return [...managed.values()].sort(compareEntries).map((entry) => ({
-    apiVersion: entry.apiVersion,
-    fieldsType: "FieldsV1",
-    fieldsV1: serializeFieldsV1(entry.set, flavor),
-    ...(entry.manager === "" ? {} : { manager: entry.manager }),
-    operation: entry.operation,
-    ...(entry.subresource === "" ? {} : { subresource: entry.subresource }),
-    ...(entry.time === undefined ? {} : { time: entry.time }),
-  }));
+  return [...managed.values()].sort(compareEntries).map((entry) => {
+    const fieldsV1 = serializeFieldsV1(entry.set, flavor);
+    const out: Partial<ManagedEntry> = { apiVersion: entry.apiVersion, fieldsType: "FieldsV1", fieldsV1 };
+    if (entry.manager !== "") out.manager = entry.manager;
+    out.operation = entry.operation;
+    if (entry.subresource !== "") out.subresource = entry.subresource;
+    if (entry.time !== undefined) out.time = entry.time;
+    return out as ManagedEntry;
+  });
 }
 
 function compareEntries(a: Entry, b: Entry): number {
-  return compareBytes(a.operation, b.operation) || toSeconds(a.time) - toSeconds(b.time) ||
+  return compareBytes(a.operation, b.operation) || (a.time === b.time ? 0 : toSeconds(a.time) - toSeconds(b.time)) ||
     compareBytes(a.manager, b.manager) || compareBytes(a.apiVersion, b.apiVersion) ||
     compareBytes(a.subresource, b.subresource);
 }

@@ -1,6 +1,6 @@
 /** Merges an apply body into the live object. @module */
 import type { Obj, SchemaNode, Value } from "./contract.ts";
-import { itemElement } from "./list_items.ts";
+import { listElements } from "./list_items.ts";
 import { getChildNode } from "./schema.ts";
 import { equalValue, getKey, isEmptyObj, isObj, putKey } from "./value.ts";
 
@@ -11,7 +11,8 @@ import { equalValue, getKey, isEmptyObj, isObj, putKey } from "./value.ts";
  */
 export function mergeObjects(node: SchemaNode, live: Obj, config: Obj): Obj {
   let out: Obj | undefined;
-  for (const key of Object.keys(config)) {
+  for (const key in config) {
+    if (live[key] === config[key]) continue;
     const before = getKey(live, key);
     const after = before === undefined ? config[key]! : merge(getChildNode(node, key), before, config[key]!);
     if (after === before) continue;
@@ -42,7 +43,15 @@ function merge(node: SchemaNode | undefined, live: Value, config: Value): Value 
 }
 
 function mergeLeaf(live: Value, config: Value): Value {
-  return equalValue(live, config) ? live : config;
+  if (!Array.isArray(live) || !Array.isArray(config)) return equalValue(live, config) ? live : config;
+  // Later steps skip the items that come from the live list. A full history loses its first item when it gains one.
+  const shift = live.length > 1 && !equalValue(live[0], config[0]) && equalValue(live[1], config[0]) ? 1 : 0;
+  return reuseList(live, config.map((item, i) => equalValue(live[i + shift], item) ? live[i + shift]! : item));
+}
+
+/** Returns `live` if `merged` consists of the same items. */
+function reuseList(live: Value[], merged: Value[]): Value[] {
+  return merged.length === live.length && merged.every((item, i) => item === live[i]) ? live : merged;
 }
 
 /**
@@ -50,8 +59,11 @@ function mergeLeaf(live: Value, config: Value): Value {
  * relative order. Items present in both lists determine how the two sequences interleave.
  */
 function mergeLists(node: SchemaNode, live: Value[], config: Value[]): Value[] {
-  const liveElements = live.map((item) => itemElement(node, item));
-  const configElements = config.map((item) => itemElement(node, item));
+  const { elements: configElements, isUnique } = listElements(node, config);
+  const { elements: liveElements } = listElements(node, live);
+  if (liveElements === configElements && isUnique) {
+    return reuseList(live, config.map((item, i) => merge(node.element, live[i]!, item)));
+  }
   const liveItems = new Map<string, Value>();
   // If the live list has duplicates of a key, the applied item replaces them instead of being merged.
   liveElements.forEach((e, i) => liveItems.set(e, liveItems.has(e) ? null : live[i]!));
@@ -98,5 +110,5 @@ function mergeLists(node: SchemaNode, live: Value[], config: Value[]): Value[] {
       j++;
     }
   }
-  return out.length === live.length && out.every((item, k) => item === live[k]) ? live : out;
+  return reuseList(live, out);
 }

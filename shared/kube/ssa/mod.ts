@@ -46,6 +46,7 @@ export { finishWrite, resetFields } from "./finish.ts";
 export { compileNestedSchema, compileSchema, getChildNode } from "./schema.ts";
 export { managerFromUserAgent } from "./default_manager.ts";
 export { typingErrors } from "./typing.ts";
+export { haveSameKeys } from "./list_items.ts";
 export { FieldSet } from "./field_set.ts";
 export { goQuote, goText, goType, PRINTABLE } from "./go_text.ts";
 export { parseFieldsV1, serializeFieldsV1 } from "./fields_v1.ts";

@@ -110,9 +110,9 @@ export function takeOwnership(managed: ManagedEntries, self: string, change: Cha
   for (const [id, entry] of managed) {
     if (id === self) continue;
     const changes = compare(change.kind.schemas.get(entry.apiVersion)!);
-    const set = entry.set.intersection(changes.modified.union(changes.added));
+    const set = entry.set.intersection(changes.modified).union(entry.set.intersection(changes.added));
     if (!set.empty) conflicts.push([id, entry, set]);
-    if (!changes.removed.empty) removals.push([id, changes.removed]);
+    if (!entry.set.intersection(changes.removed).empty) removals.push([id, changes.removed]);
   }
   if (conflicts.length > 0 && !force) throw buildConflictError(conflicts);
   for (const [id, , set] of conflicts) subtract(managed, id, set);

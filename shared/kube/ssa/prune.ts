@@ -1,7 +1,7 @@
 /** Prunes the fields that a manager omits from its apply and that no other manager owns. @module */
 import type { Obj, SchemaNode, Value } from "./contract.ts";
 import { FieldSet } from "./field_set.ts";
-import { itemElement } from "./list_items.ts";
+import { itemElement, listElements } from "./list_items.ts";
 import { fieldElement } from "./path_element.ts";
 import { getChildNode, isNamedField } from "./schema.ts";
 import { isLeaf } from "./to_field_set.ts";
@@ -59,12 +59,15 @@ function collectPruned(
       childNode = getChildNode(last.node, name);
     } else {
       if (!Array.isArray(value) || last.node.kind !== "list" || last.node.listType === "atomic") continue;
-      items ??= new Map(value.map((item) => [itemElement(last.node, item), item]));
+      items ??= new Map(listElements(last.node, value).elements.map((e, i) => [e, value[i]!]));
       child = items.get(element);
       childNode = last.node.element;
     }
     if (child === undefined) continue;
     if (field && context.keys?.includes(name)) continue;
+    // Most fields are scalars that still have an owner.
+    const isScalar = typeof child !== "object";
+    if (isScalar && !context.underUnowned && owners.some(({ set }) => set.nodes.get(element)?.member)) continue;
     const named = field && isNamedField(last.node, name);
     const wasOwned = current.member || (named && current.below !== undefined);
     const { owned, below } = findOwners(owners, element);
@@ -185,8 +188,8 @@ class Remover {
   private visitList(node: SchemaNode, list: Value[], paths: FieldSet): Value[] | undefined {
     if (node.kind === "any" || node.listType === "atomic") return undefined;
     const out: Value[] = [];
-    for (const item of list) {
-      const element = itemElement(node, item);
+    for (const [i, element] of listElements(node, list).elements.entries()) {
+      const item = list[i]!;
       const entry = paths.nodes.get(element);
       if (entry?.member) continue;
       out.push(entry?.below ? this.visitChild(element, node.element, item, entry.below) : item);

@@ -76,7 +76,14 @@ type Shape = Pick<
 
 /** A schema node whose children are compiled on first access. */
 class Node implements SchemaNode {
-  private readonly shape: Shape;
+  readonly kind: Shape["kind"];
+  readonly scalar: Shape["scalar"];
+  readonly typing: Shape["typing"];
+  readonly listType: Shape["listType"];
+  readonly keys: Shape["keys"];
+  readonly atomic: Shape["atomic"];
+  readonly required: Shape["required"];
+  readonly closed: Shape["closed"];
   readonly preserveUnknown: boolean;
   readonly nullable: boolean;
   readonly source: OpenApiSchema;
@@ -96,32 +103,15 @@ class Node implements SchemaNode {
     this.preserveUnknown = this.source["x-kubernetes-preserve-unknown-fields"] === true;
     this.nullable = this.source.nullable === true;
     if (this.source.default !== undefined) this.default = this.source.default;
-    this.shape = determineShape(this.source, name, preserve || this.preserveUnknown, role);
-  }
-
-  get kind() {
-    return this.shape.kind;
-  }
-  get scalar() {
-    return this.shape.scalar;
-  }
-  get typing() {
-    return this.shape.typing;
-  }
-  get listType() {
-    return this.shape.listType;
-  }
-  get keys() {
-    return this.shape.keys;
-  }
-  get atomic() {
-    return this.shape.atomic;
-  }
-  get required() {
-    return this.source.required;
-  }
-  get closed() {
-    return this.shape.closed;
+    const shape = determineShape(this.source, name, preserve || this.preserveUnknown, role);
+    this.kind = shape.kind;
+    this.scalar = shape.scalar;
+    this.typing = shape.typing;
+    this.listType = shape.listType;
+    this.keys = shape.keys;
+    this.atomic = shape.atomic;
+    this.required = this.source.required;
+    this.closed = shape.closed;
   }
 
   get fields(): ReadonlyMap<string, SchemaNode> | undefined {

@@ -1,7 +1,7 @@
 /** Computes the field paths that an apply body owns. @module */
 import type { Obj, SchemaNode, Value } from "./contract.ts";
 import { FieldSet } from "./field_set.ts";
-import { itemElement } from "./list_items.ts";
+import { listElements } from "./list_items.ts";
 import { fieldElement } from "./path_element.ts";
 import { getChildNode } from "./schema.ts";
 import { isEmptyObj, isObj } from "./value.ts";
@@ -55,11 +55,22 @@ function addValue(node: SchemaNode | undefined, element: string, value: Value, m
 }
 
 function addList(node: SchemaNode, list: Value[], out: FieldSet): void {
-  const duplicates = new Set<string>();
-  for (const item of list) {
-    const element = itemElement(node, item);
-    if (out.nodes.has(element)) duplicates.add(element);
-    else addValue(node.element, element, item, true, out);
-  }
-  for (const element of duplicates) out.nodes.set(element, { member: true, below: undefined });
+  const { elements, isUnique } = listElements(node, list);
+  elements.forEach((element, i) => {
+    if (!isUnique && out.nodes.has(element)) out.attach(element, true, undefined);
+    else if (isUnique && i > 0 && haveSameFields(list[i - 1]!, list[i]!)) {
+      // The items of a long list mostly have the same fields, so they share one set.
+      out.attach(element, true, out.nodes.get(elements[i - 1]!)!.below);
+    } else addValue(node.element, element, list[i]!, true, out);
+  });
+}
+
+/** Reports whether two values certainly own the same paths: they differ only in scalars, and contain no lists. */
+function haveSameFields(a: Value, b: Value): boolean {
+  if (typeof a !== "object") return typeof b !== "object";
+  if (!isObj(a) || !isObj(b)) return false;
+  const keys = Object.keys(a);
+  let count = 0;
+  for (const key in b) if (key !== keys[count++] || !haveSameFields(a[key]!, b[key]!)) return false;
+  return count === keys.length;
 }

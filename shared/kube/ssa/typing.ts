@@ -1,7 +1,7 @@
 /** Type-checks an apply body against its schema. The messages match kube-apiserver. @module */
 import type { FieldMessage, SchemaNode, Value } from "./contract.ts";
 import { goSyntax, goText, goType } from "./go_text.ts";
-import { itemElement, ItemError } from "./list_items.ts";
+import { itemElement, ItemError, listElements } from "./list_items.ts";
 import { fieldElement, formatElement, formatFieldPath } from "./path_element.ts";
 import { getChildNode } from "./schema.ts";
 import { compareBytes, isObj } from "./value.ts";
@@ -15,20 +15,59 @@ const MAX_ERRORS = 100;
  * @param allowDuplicates whether associative lists may repeat a key, which is valid in live objects only
  */
 export function typingErrors(node: SchemaNode, value: Value, allowDuplicates = false): FieldMessage[] {
-  const walker = new TypeChecker(allowDuplicates, false);
+  if (isWellTyped(node, value, 0)) return [];
+  const walker = new TypeChecker(allowDuplicates);
   walker.visit(node, value);
-  if (walker.errors.length === 0) return walker.errors;
-  // Sorting the fields is only worth its cost when there are errors to report.
-  const sortedWalker = new TypeChecker(allowDuplicates, true);
-  sortedWalker.visit(node, value);
-  return sortedWalker.errors;
+  return walker.errors;
+}
+
+/** Accepts a valid value without the cost of sorting its fields and tracking their paths, which only errors need. */
+function isWellTyped(node: SchemaNode | undefined, value: Value, depth: number): boolean {
+  if (!node || depth > MAX_DEPTH) return false;
+  if (value === null) return true;
+  const { kind } = node;
+  if (kind === "scalar") return findScalarError(node, value) === undefined;
+  if (typeof value !== "object") return kind === "any";
+  if (Array.isArray(value)) {
+    if (kind === "any") return value.every((item) => isWellTyped(node, item, depth + 1));
+    if (kind !== "list" || !value.every((item) => isWellTyped(node.element, item, depth + 1))) return false;
+    return node.listType === "atomic" || hasUniqueKeys(node, value);
+  }
+  for (const key in value) if (!isWellTyped(getChildNode(node, key), value[key]!, depth + 1)) return false;
+  return kind !== "list";
+}
+
+function hasUniqueKeys(node: SchemaNode, list: Value[]): boolean {
+  try {
+    return listElements(node, list).isUnique;
+  } catch (error) {
+    if (error instanceof ItemError) return false;
+    throw error;
+  }
+}
+
+function findScalarError(node: SchemaNode, value: Value): string | undefined {
+  switch (node.typing) {
+    case "numeric":
+      if (typeof value === "number" || typeof value === "bigint") return undefined;
+      return `expected numeric (int or float), got ${goType(value)}`;
+    case "string":
+      if (typeof value === "string") return undefined;
+      return `expected string, got &value.valueUnstructured{Value:${goSyntax(value)}}`;
+    case "boolean":
+      return typeof value === "boolean" ? undefined : `expected boolean, got ${formatPointer(value)}`;
+    case "any":
+      return undefined;
+    default:
+      return typeof value === "object" ? `expected any scalar, got ${formatPointer(value)}` : undefined;
+  }
 }
 
 class TypeChecker {
   readonly errors: FieldMessage[] = [];
   /** The path of the current value. It is formatted only when an error is reported. */
   private readonly path: string[] = [];
-  constructor(private readonly allowDuplicates: boolean, private readonly sorted: boolean) {}
+  constructor(private readonly allowDuplicates: boolean) {}
 
   visit(node: SchemaNode, value: Value): void {
     if (value === null) return;
@@ -48,9 +87,7 @@ class TypeChecker {
       default:
         if (!isObj(value)) return this.fail(`expected map, got ${formatPointer(value)}`);
     }
-    const keys = Object.keys(value);
-    if (this.sorted) keys.sort(compareBytes);
-    for (const key of keys) {
+    for (const key of Object.keys(value).sort(compareBytes)) {
       const child = getChildNode(node, key);
       if (child) this.visitChild(fieldElement(key), child, value[key]!);
       else this.fail("field not declared in schema", fieldElement(key));
@@ -85,22 +122,8 @@ class TypeChecker {
   }
 
   private visitScalar(node: SchemaNode, value: Value): void {
-    switch (node.typing) {
-      case "numeric":
-        if (typeof value === "number" || typeof value === "bigint") return;
-        return this.fail(`expected numeric (int or float), got ${goType(value)}`);
-      case "string":
-        if (typeof value === "string") return;
-        return this.fail(`expected string, got &value.valueUnstructured{Value:${goSyntax(value)}}`);
-      case "boolean":
-        if (typeof value === "boolean") return;
-        return this.fail(`expected boolean, got ${formatPointer(value)}`);
-      case "any":
-        return;
-      default:
-        if (typeof value !== "object") return;
-        return this.fail(`expected any scalar, got ${formatPointer(value)}`);
-    }
+    const message = findScalarError(node, value);
+    if (message !== undefined) this.fail(message);
   }
 
   private fail(message: string, element?: string): void {

@@ -31,10 +31,11 @@ export function copyValue<T extends Value>(value: T): T {
 export function copyUnfrozen<T extends Value>(value: T, sharesFields = false): T {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map((v) => Object.isFrozen(v) ? v : copyUnfrozen(v, sharesFields)) as T;
-  const out: Obj = {};
-  for (const key of Object.keys(value)) {
-    const field = (value as Obj)[key]!;
-    putKey(out, key, sharesFields && Object.isFrozen(field) ? field : copyUnfrozen(field, sharesFields));
+  const out: Obj = { ...value as Obj };
+  for (const key in out) {
+    const field = out[key]!;
+    if (typeof field !== "object" || (sharesFields && Object.isFrozen(field))) continue;
+    putKey(out, key, copyUnfrozen(field, sharesFields));
   }
   return out as T;
 }
@@ -53,10 +54,12 @@ export function equalValue(a: Value | undefined, b: Value | undefined): boolean 
     for (let i = 0; i < a.length; i++) if (!equalValue(a[i], b[i])) return false;
     return true;
   }
-  const keys = Object.keys(a);
-  if (keys.length !== Object.keys(b).length) return false;
-  for (const key of keys) if (!Object.hasOwn(b, key) || !equalValue(a[key], b[key])) return false;
-  return true;
+  let count = 0;
+  for (const key in a) {
+    if (!Object.hasOwn(b, key) || !equalValue(a[key], b[key])) return false;
+    count++;
+  }
+  return count === Object.keys(b).length;
 }
 
 export function byteLength(text: string): number {
