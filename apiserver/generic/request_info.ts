@@ -21,7 +21,7 @@ export function parseRequest(method: string, path: string): RequestInfo | undefi
   // Like kube-apiserver, keep empty segments. `RESOURCE//x` is subresource x of an object with an empty name.
   for (const part of trimSurrounding(rawPath, "/").split("/")) {
     try {
-      parts.push(decodeURIComponent(part));
+      parts.push(part.includes("%") ? decodeURIComponent(part) : part);
     } catch {
       return undefined;
     }

@@ -1,6 +1,6 @@
 /** Converts between stored JSON and API objects. Where possible, it edits the text instead of parsing it. @module */
-import { asRecord, asString } from "../../shared/base/json_fields/mod.ts";
-import { isObject, type JsonObject, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
+import { asRecord, asString, objectItems } from "../../shared/base/json_fields/mod.ts";
+import { isObject, type JsonObject, type JsonValue, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
 import { convertEvent, EVENTS_V1 } from "./event_conversion.ts";
 import type { ServedKind, ServedVersion } from "./registry.ts";
 import { applyDefaults } from "./schema/default.ts";
@@ -17,7 +17,38 @@ export function toStored(object: JsonObject): string {
     : object;
   const meta = asRecord(metadata);
   const { resourceVersion: _, selfLink: __, ...storedMeta } = meta;
-  return stringifyJson({ apiVersion, kind, metadata: storedMeta, ...rest });
+  const ordered = { apiVersion: apiVersion!, kind: kind!, metadata: storedMeta, ...rest };
+  const hasCachedFields = objectItems(meta.managedFields).some(({ fieldsV1 }) => Object.isFrozen(fieldsV1));
+  if (!hasCachedFields) return stringifyJson(ordered);
+  return serializeFields(ordered, (key, value) => {
+    if (key === "metadata") return serializeFields(storedMeta, serializeMetadataField);
+    return stringifyJson(value);
+  });
+}
+
+function serializeFields(object: JsonObject, serialize: (key: string, value: JsonValue) => string): string {
+  let text = "";
+  for (const key in object) {
+    const value = object[key];
+    if (value !== undefined) text += `${text === "" ? "" : ","}${JSON.stringify(key)}:${serialize(key, value)}`;
+  }
+  return `{${text}}`;
+}
+
+function serializeMetadataField(key: string, value: JsonValue): string {
+  if (key !== "managedFields" || !Array.isArray(value) || !value.every(isObject)) return stringifyJson(value);
+  // Unlike `join`, concatenation does not copy the text.
+  let text = "";
+  for (const entry of value) text += (text === "" ? "" : ",") + serializeFields(entry, serializeOnce);
+  return `[${text}]`;
+}
+
+/** The JSON of the field sets in the live cache, which most writes do not change. That cache bounds their size. */
+const frozenTexts = new WeakMap<object, string>();
+
+function serializeOnce(_key: string, value: JsonValue): string {
+  if (!isObject(value) || !Object.isFrozen(value)) return stringifyJson(value);
+  return frozenTexts.getOrInsertComputed(value, stringifyJson);
 }
 
 /** Returns the JSON of a stored object in an API version, with its resourceVersion inserted. */
@@ -47,9 +78,17 @@ export function cutManagedFields(text: string): string {
   if (start < 0) return text;
   // Inside the metadata, only this field is an array of that name. It can also occur later, as in Helm values.
   if (findClosingBracket(text, text.indexOf(META) + META.length, start) < start) return text;
-  const end = findClosingBracket(text, start + MANAGED_FIELDS.length, text.length) + 1;
+  const end = findEndOfEntries(text, start + MANAGED_FIELDS.length) + 1;
   if (text[end] === ",") return text.slice(0, start) + text.slice(end + 1);
   return text.slice(0, text[start - 1] === "," ? start - 1 : start) + text.slice(end);
+}
+
+/** Returns the position of the bracket that ends the managedFields entries, which start at `from`. */
+function findEndOfEntries(json: string, from: number): number {
+  const first = json.indexOf("]", from);
+  // A quote after a letter ends a string, so this bracket is outside one.
+  const isEnd = /^\w"\}$/.test(json.slice(first - 3, first)) && !json.slice(from, first).includes("[");
+  return isEnd ? first : findClosingBracket(json, from, json.length);
 }
 
 /** Returns the position of the bracket that ends the object or array around `from`, or `limit` if it comes later. */

@@ -15,7 +15,8 @@ const MAX_JSON_PATCH_OPS = 10_000;
 /** Decodes a request body as UTF-8. @throws StatusError 413 if it exceeds `max` bytes or has too many values. */
 export function readBodyText(body: Uint8Array | string | undefined, max: number): string {
   if (body === undefined) return "";
-  const size = typeof body === "string" ? byteLength(body) : body.byteLength;
+  // A UTF-16 code unit takes at most three bytes.
+  const size = typeof body === "string" && body.length * 3 > max ? byteLength(body) : body.length;
   if (size > max) throw tooLarge(`limit is ${max}`);
   const text = typeof body === "string" ? body : new TextDecoder().decode(body);
   if (startsLikeJson(text)) checkJsonSize(text);
@@ -59,7 +60,7 @@ export function parseJsonBody(text: string): ParsedBody {
 
 /** Parses YAML or JSON text by the rules of YAML, which forbid escaped UTF-16 surrogates. @throws YamlError */
 function readYaml(text: string): ReturnType<typeof parseYaml> {
-  if (startsLikeJson(text) && /\\u[dD][89a-fA-F]/.test(text)) {
+  if (startsLikeJson(text) && text.includes("\\u") && /\\u[dD][89a-fA-F]/.test(text)) {
     for (const { 1: surrogate, index } of text.matchAll(/\\(u[dD][89a-fA-F])?./gs)) {
       if (surrogate) throw new YamlError(SURROGATE_ESCAPE_MESSAGE, "", text.slice(0, index).split("\n").length, 1);
     }

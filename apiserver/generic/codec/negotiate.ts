@@ -1,4 +1,5 @@
 /** Content negotiation based on the Accept header. @module */
+import { LRUCache } from "lru-cache";
 import { failure, notAcceptable, type StatusError } from "../errors.ts";
 
 /** The representation of a response. Protobuf is not listed because the serving layer transcodes it from JSON. */
@@ -20,6 +21,13 @@ interface Clause {
 
 /** Media types listed in a 406 error. kube-apiserver includes protobuf even for custom kinds, which lack it. */
 const ACCEPTED = ["application/json", "application/yaml", "application/vnd.kubernetes.protobuf"];
+
+/** Clients send the same few headers with every request. The sizes are in characters. */
+const parsedHeaders = new LRUCache<string, Clause[]>({
+  maxSize: 4096,
+  sizeCalculation: (_clauses, accept) => accept.length + 1,
+  memoMethod: parseAccept,
+});
 
 /**
  * Parses an Accept header as kube-apiserver does. Media types are case-sensitive, and malformed ones are skipped.
@@ -59,7 +67,7 @@ export function negotiate(
   deferListCheck = false,
 ): ResponseFormat {
   if (!accept) return { as: "object", version: "v1", yaml: false };
-  for (const clause of parseAccept(accept)) {
+  for (const clause of parsedHeaders.memo(accept)) {
     const { type, params } = clause;
     const yaml = type === "application/yaml";
     if (!yaml && type !== "application/json" && type !== "*/*" && type !== "application/*") continue;

@@ -1,8 +1,9 @@
 /** Caches parsed objects, so that repeated server-side applies do not have to parse them again. @module */
-import { equalJson, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { objectItems } from "../../../shared/base/json_fields/mod.ts";
 import type { ServedResource } from "../registry.ts";
 import type { StoredValue } from "../../storage/mod.ts";
-import { parseStored } from "../stored.ts";
+import { ensureMetadata, parseStored } from "../stored.ts";
 
 interface Entry {
   readonly revision: number;
@@ -61,6 +62,7 @@ export class LiveCache {
       return copyTopLevels(cached.object);
     }
     const object = parseStored(kind, version, stored.value, stored.revision);
+    for (const entry of objectItems(ensureMetadata(object).managedFields)) shareEqualNeighbors(entry.fieldsV1);
     this.set(served, stored, object);
     return object;
   }
@@ -93,13 +95,24 @@ export class LiveCache {
   }
 }
 
+/** Makes equal neighbors in a fieldsV1 object the same object. A manager owns the same fields of most list items. */
+function shareEqualNeighbors(fields: JsonValue | undefined): void {
+  if (!isObject(fields)) return;
+  let previous: JsonValue = null;
+  for (const key in fields) {
+    if (equalJson(previous, fields[key])) fields[key] = previous;
+    else shareEqualNeighbors(fields[key]);
+    previous = fields[key]!;
+  }
+}
+
 function copyTopLevels(object: JsonObject): JsonObject {
   return { ...object, metadata: { ...object.metadata as JsonObject } };
 }
 
 /**
- * Freezes a value recursively. Frozen subtrees are skipped, which is safe because only this function freezes them. Most
- * of an updated object is shared with its previous state.
+ * Freezes a value recursively. Frozen subtrees are skipped, which is safe because they are frozen at every level.
+ * Most of an updated object is shared with its previous state.
  */
 function deepFreeze(value: JsonValue): void {
   if (typeof value !== "object" || value === null || Object.isFrozen(value)) return;

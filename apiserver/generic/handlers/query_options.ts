@@ -46,6 +46,7 @@ export function parseWriteQuery(query: URLSearchParams, kind: OptionsKind, apply
 function managerErrors(manager: string): FieldError[] {
   const errors: FieldError[] = [];
   if (byteLength(manager) > MAX_MANAGER_BYTES) errors.push(tooLongBytes("fieldManager", MAX_MANAGER_BYTES));
+  if (/^[ -~]*$/.test(manager)) return errors;
   let offset = 0;
   for (const ch of manager) {
     // Each error quotes the entire name, so limit their number.

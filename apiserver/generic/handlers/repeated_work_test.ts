@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
+import { patch } from "../../../tests/harness/platform/patch.ts";
 import { TestServer, widget, WIDGETS } from "../../../tests/support/generic/server.ts";
 import { cutManagedFields, toStored } from "../stored.ts";
 
@@ -9,15 +10,20 @@ const DROP = "application/json;drop=metadata.managedFields";
 const KEY = "/demo.example/widgets/n/a";
 
 Deno.test("cutManagedFields() removes exactly metadata.managedFields", () => {
-  const text = fc.string({ unit: fc.constantFrom('"', "\\", "[", "]", "{", "}", ",", '"managedFields":[', "a") });
+  const text = fc.string({
+    unit: fc.constantFrom('"', "\\", "[", "]", "{", "}", ",", '"managedFields":[', 'a"}]', "}]", "a"),
+  });
   const key = fc.oneof(text, fc.constant("managedFields"));
-  const entries = fc.array(fc.record({ manager: text, fieldsV1: fc.dictionary(text, fc.constant({})) }));
+  const fieldsV1 = fc.dictionary(text, fc.constantFrom({}, [{ a: "a" }]));
+  const entries = fc.array(fc.record({ manager: text, fieldsV1, time: text }, { requiredKeys: [] }));
   const fields = { managedFields: entries, labels: fc.dictionary(key, text), finalizers: fc.array(text), name: text };
   const metadata = fc.record(fields, { requiredKeys: [] })
     .chain((record) => fc.shuffledSubarray(Object.entries(record)).map(Object.fromEntries));
   const property = fc.property(metadata, metadata, (own, nested) => {
     const stored = toStored({ apiVersion: "v1", kind: "A", metadata: own, spec: { metadata: nested } });
     const expected = parseJson(stored) as { metadata: JsonObject };
+    for (const entry of own.managedFields ?? []) Object.freeze(entry.fieldsV1);
+    assert.equal(toStored({ ...expected, metadata: own }), JSON.stringify(expected));
     delete expected.metadata.managedFields;
     assert.deepEqual(parseJson(cutManagedFields(stored)), expected);
   });
@@ -76,6 +82,50 @@ Deno.test("every status write warns about a stored spec that violates a rule", a
     assert.equal(status, 200);
     assert.match(headers["warning"]!, /low must not be above high/);
   }
+  await server.close();
+});
+
+Deno.test("an apply does not serialize unchanged field sets again, and list items share theirs", async () => {
+  const server = new TestServer();
+  const apply = (value: string) =>
+    server.apply(
+      `${WIDGETS}/a`,
+      widget("a", { items: Array.from({ length: 50 }, (_, i) => ({ name: `n${i}`, value })) }),
+    );
+  for (const value of ["a", "b"]) await apply(value);
+  const texts: string[] = [];
+  const frozen: unknown[] = [];
+  using _stringify = patch(JSON, "stringify", (stringify) => (value: unknown) => {
+    texts.push(stringify(value));
+    return texts.at(-1)!;
+  });
+  assert.match((await apply("c")).text, /"f:items"/);
+  assert.equal(texts.filter((text) => text.includes('"f:items"')).length, 0);
+
+  // This patch outdates the cached object, so the next apply reads the stored one.
+  await server.send("PATCH", `${WIDGETS}/a`, { body: { spec: { size: 1 } }, type: "application/merge-patch+json" });
+  using _freeze = patch(Object, "freeze", (freeze) => <T>(value: T) => (frozen.push(value), freeze(value)));
+  await apply("d");
+  assert.equal(frozen.filter((value) => "f:value" in Object(value)).length, 1);
+  await server.close();
+});
+
+Deno.test("a string that has passed a rule unchanged is still checked as a new value", async () => {
+  const server = new TestServer();
+  const apply = async (name: string, fixed: string) =>
+    (await server.apply(`${WIDGETS}/${name}`, widget(name, { fixed }))).status;
+  assert.deepEqual([await apply("a", "x"), await apply("b", "y")], [201, 201]);
+  assert.deepEqual([await apply("a", "x"), await apply("b", "x")], [200, 422]);
+  await server.close();
+});
+
+Deno.test("an apply that keeps the keys of a list rejects the duplicates that are stored", async () => {
+  const server = new TestServer();
+  const items = [{ name: "x", value: "1" }, { name: "x", value: "2" }, { name: "y", value: "1" }];
+  await server.storage.create(KEY, toStored(widget("a", { items }, { namespace: "n", uid: "u" })));
+  const body = widget("a", { items: [{ name: "y", value: "2" }] });
+  const { text } = await server.apply(`${WIDGETS}/a`, body, "fieldManager=a&force=true");
+  assert.match(text, /spec.items\[1\]: Duplicate value/);
   await server.close();
 });
 

@@ -17,6 +17,12 @@ function containsDefaults(node: SchemaNode): boolean {
   return found;
 }
 
+const defaultedFields = new WeakMap<SchemaNode, [string, SchemaNode][]>();
+
+function listDefaultedFields(node: SchemaNode): [string, SchemaNode][] {
+  return [...node.fields ?? []].filter(([, field]) => field.default !== undefined);
+}
+
 /**
  * Sets missing fields to their defaults in place. A null in a non-nullable field is treated as missing. Frozen values
  * come from a stored object, and are skipped.
@@ -34,12 +40,12 @@ export function applyDefaults(node: SchemaNode | undefined, value: JsonValue): v
     }
     return;
   }
-  for (const [key, field] of node.fields ?? []) {
-    if (field.default === undefined) continue;
+  for (const [key, field] of defaultedFields.getOrInsertComputed(node, listDefaultedFields)) {
     const has = Object.hasOwn(value, key);
     if (!has || (value[key] === null && rejectsNull(field))) setKey(value, key, cloneJson(field.default) as JsonValue);
   }
-  for (const key of Object.keys(value)) {
+  for (const key in value) {
+    if (typeof value[key] !== "object") continue;
     const field = node.fields?.get(key);
     if (field) applyDefaults(field, value[key]!);
     else if (node.element) {

@@ -34,8 +34,9 @@ export function prune(node: SchemaNode | undefined, value: JsonValue, dropped: s
   }
   if (node.kind !== "struct") return;
   const embedded = node.source["x-kubernetes-embedded-resource"] === true;
-  for (const key of Object.keys(value)) {
+  for (const key in value) {
     const field = node.fields?.get(key);
+    if (field && typeof value[key] !== "object") continue;
     // The metadata of an embedded resource is decoded separately.
     if (embedded && key === "metadata") continue;
     if (field) prune(field, value[key]!, dropped, childPath(path, key));
@@ -65,7 +66,8 @@ export function pruneNulls(node: SchemaNode | undefined, value: JsonValue): void
     if (node.element) { for (const v of value) pruneNulls(node.element, v); }
     return;
   }
-  for (const key of Object.keys(value)) {
+  for (const key in value) {
+    if (typeof value[key] !== "object") continue;
     const declared = node.fields?.get(key) ?? (node.source.additionalProperties ? node.element : undefined);
     const field = declared ?? node.element;
     if (!field) continue;

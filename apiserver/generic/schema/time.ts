@@ -3,7 +3,8 @@
 const MICRO = "2006-01-02T15:04:05.000000Z07:00";
 const SECOND = "2006-01-02T15:04:05Z07:00";
 /** Matches most timestamps that are already normalized. Each write checks those of all its managedFields entries. */
-const NORMALIZED = /^2\d{3}-(?!02-(29|30))(0[1-9]|1[0-2])-(0[1-9]|[12]\d|30)T([01]\d|2[0-3]):[0-5]\d:[0-5]\dZ$/;
+export const NORMALIZED_TIME =
+  /^2\d{3}-(?!02-(29|3)|(0[469]|11)-31)(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-3]):[0-5]\d:[0-5]\dZ$/;
 
 type GoTime = {
   /** The timestamp in UTC with second or microsecond precision, or null for Go's zero time. */
@@ -15,7 +16,7 @@ type GoTime = {
 
 /** Parses a metav1.Time, discarding any decimals, or with `micro` a metav1.MicroTime, which requires six. */
 export function parseGoTime(text: string, micro = false): GoTime {
-  if (!micro && NORMALIZED.test(text)) return { value: text };
+  if (!micro && NORMALIZED_TIME.test(text)) return { value: text };
   try {
     return { value: new TimeReader(text, micro).read() };
   } catch (error) {

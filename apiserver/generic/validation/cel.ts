@@ -84,6 +84,9 @@ function report(run: Evaluation, error: FieldError, ratchets: () => boolean): vo
 
 /** Frozen values that have passed the rules of a schema as their own previous value, such as a spec in a status write. */
 const passed = new WeakMap<object, SchemaNode>();
+/** The last short string that has passed in that way. Most objects have the same intervals, sources and defaults. */
+const passedStrings = new WeakMap<SchemaNode, string>();
+const MAX_PASSED_LENGTH = 256;
 
 /** Evaluates rules recursively. `parentUnchanged` is true inside a list that the update did not change. */
 function walk(
@@ -97,8 +100,11 @@ function walk(
   if (value === null || !hasCelRules(node)) return;
   const isShared = value === old && typeof value === "object" && Object.isFrozen(value);
   if (isShared && passed.get(value) === node) return;
+  if (value === old && passedStrings.get(node) === value) return;
   evaluate(node, value, old, path, run, parentUnchanged);
-  if (isShared && run.errors.length + run.warnings.length === 0) passed.set(value, node);
+  if (value !== old || run.errors.length + run.warnings.length > 0) return;
+  if (isShared) passed.set(value, node);
+  else if (typeof value === "string" && value.length <= MAX_PASSED_LENGTH) passedStrings.set(node, value);
 }
 
 function evaluate(
@@ -143,7 +149,7 @@ function evaluate(
     for (const key of Object.keys(value)) {
       const property = node.fields?.get(key);
       const field = property ?? node.element;
-      if (!field) continue;
+      if (!field || !hasCelRules(field)) continue;
       const at = property ? childPath(path, key) : `${path}[${key}]`;
       const oldValue = isObject(old) && Object.hasOwn(old, key) ? old[key] : undefined;
       walk(field, value[key]!, oldValue, at, run, parentUnchanged);

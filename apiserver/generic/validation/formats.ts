@@ -1,4 +1,5 @@
 /** Validates the string formats of OpenAPI schemas. Unknown formats are ignored. @module */
+import { NORMALIZED_TIME } from "../schema/time.ts";
 
 /** Like kube-apiserver, this accepts any character as the decimal separator. */
 const TIME = /^([01]\d|2[0-3]):[0-5]\d:[0-5]\d(.\d+)?(z|[+-]\d{2}:\d{2})$/u;
@@ -30,6 +31,7 @@ const CHECKS: Record<string, (text: string) => boolean> = {
 
 /** Checks the date-time format. Like kube-apiserver, ignores everything after a second "T". */
 function isDateTime(text: string): boolean {
+  if (NORMALIZED_TIME.test(text)) return true;
   const [date, time] = text.toLowerCase().split("t");
   return time !== undefined && isDate(date!) && TIME.test(time);
 }

@@ -12,3 +12,12 @@ Deno.test("matchesFormat: validates date-time fields of custom resources", () =>
   for (const text of good) assert.ok(matchesFormat("date-time", text), text);
   for (const text of bad) assert.ok(!matchesFormat("date-time", text), text);
 });
+
+Deno.test("matchesFormat: accepts a date-time on exactly the days of the calendar", () => {
+  for (let month = 1; month <= 12; month++) {
+    for (let day = 28; day <= 32; day++) {
+      const text = `2026-${String(month).padStart(2, "0")}-${day}T00:00:00Z`;
+      assert.equal(matchesFormat("date-time", text), new Date(2026, month - 1, day).getDate() === day, text);
+    }
+  }
+});

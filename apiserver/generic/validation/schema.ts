@@ -4,7 +4,7 @@
  * @module
  */
 import { equalJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
-import type { OpenApiSchema, SchemaNode } from "../../../shared/kube/ssa/mod.ts";
+import { haveSameKeys, type OpenApiSchema, type SchemaNode } from "../../../shared/kube/ssa/mod.ts";
 import type { FieldError } from "../contract.ts";
 import { childPath, indexPath } from "../schema/path.ts";
 import { addErrors, duplicate, invalidValue, MAX_ERRORS, required, typeInvalid } from "../field_error.ts";
@@ -49,6 +49,7 @@ const GO_NUMBERS: Record<string, string> = { integer: "int64", number: "float64"
 /** Appends an error and returns false if the value has the wrong type. */
 function checkType(node: SchemaNode, value: JsonValue, path: string, errors: FieldError[]): boolean {
   const { source } = node;
+  if (value !== null && source.type === typeName(value) && !source["x-kubernetes-int-or-string"]) return true;
   const types = source["x-kubernetes-int-or-string"] ? ["integer", "string"] : source.type ? [source.type] : [];
   if (types.length === 0) return true;
   const mismatch = (expected: string, actual: string) => {
@@ -75,9 +76,11 @@ function walkList(
   errors: FieldError[],
 ): void {
   if (node.element) {
-    const before = Array.isArray(old) && node.listType === "map"
-      ? new Map(old.map((item) => [encodeKeys(node, item), item]))
-      : undefined;
+    const oldItems = Array.isArray(old) && node.listType === "map" ? old : undefined;
+    if (oldItems && haveSameKeys(node, oldItems, value) && hasUniqueKeys(node, value)) {
+      return value.forEach((item, i) => walk(node.element!, item, oldItems[i], indexPath(path, i), errors));
+    }
+    const before = oldItems && new Map(oldItems.map((item) => [encodeKeys(node, item), item]));
     value.forEach((item, i) => {
       const oldItem = before?.get(encodeKeys(node, item));
       // Most items of a large list are unchanged. Skipping them here avoids building their paths.
@@ -85,6 +88,10 @@ function walkList(
     });
   }
   if (node.listType === "set" || node.listType === "map") checkDuplicates(node, value, path, errors);
+}
+
+function hasUniqueKeys(node: SchemaNode, items: JsonValue[]): boolean {
+  return items.every(isObject) && new Set(items.map((item) => encodeKeys(node, item))).size === items.length;
 }
 
 function encodeKeys(node: SchemaNode, item: JsonValue): string {
@@ -163,18 +170,30 @@ function walkObject(
     if (!Object.hasOwn(value, name)) errors.push(required(childPath(path, name)));
   }
   const embedded = node.source["x-kubernetes-embedded-resource"] === true;
-  for (const key of Object.keys(value)) {
+  for (const key in value) {
+    if (old && old[key] === value[key]) continue;
     // The apiVersion and kind of an embedded resource are validated separately.
     if (embedded && TYPE_KEYS.has(key) && !Object.hasOwn(node.source.properties ?? {}, key)) continue;
     // ObjectMeta is validated separately.
     if ((path === "" || embedded) && key === "metadata") continue;
     const field = node.fields?.get(key) ?? node.element;
-    if (field) walk(field, value[key], old?.[key], childPath(path, key), errors);
+    if (!field || (typeof value[key] === "string" && freeStrings.getOrInsertComputed(field, acceptsAnyString))) {
+      continue;
+    }
+    walk(field, value[key], old?.[key], childPath(path, key), errors);
   }
+}
+
+const freeStrings = new WeakMap<SchemaNode, boolean>();
+
+function acceptsAnyString({ source }: SchemaNode): boolean {
+  return source.type === "string" &&
+    Object.keys(source).every((key) => ["type", "description", "default"].includes(key));
 }
 
 /** Checks `allOf`, `anyOf`, `oneOf` and `not`. In structural schemas, they contain only value validations. */
 function checkCombinators(schema: OpenApiSchema, value: JsonValue, path: string, errors: FieldError[]): void {
+  if (!schema.allOf && !schema.anyOf && !schema.oneOf && !schema.not) return;
   const name = JSON.stringify(path);
   for (const part of schema.allOf ?? []) if (!part.$ref) addErrors(errors, validateRawSchema(part, value, path));
   if (schema.anyOf?.length) {

@@ -50,7 +50,7 @@ export function checkValue(schema: OpenApiSchema, value: JsonValue, path: string
   if (typeof value === "string") checkString(schema, value, path, errors);
   else if (typeof value === "number" || typeof value === "bigint") checkNumber(schema, value, path, errors);
   else if (Array.isArray(value)) checkList(schema, value, path, errors);
-  else if (isObject(value)) {
+  else if (isObject(value) && (schema.minProperties !== undefined || schema.maxProperties !== undefined)) {
     const size = Object.keys(value).length;
     if (schema.minProperties !== undefined && size < schema.minProperties) {
       errors.push(invalidValue(path, value, `${path} in body should have at least ${schema.minProperties} properties`));
@@ -75,7 +75,7 @@ function checkString(schema: OpenApiSchema, value: string, path: string, errors:
 function stringError(schema: OpenApiSchema, value: string, path: string): FieldError | undefined {
   if (schema.minLength !== undefined || schema.maxLength !== undefined) {
     // Go measures the length in code points.
-    const length = [...value].length;
+    const length = /[\ud800-\udbff]/.test(value) ? [...value].length : value.length;
     if (schema.maxLength !== undefined && length > schema.maxLength) return tooLongBytes(path, schema.maxLength);
     if (schema.minLength !== undefined && length < schema.minLength) {
       return invalidValue(path, value, `${path} in body should be at least ${schema.minLength} chars long`);

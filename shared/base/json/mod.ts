@@ -17,10 +17,11 @@ declare global {
   }
 }
 
-/** Without a quantifier, V8 can skip ahead instead of trying every position. */
-const LONG_NUMBER = new RegExp("\\d".repeat(16));
-/** Rules out the digits inside a hexadecimal digest, which would otherwise often select the slow parser. */
-const LONG_NUMBER_TOKEN = /(?:^|[\s:,[-])\d{16}/;
+/**
+ * Without a leading quantifier, V8 can skip ahead instead of trying every position. The lookbehind rules out the digits
+ * inside a hexadecimal digest, which would otherwise often select the slow parser.
+ */
+const LONG_NUMBER = new RegExp("\\d".repeat(16) + /(?<=(?:^|[\s:,[-])\d{16})/.source);
 const INTEGER = /^-?\d+$/;
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
@@ -32,7 +33,7 @@ const INT64_MAX = 2n ** 63n - 1n;
  * @throws SyntaxError when the text is not JSON.
  */
 export function parseJson(text: string): JsonValue {
-  if (!LONG_NUMBER.test(text) || !LONG_NUMBER_TOKEN.test(text)) return JSON.parse(text);
+  if (!LONG_NUMBER.test(text)) return JSON.parse(text);
   const reviver = (_key: string, value: unknown, context?: { source?: string }) => {
     const source = context?.source ?? "";
     if (typeof value !== "number" || Number.isSafeInteger(value) || !INTEGER.test(source)) return value;
@@ -84,12 +85,12 @@ export function equalJson(a: unknown, b: unknown): boolean {
   const x = a as Record<string, unknown>;
   const y = b as Record<string, unknown>;
   let keyCountDifference = 0;
-  for (const key of Object.keys(x)) {
+  for (const key in x) {
     if (x[key] === undefined) continue;
     if (!Object.hasOwn(y, key) || !equalJson(x[key], y[key])) return false;
     keyCountDifference++;
   }
-  for (const key of Object.keys(y)) if (y[key] !== undefined) keyCountDifference--;
+  for (const key in y) if (y[key] !== undefined) keyCountDifference--;
   return keyCountDifference === 0;
 }
 

@@ -3,8 +3,6 @@ import { type JsonValue, parseJson } from "../json/mod.ts";
 import { MAX_DUPLICATES, ParseBudget } from "./budget.ts";
 import { YamlError } from "./error.ts";
 
-const MAYBE_HUGE = /\d[eE]\+?\d{3}|(?<!\d)\d{309}/;
-
 export function startsLikeJson(text: string): boolean {
   return /^\s*[{[]/.test(text);
 }
@@ -15,24 +13,38 @@ function forEachToken(text: string, visit: (first: string, start: number, end: n
     const first = text[at]!;
     const start = at;
     if (first === '"') {
-      do at = text.indexOf('"', at + 1); while (at >= 0 && isEscaped(text, at));
-      if (at < 0) return;
+      at = findEndOfString(text, at);
+      if (at === text.length) return;
     } else if (first === " " || !"{}[],:".includes(first)) continue;
     visit(first, start, at + 1);
   }
 }
 
-/** Counts the values and the nesting levels of JSON text without building it. An empty map or list counts twice. */
-export function measureJsonText(text: string): { values: number; depth: number } {
+/** Counts the values, keys and nesting levels of JSON text without building it. An empty map or list counts twice. */
+export function measureJsonText(text: string): { values: number; keys: number; depth: number } {
   let values = 1;
+  let keys = 0;
   let depth = 0;
   let level = 0;
-  forEachToken(text, (token) => {
-    if (token === "{" || token === "[") depth = Math.max(depth, ++level);
-    else if (token === "}" || token === "]") level--;
-    if (token === "{" || token === "[" || token === ",") values++;
-  });
-  return { values, depth };
+  for (let at = 0; at < text.length; at++) {
+    const char = text[at];
+    if (char === '"') at = findEndOfString(text, at);
+    else if (char === ":") keys++;
+    else if (char === ",") values++;
+    else if (char === "}" || char === "]") level--;
+    else if (char === "{" || char === "[") {
+      depth = Math.max(depth, ++level);
+      values++;
+    }
+  }
+  return { values, keys, depth };
+}
+
+/** Returns the offset of the closing quote, or the length of the text if there is none. */
+function findEndOfString(text: string, start: number): number {
+  let at = start;
+  do at = text.indexOf('"', at + 1); while (at >= 0 && isEscaped(text, at));
+  return at < 0 ? text.length : at;
 }
 
 /**
@@ -43,7 +55,7 @@ export function tryParseJson(text: string): JsonValue | undefined {
   if (!startsLikeJson(text)) return undefined;
   try {
     const value = parseJson(text);
-    return MAYBE_HUGE.test(text) && containsInfinity(value) ? undefined : value;
+    return containsInfinity(value) ? undefined : value;
   } catch {
     return undefined;
   }
@@ -74,31 +86,20 @@ function containsInfinity(value: JsonValue): boolean {
   for (let current = stack.pop(); current !== undefined; current = stack.pop()) {
     if (current === Infinity || current === -Infinity) return true;
     if (typeof current === "object" && current !== null) {
-      for (const child of Object.values(current)) stack.push(child);
+      for (const child of Object.values(current)) if (typeof child !== "string") stack.push(child);
     }
   }
   return false;
 }
 
 /** Returns the name and offset of each duplicate key. `text` must be valid JSON that parses to `value`. */
-export function findDuplicateKeys(text: string, value: JsonValue): { key: string; offset: number }[] {
+export function findDuplicateKeys(
+  text: string,
+  value: JsonValue,
+  keysInText: number = measureJsonText(text).keys,
+): { key: string; offset: number }[] {
   // Duplicates collapse during parsing, so equal counts rule them out. Counting is much faster than tokenizing.
-  return countKeysInText(text) === countKeysInValue(value) ? [] : scanForDuplicates(text);
-}
-
-/** Counts the keys in valid JSON text. A key is a string followed by a colon. */
-function countKeysInText(text: string): number {
-  let count = 0;
-  for (let offset = text.indexOf('"'); offset >= 0;) {
-    let end = text.indexOf('"', offset + 1);
-    while (isEscaped(text, end)) end = text.indexOf('"', end + 1);
-    let next = end + 1;
-    let code = text.charCodeAt(next);
-    while (code === 32 || code === 10 || code === 13 || code === 9) code = text.charCodeAt(++next);
-    if (code === 58) count++;
-    offset = text.indexOf('"', next);
-  }
-  return count;
+  return keysInText === countKeysInValue(value) ? [] : scanForDuplicates(text);
 }
 
 /** Reports whether the character is preceded by an odd number of backslashes. */

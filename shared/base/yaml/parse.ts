@@ -69,12 +69,12 @@ function spend(budget: ParseBudget, input: Section, characters: number, values: 
 function readJson(input: Section, budget: ParseBudget, duplicates: "error" | "report"): YamlDocument | undefined {
   const { text, file } = input;
   if (!startsLikeJson(text)) return undefined;
-  const { values, depth } = measureJsonText(text);
+  const { values, keys: keyCount, depth } = measureJsonText(text);
   // Input that is too large or too deep is left to the YAML parser, which stops at its limits.
   const value = budget.hasRoomFor(values) && depth <= MAX_VALUE_DEPTH ? tryParseJson(text) : undefined;
   if (value === undefined) return undefined;
   spend(budget, input, 0, values);
-  const keys = findDuplicateKeys(text, value);
+  const keys = findDuplicateKeys(text, value, keyCount);
   if (keys[0] && duplicates === "error") {
     const problem = `the key ${JSON.stringify(keys[0].key)} occurs twice in this map; keep one of the two`;
     throw input.createError(keys[0].offset, problem);

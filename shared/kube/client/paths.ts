@@ -81,7 +81,9 @@ export interface ApiPath {
 
 /** Returns undefined for `/api` and `/apis` themselves, and for paths outside them. */
 export function parseApiPath(path: string): ApiPath | undefined {
-  const [, root, ...segments] = path.split("?")[0]!.split("/").map((segment) => unescape(segment));
+  const [, root, ...segments] = path.split("?")[0]!.split("/").map((segment) =>
+    segment.includes("%") ? unescape(segment) : segment
+  );
   if (root !== "api" && root !== "apis" || !segments[0]) return undefined;
   const [group = "", version, ...rest] = root === "api" ? ["", ...segments] : segments;
   const isNamespaced = rest[0] === "namespaces" && rest.length > 2 && !["status", "finalize"].includes(rest[2]!);
