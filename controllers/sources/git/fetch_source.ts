@@ -2,9 +2,10 @@
 import type { Commit, GitRepositorySpec, Secret } from "../../../shared/api/mod.ts";
 import { type ArtifactLimits, type ArtifactStore, defaultLimits } from "../../../shared/render/artifact/mod.ts";
 import { type Address, parseAddress } from "./address.ts";
-import { printable, SourceFailure } from "../common/mod.ts";
-import { hasParent, readCommit } from "./read_commit.ts";
-import { isPartial, readFiles, type ReadOptions, type SubmoduleCheck } from "./read_files.ts";
+import { type FailureReason, printable, SourceFailure } from "../common/mod.ts";
+import type { CloneCache, StoredCommit } from "./clone_cache.ts";
+import { readCommit } from "./read_commit.ts";
+import { isPartial, readChanges, readFiles, type ReadOptions, type SubmoduleCheck } from "./read_files.ts";
 import { formatRevision, parseRevision, type ResolvedRef } from "./remote_refs.ts";
 import { defaultFetchLimits, type FetchedCommit, type FetchLimits, RemoteRepository } from "./repository.ts";
 import { writePublicKeys } from "./signature/public_keys.ts";
@@ -22,6 +23,10 @@ export interface FetchContext {
   isPublicOnly?(address: Address, root: Address): boolean;
   checkSubmodule?: SubmoduleCheck | undefined;
   limits?: Partial<FetchLimits & ArtifactLimits>;
+  /** Retains the clone for the next fetch of the same source. Sources never share a clone. */
+  clone?: { cache: CloneCache; key: string } | undefined;
+  /** Whether a new commit is likely, as after a webhook. A branch is then fetched without listing the refs first. */
+  expectsChange?: boolean;
 }
 
 export interface Secrets {
@@ -64,6 +69,8 @@ export interface FetchResult {
 }
 
 const MAX_LISTED_POINTERS = 3;
+/** The failures that a damaged or grown clone can cause, or that a fetch from scratch describes more precisely. */
+const RETRIED_WITHOUT_CLONE: readonly FailureReason[] = ["FetchFailed", "NotFound", "RefNotFound", "TooLarge"];
 
 /** Resolves `spec.ref` and fetches the commit if it changed. @throws SourceFailure, or the abort reason. */
 export async function fetchSource(
@@ -73,39 +80,83 @@ export async function fetchSource(
   ctx: FetchContext,
   signal: AbortSignal,
 ): Promise<FetchResult> {
+  const { clone, artifacts } = ctx;
+  const current = previous?.sameSpec && await artifacts.has(previous.digest) ? previous : undefined;
+  // The files of any other artifact may have been pruned, or selected by another spec.
+  if (clone && clone.cache.peek(clone.key)?.digest !== current?.digest) clone.cache.delete(clone.key);
   const { remote, options } = await openRemote(spec, secrets, ctx, signal);
+  const omit = isPartial(options) ? "content" : undefined;
+  let base: StoredCommit | undefined;
   try {
-    const resolved = await remote.resolve(spec.ref ?? {});
-    if (
-      previous?.sameSpec && previous.revision === formatRevision(resolved) && await ctx.artifacts.has(previous.digest)
-    ) {
-      // If the public keys changed, verify the commit again. Its files are already stored.
-      if (!previous.sameKeys) await verify(remote, await fetchCommitOnly(remote, resolved), spec, secrets);
-      return { ...previous, ref: resolved.ref, pointers: [] };
+    const { branch, commit: pinned } = spec.ref ?? {};
+    let fetched: FetchedCommit;
+    if (ctx.expectsChange && branch !== undefined) base = await clone?.cache.take(clone.key, remote);
+    if (base) fetched = await remote.fetchBranch(branch!, omit);
+    else {
+      const resolved = await remote.resolve(spec.ref ?? {});
+      if (current?.revision === formatRevision(resolved)) {
+        // If the public keys changed, verify the commit again. Its files are already stored.
+        if (!current.sameKeys) await verify(remote, await fetchCommitOnly(remote, resolved), spec, secrets);
+        return { ...current, ref: resolved.ref, pointers: [] };
+      }
+      base = await clone?.cache.take(clone.key, remote);
+      fetched = await remote.fetch(resolved, omit);
     }
-    const fetched = await remote.fetch(resolved, isPartial(options) ? "content" : undefined);
+    const revision = formatRevision(fetched);
+    if (base && current?.revision === revision && current.sameKeys) {
+      await clone?.cache.keep(clone.key, remote, { ...base, commit: fetched.commit, fetches: base.fetches + 1 });
+      return { ...current, ref: fetched.ref, pointers: [] };
+    }
     const signer = await verify(remote, fetched, spec, secrets);
-    const pointers: string[] = [];
-    const onPointer = (path: string) => void pointers.push(path);
-    const storing = ctx.artifacts.putEntries(
-      readFiles(remote, fetched.commit, { ...options, onPointer }),
-    );
+    const storing = storeCommit(remote, fetched.commit, base, artifacts, options);
     // Reading a partial clone changes the repository, so no other command may run at the same time.
-    if (isPartial(options)) await storing;
-    const steps = [
-      storing,
-      readCommit(remote.git, fetched.commit),
-      previous && detectRewrite(remote, fetched, parseRevision(previous.revision)),
-    ] as const;
+    if (omit) await storing;
+    const steps = [storing, describeCommit(remote, fetched, previous)] as const;
     // Every command must have exited before a failure deletes the repository.
     await Promise.allSettled(steps);
-    const [digest, commit, rewrite] = await Promise.all(steps);
-    const revision = formatRevision(fetched);
+    const [stored, description] = await Promise.all(steps);
+    if (pinned === undefined) await clone?.cache.keep(clone.key, remote, stored);
+    const { digest, pointers } = stored;
     const message = `Fetched ${revision}${signer ? `, signed by ${signer}` : ""}${formatLfsPointers(pointers)}`;
-    return { revision, digest, commit, ref: fetched.ref, message, pointers, ...(rewrite ? { rewrite } : {}) };
+    return { revision, digest, ref: fetched.ref, message, pointers, ...description };
+  } catch (error) {
+    const isFinal = error instanceof SourceFailure && !RETRIED_WITHOUT_CLONE.includes(error.reason);
+    if (!base || isFinal || signal.aborted) throw error;
   } finally {
     await remote.close();
   }
+  // The clone was deleted with the remote, so this attempt starts from scratch.
+  return await fetchSource(spec, secrets, previous, ctx, signal);
+}
+
+/** Stores the files of a commit as an artifact. With a `base`, it reads only those that differ. */
+async function storeCommit(
+  remote: RemoteRepository,
+  commit: string,
+  base: StoredCommit | undefined,
+  artifacts: ArtifactStore,
+  readOptions: ReadOptions,
+): Promise<StoredCommit> {
+  const pointers: string[] = [];
+  const options = { ...readOptions, onPointer: (path: string) => void pointers.push(path) };
+  const fetches = (base?.fetches ?? 0) + 1;
+  const changes = base && await readChanges(remote, base.commit, commit, options);
+  if (!changes) {
+    return { commit, digest: await artifacts.putEntries(readFiles(remote, commit, options)), pointers, fetches };
+  }
+  const digest = await artifacts.putEntries(changes.written, { digest: base.digest, removed: changes.removed });
+  const remaining = new Set(base.pointers).difference(new Set(changes.removed));
+  return { commit, digest, pointers: [...remaining, ...pointers].sort(), fetches };
+}
+
+async function describeCommit(
+  remote: RemoteRepository,
+  fetched: FetchedCommit,
+  previous: PreviousFetch | undefined,
+): Promise<Pick<FetchResult, "commit" | "rewrite">> {
+  const { summary, parents = [] } = await readCommit(remote.git, fetched.commit) ?? {};
+  const rewrite = previous && await detectRewrite(remote, fetched, parents, parseRevision(previous.revision));
+  return { commit: summary, ...(rewrite ? { rewrite } : {}) };
 }
 
 /** Returns the remote, which the caller must close, and the options for reading its files. @throws SourceFailure */
@@ -160,6 +211,7 @@ export function formatLfsPointers(paths: readonly string[]): string {
 async function detectRewrite(
   remote: RemoteRepository,
   fetched: ResolvedRef,
+  parents: readonly string[],
   old: { name: string; commit: string },
 ): Promise<HistoryRewrite | undefined> {
   if (old.name !== fetched.name || old.commit === fetched.commit || fetched.ref === "") return undefined;
@@ -170,7 +222,7 @@ async function detectRewrite(
     return { reason: "TagMoved", message };
   }
   // Most pushes add one commit or a merge, which needs no second fetch for the history.
-  if (await hasParent(remote.git, fetched.commit, old.commit)) return undefined;
+  if (parents.includes(old.commit)) return undefined;
   if (await remote.hasInHistory(fetched, old.commit) !== false) return undefined;
   const subject = fetched.ref.startsWith("refs/heads/") ? "branch" : "ref";
   const message =

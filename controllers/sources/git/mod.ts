@@ -1,5 +1,6 @@
 /** Fetches commits from Git remotes with the `git` program. @module */
 export type { Address } from "./address.ts";
+export { CloneCache } from "./clone_cache.ts";
 export {
   type FetchContext,
   type FetchResult,

@@ -38,6 +38,11 @@ export interface GitResult {
 const MAX_STDERR = 64 * 1024;
 const MAX_TRACE = 64 * 1024;
 const MEMORY_POLL_MS = 100;
+/**
+ * The git commands that start no helper and contact no server, so they need neither a process group nor a trace. For
+ * either, Deno forks this whole process, which takes longer than these commands run.
+ */
+const LOCAL_COMMANDS = new Set(["cat-file", "config", "diff-tree", "init", "log", "ls-tree", "rev-parse"]);
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
@@ -46,17 +51,19 @@ export function gpgHomePath(options: Pick<GitOptions, "config">): string {
   return join(dirname(options.config), "gnupg");
 }
 
-/** Starts git in its own process group, so that its helper processes can be killed with it. */
+/** Starts git. Aborting the signal also kills its helper processes. */
 export function startGit(args: readonly string[], options: GitOptions): Child {
   return start("git", args, options);
 }
 
-function start(program: string, args: readonly string[], options: GitOptions, trace = false): Child {
+function start(program: string, args: readonly string[], options: GitOptions, usesHttp = false): Child {
+  const detached = program !== "git" || !LOCAL_COMMANDS.has(args[0]!);
+  const trace = usesHttp && detached;
   const child = spawn(program, [...args], {
     cwd: options.cwd,
     // Only its trace shows the response headers. Git redacts credentials in it.
     env: { ...buildEnvironment(options), ...(trace ? { GIT_TRACE_CURL: "3", GIT_TRACE_CURL_NO_DATA: "1" } : {}) },
-    detached: true,
+    detached,
     stdio: ["pipe", "pipe", "pipe", ...(trace ? ["pipe" as const] : [])],
   }) as Child;
   // Without file descriptors, the child has no streams and emits an error that would end this process.
@@ -66,7 +73,8 @@ function start(program: string, args: readonly string[], options: GitOptions, tr
   }
   const kill = () => {
     try {
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
+      if (!detached) child.kill("SIGKILL");
+      else if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
     } catch {
       // The process has already exited.
     }

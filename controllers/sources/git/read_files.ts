@@ -6,7 +6,7 @@ import { SourceFailure } from "../common/mod.ts";
 import type { PathFilter } from "../../../shared/base/globs/mod.ts";
 import { type RemoteOptions, RemoteRepository } from "./repository.ts";
 import { GITMODULES, listSubmodules, type Submodule, SubmoduleFailure } from "./submodules.ts";
-import { listTree, readEntries, SUBMODULE, type TreeLimits } from "./tree_reader.ts";
+import { diffTrees, listTree, readEntries, SUBMODULE, type TreeEntry, type TreeLimits } from "./tree_reader.ts";
 
 /** Runs before a submodule's server is contacted. @throws SourceFailure to prevent that */
 export type SubmoduleCheck = (address: Address) => void | Promise<void>;
@@ -42,6 +42,41 @@ export async function* readFiles(
   yield* readCommit(remote, commit, "", options, { count: 0, depth: 0 });
 }
 
+/**
+ * Returns the included paths that `to` removes or replaces, and the entries that it writes. Returns undefined if a
+ * submodule may have changed, in which case all files must be read. @throws SourceFailure
+ */
+export async function readChanges(
+  remote: RemoteRepository,
+  from: string,
+  to: string,
+  options: ReadOptions,
+): Promise<{ removed: string[]; written: AsyncGenerator<NewEntry> } | undefined> {
+  const { removed, written } = await diffTrees(from, to, remote.git);
+  const affectsSubmodule = ({ mode, path }: TreeEntry): boolean => mode === SUBMODULE || path === GITMODULES;
+  if (options.spec.recurseSubmodules && [...removed, ...written].some(affectsSubmodule)) return undefined;
+  const isIncluded = ({ mode, path }: TreeEntry): boolean => mode !== SUBMODULE && options.include(path);
+  const needed = written.filter(isIncluded);
+  if (isPartial(options) && needed.length > 0) await remote.fetchFiles(needed.map(({ oid }) => oid));
+  return {
+    removed: removed.filter(isIncluded).map(({ path }) => path),
+    written: readContent(remote, needed, "", options),
+  };
+}
+
+async function* readContent(
+  remote: RemoteRepository,
+  entries: readonly TreeEntry[],
+  prefix: string,
+  options: ReadOptions,
+): AsyncGenerator<NewEntry> {
+  for await (const entry of readEntries(entries, options.limits, remote.git)) {
+    const path = prefix + entry.path;
+    if ("data" in entry && isLfsPointer(entry.data)) options.onPointer?.(path);
+    yield { ...entry, path };
+  }
+}
+
 async function* readCommit(
   remote: RemoteRepository,
   commit: string,
@@ -59,11 +94,7 @@ async function* readCommit(
     // List the tree again, because file sizes are available only after the blobs are fetched.
     entries = await listTree(commit, remote.git);
   }
-  for await (const entry of readEntries(entries.filter(isIncluded), options.limits, remote.git)) {
-    const path = prefix + entry.path;
-    if ("data" in entry && isLfsPointer(entry.data)) options.onPointer?.(path);
-    yield { ...entry, path };
-  }
+  yield* readContent(remote, entries.filter(isIncluded), prefix, options);
   if (!recurse) return;
   const included = entries.filter((e) => e.mode !== SUBMODULE || options.include.mayMatchUnder(prefix + e.path));
   for (const submodule of await listSubmodules(commit, included, remote.address, remote.git)) {

@@ -1,5 +1,6 @@
 /** Fetches from a Git remote into a temporary bare repository. @module */
-import { mkdir, mkdtemp, readdir, rm, stat } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import process from "node:process";
 import type { Secret } from "../../../shared/api/mod.ts";
@@ -57,6 +58,7 @@ const TARGET = "refs/convoy/target";
 export class RemoteRepository {
   readonly #git: GitOptions;
   readonly #initialized = new Set<string>();
+  #bytes = 0;
   #proxy: PolicyProxy | undefined;
   #lastFetch: { commits: FetchedCommit[]; depth: number } | undefined;
 
@@ -114,6 +116,17 @@ export class RemoteRepository {
     return this.options.address;
   }
 
+  /** The size of the repository's objects after the last fetch. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Moves the repository of an earlier fetch here, so that the server omits the objects in it. */
+  async adopt(folder: string): Promise<void> {
+    await rename(folder, this.git.cwd);
+    this.#initialized.add("repo");
+  }
+
   #optionsFor(name: string): GitOptions {
     return { ...this.#git, cwd: join(this.folder, name) };
   }
@@ -158,6 +171,15 @@ export class RemoteRepository {
    */
   async fetch(resolved: ResolvedRef, omit?: "content" | "files"): Promise<FetchedCommit> {
     return (await this.fetchHistory([resolved], 1, omit))[0]!;
+  }
+
+  /** Like {@link fetch}, for a branch that was not resolved. It requires an adopted repository. */
+  async fetchBranch(name: string, omit?: "content"): Promise<FetchedCommit> {
+    const fetched = await this.fetch({ name, ref: `refs/heads/${name}`, commit: "" }, omit);
+    // If the branch is missing, git also accepts other refs, such as a tag that is named "refs/heads/NAME".
+    const [, , source] = (await readFile(join(this.git.cwd, "FETCH_HEAD"), "utf8")).split("\t");
+    if (source?.startsWith(`branch '${name}' of `)) return fetched;
+    throw new SourceFailure("RefNotFound", `Cannot fetch: the remote does not have the branch "${name}"`);
   }
 
   /** Like {@link fetch}, for the last `depth` commits of several refs. Another call can increase the depth. */
@@ -230,12 +252,16 @@ export class RemoteRepository {
    * fetched. Downloads commits without their trees.
    */
   async hasInHistory(resolved: ResolvedRef, old: string): Promise<boolean | undefined> {
+    // Commits without trees must stay out of the fetched repository, which may be used again. This one borrows from it.
+    const git = await this.#init("history", resolved.commit);
+    await writeFile(join(git.cwd, "objects/info/alternates"), "../../repo/objects\n");
+    if (existsSync(join(this.git.cwd, "shallow"))) await writeFile(join(git.cwd, "shallow"), `${resolved.commit}\n`);
     for (const depth of ["--deepen=200", "--deepen=5000"]) {
-      const result = await this.#fetch(this.git, [depth, "--filter=tree:0"], [`${resolved.ref}:refs/convoy/history`]);
+      const result = await this.#fetch(git, [depth, "--filter=tree:0"], [`${resolved.ref}:refs/convoy/history`]);
       if (result.code !== 0) return undefined;
-      const found = await runGit(["merge-base", "--is-ancestor", old, resolved.commit], this.git);
+      const found = await runGit(["merge-base", "--is-ancestor", old, resolved.commit], git);
       if (found.code === 0) return true;
-      const shallow = await runGit(["rev-parse", "--is-shallow-repository"], this.git);
+      const shallow = await runGit(["rev-parse", "--is-shallow-repository"], git);
       if (shallow.stdout.toString("utf8").trim() === "false") return false;
     }
     return undefined;
@@ -259,11 +285,12 @@ export class RemoteRepository {
   async #fetch(repository: GitOptions, flags: string[], specs: string[], input?: string): Promise<GitResult> {
     const tooLarge = new AbortController();
     const git = { ...repository, signal: AbortSignal.any([this.options.signal, tooLarge.signal]) };
-    const isTooLarge = async () => await directorySize(join(git.cwd, "objects")) > this.options.limits.packBytes;
+    const measure = (): Promise<number> => directorySize(join(git.cwd, "objects"));
+    const { packBytes } = this.options.limits;
     let checking: Promise<void> | undefined;
     const watch = setInterval(() => {
-      checking ??= isTooLarge().then((exceeds) => {
-        if (exceeds) tooLarge.abort();
+      checking ??= measure().then((bytes) => {
+        if (bytes > packBytes) tooLarge.abort();
         checking = undefined;
       });
     }, this.options.limits.watchMs);
@@ -271,7 +298,6 @@ export class RemoteRepository {
       const fixed = [
         "--quiet",
         "--no-tags",
-        "--no-write-fetch-head",
         "--no-auto-maintenance",
         "--no-recurse-submodules",
         "--force",
@@ -286,7 +312,9 @@ export class RemoteRepository {
       if (isGitError(result.stderr, "ShallowUnsupported")) {
         result = await run(flags.filter((flag) => !/^--(depth|deepen)=/.test(flag)));
       }
-      if (await isTooLarge()) throw this.#tooLarge();
+      const bytes = await measure();
+      if (bytes > packBytes) throw this.#tooLarge();
+      if (git.cwd === this.git.cwd) this.#bytes = bytes;
       return result;
     } catch (error) {
       if (tooLarge.signal.aborted && !this.options.signal.aborted) throw this.#tooLarge();
@@ -318,11 +346,9 @@ function isHtml(headers: GitResult["headers"]): boolean {
 }
 
 async function directorySize(folder: string): Promise<number> {
-  let bytes = 0;
-  for (const name of await readdir(folder).catch(() => [])) {
-    const path = join(folder, name);
-    const info = await stat(path).catch(() => undefined);
-    bytes += info?.isDirectory() ? await directorySize(path) : info?.size ?? 0;
-  }
-  return bytes;
+  const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
+  const files = entries.filter((entry) => !entry.isDirectory());
+  const sizes = await Promise.all(files.map(({ name }) => stat(join(folder, name)).then(({ size }) => size, () => 0)));
+  for (const entry of entries) if (entry.isDirectory()) sizes.push(await directorySize(join(folder, entry.name)));
+  return sizes.reduce((sum, size) => sum + size, 0);
 }

@@ -15,7 +15,7 @@ export type TreeLimits = Pick<ArtifactLimits, "fileBytes" | "totalBytes" | "entr
 export interface TreeEntry {
   mode: string;
   oid: string;
-  /** Size in bytes, or 0 if a partial clone omitted the blob. */
+  /** Size in bytes, or 0 if it is unknown, as in a diff or for a blob that a partial clone omitted. */
   size: number;
   path: string;
 }
@@ -28,11 +28,43 @@ const MAX_LIST_BYTES = 256 * 2 ** 20;
 
 /** Lists all entries of a commit recursively. @throws SourceFailure */
 export async function listTree(commit: string, git: GitOptions): Promise<TreeEntry[]> {
-  const list = await runGit(["ls-tree", "-r", "-z", "-l", "--full-tree", commit], git, MAX_LIST_BYTES);
-  if (list.code !== 0) {
-    throw new SourceFailure("FetchFailed", "Cannot read the fetched commit: its tree is corrupt");
+  return parseList(await readListing(["ls-tree", "-r", "-z", "-l", "--full-tree", commit], git));
+}
+
+/** Lists the entries that only one of two commits has. A modified file is in both lists. @throws SourceFailure */
+export async function diffTrees(
+  from: string,
+  to: string,
+  git: GitOptions,
+): Promise<{ removed: TreeEntry[]; written: TreeEntry[] }> {
+  const args = ["diff-tree", "-r", "-z", "--no-renames", "--ignore-submodules=none", from, to, "--"];
+  const output = await readListing(args, git);
+  const removed: TreeEntry[] = [];
+  const written: TreeEntry[] = [];
+  // A record is ":OLD_MODE MODE OLD_OID OID STATUS NUL PATH NUL".
+  for (let start = 0; start < output.length;) {
+    const middle = output.indexOf(0, start);
+    const end = output.indexOf(0, middle + 1);
+    if (middle < 0 || end < 0) throw corruptTree();
+    const [oldMode = "", mode = "", oldOid = "", oid = "", status] = output.toString("latin1", start + 1, middle).split(
+      " ",
+    );
+    const path = decodePath(output.subarray(middle + 1, end));
+    if (status !== "A") removed.push({ mode: oldMode, oid: oldOid, size: 0, path });
+    if (status !== "D") written.push({ mode, oid, size: 0, path });
+    start = end + 1;
   }
-  return parseList(list.stdout);
+  return { removed, written };
+}
+
+async function readListing(args: readonly string[], git: GitOptions): Promise<Buffer> {
+  const { code, stdout } = await runGit(args, git, MAX_LIST_BYTES);
+  if (code !== 0) throw corruptTree();
+  return stdout;
+}
+
+function corruptTree(): SourceFailure {
+  return new SourceFailure("FetchFailed", "Cannot read the fetched commit: its tree is corrupt");
 }
 
 /** Yields the content of files and symlinks. @throws SourceFailure (TooLarge) if the entries exceed a limit. */
@@ -55,7 +87,7 @@ export async function* readEntries(
   const reader = new BatchReader(child.stdout[Symbol.asyncIterator]());
   try {
     for (const entry of entries) {
-      const data = await reader.next(entry.size);
+      const data = await reader.next((size) => checkLimits([{ ...entry, size }], limits));
       git.signal.throwIfAborted();
       if (!data) throw missingObject(entry.path);
       if (entry.mode === "120000") yield { path: entry.path, link: data.toString("utf8") };
@@ -64,6 +96,8 @@ export async function* readEntries(
   } finally {
     // Kill git even if the consumer stops iterating early.
     finished.abort();
+    // The child does not close while it has unread output.
+    child.stdout.destroy();
     await end;
   }
 }
@@ -77,16 +111,18 @@ function parseList(output: Buffer): TreeEntry[] {
   for (let start = 0, end = output.indexOf(0); end >= 0; start = end + 1, end = output.indexOf(0, start)) {
     const tab = output.indexOf(9, start);
     const [mode, , oid, size] = output.toString("latin1", start, tab).split(/ +/) as [string, string, string, string];
-    const path = output.toString("utf8", tab + 1, end);
-    if (path.includes("\ufffd")) {
-      throw new SourceFailure(
-        "Unsupported",
-        `Cannot store the file "${path.slice(0, 200)}": its name is not valid UTF-8; rename the file`,
-      );
-    }
-    out.push({ mode, oid, size: Number(size) || 0, path });
+    out.push({ mode, oid, size: Number(size) || 0, path: decodePath(output.subarray(tab + 1, end)) });
   }
   return out;
+}
+
+function decodePath(bytes: Buffer): string {
+  const path = bytes.toString("utf8");
+  if (!path.includes("\ufffd")) return path;
+  throw new SourceFailure(
+    "Unsupported",
+    `Cannot store the file "${path.slice(0, 200)}": its name is not valid UTF-8; rename the file`,
+  );
 }
 
 function checkLimits(entries: readonly TreeEntry[], limits: TreeLimits): void {
@@ -111,10 +147,12 @@ class BatchReader {
   #bytes = 0;
   constructor(private readonly source: AsyncIterator<Buffer>) {}
 
-  /** Returns the content of the next record, or undefined if it is missing or has a different size. */
-  async next(size: number): Promise<Buffer | undefined> {
-    const header = await this.#readLine();
-    if (!header || Number(header.split(" ")[2]) !== size) return undefined;
+  /** Returns the content of the next blob, or undefined if it is missing. `checkSize` runs before it is read. */
+  async next(checkSize: (size: number) => void): Promise<Buffer | undefined> {
+    const [, type, digits] = (await this.#readLine() ?? "").split(" ");
+    if (type !== "blob") return undefined;
+    const size = Number(digits);
+    checkSize(size);
     const record = await this.#take(size + 1);
     return record?.subarray(0, size);
   }

@@ -29,6 +29,7 @@ import {
   withTimeLimit,
 } from "../common/mod.ts";
 import {
+  type CloneCache,
   type FetchContext,
   type FetchResult,
   fetchSource,
@@ -46,6 +47,7 @@ interface GitSourceDeps extends SourceDeps {
   /** Returns the pending sync requests of the Releases and ReleaseSets that use this repository. */
   syncRequests?(key: string): SyncRequest[];
   fetch: Omit<FetchContext, "artifacts">;
+  clones?: CloneCache;
   /** Reads a repository. @default the function that runs git */
   fetchSource?: typeof fetchSource | undefined;
   dependencies?: DependencyReports;
@@ -62,7 +64,7 @@ export class GitSourceReconciler {
   /** The last successful fetch of each source, so that recovery from an outage does not download everything again. */
   readonly #fetched = new Map<string, { generation: string; keys: string; message: string }>();
   /** The monotonic time of each source's next poll, and the requests that its last fetch has handled. */
-  readonly #polls = new Map<string, { dueAt: number; handled: string }>();
+  readonly #polls = new Map<string, { dueAt: number; handled: string; requestedAt: string }>();
   readonly #githubApps: GitHubApps;
   readonly #status: SourceStatusWriter<GitRepository>;
 
@@ -81,6 +83,7 @@ export class GitSourceReconciler {
     this.#polls.delete(key);
     if (!repository || repository.metadata.deletionTimestamp || repository.spec.suspend) {
       this.#failures.delete(key);
+      this.deps.clones?.delete(key);
       if (!repository) this.#fetched.delete(key);
       else if (!repository.metadata.deletionTimestamp) await this.#restore(repository, signal);
       return { await: "change" };
@@ -96,9 +99,11 @@ export class GitSourceReconciler {
       this.#polls.set(key, poll);
       return { after: poll.dueAt - clock.monotonic() };
     }
+    const isRequested = poll?.requestedAt !== requestedAt(repository) ||
+      requests.some((id) => !repository.status?.handledSyncRequests?.includes(id));
     let failure: unknown;
     try {
-      const fetchRepository = (limited: AbortSignal) => this.#fetch(key, repository, limited);
+      const fetchRepository = (limited: AbortSignal) => this.#fetch(key, repository, isRequested, limited);
       const fetching = withTimeLimit(durationMs(timeout), clock, signal, fetchRepository);
       const fetched = await this.#status.awaitFetch(key, fetching, signal);
       this.#failures.delete(key);
@@ -111,7 +116,7 @@ export class GitSourceReconciler {
       await this.#reportFailure(repository, failure, requests, signal);
     }
     const after = nextFetchDelay(durationMs(interval), this.#failures.get(key) ?? 0, random, failure);
-    this.#polls.set(key, { dueAt: clock.monotonic() + after, handled });
+    this.#polls.set(key, { dueAt: clock.monotonic() + after, handled, requestedAt: requestedAt(repository) });
     return { after };
   }
 
@@ -140,8 +145,13 @@ export class GitSourceReconciler {
     await this.#status.write(repository, status, undefined, signal);
   }
 
-  async #fetch(key: string, repository: GitRepository, signal: AbortSignal): Promise<FetchResult> {
-    const { client } = this.deps;
+  async #fetch(
+    key: string,
+    repository: GitRepository,
+    expectsChange: boolean,
+    signal: AbortSignal,
+  ): Promise<FetchResult> {
+    const { client, clones } = this.deps;
     const { spec, status, metadata: { namespace = "" } } = repository;
     const secret = (ref: { name: string } | undefined, field: string) =>
       ref && readSecret(client, { namespace, name: ref.name }, field, signal);
@@ -161,7 +171,9 @@ export class GitSourceReconciler {
       sameSpec: known !== undefined,
       sameKeys: !spec.verify || known?.keys === keys,
     };
-    const fetched = await this.#fetchSource(spec, secrets, previous, signal);
+    if (last?.generation !== generation) clones?.delete(key);
+    const clone = clones && { cache: clones, key };
+    const fetched = await this.#fetchSource(spec, secrets, previous, signal, { clone, expectsChange });
     this.#fetched.set(key, { generation, keys, message: fetched.message });
     return fetched;
   }
@@ -171,8 +183,9 @@ export class GitSourceReconciler {
     secrets: Secrets,
     previous: PreviousFetch | undefined,
     signal: AbortSignal,
+    reuse: Pick<FetchContext, "clone" | "expectsChange"> = {},
   ): Promise<FetchResult> {
-    const context = { ...this.deps.fetch, artifacts: this.deps.artifacts };
+    const context = { ...this.deps.fetch, ...reuse, artifacts: this.deps.artifacts };
     return this.#githubApps.withLogin(
       secrets.login,
       spec.url,

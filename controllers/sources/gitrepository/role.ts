@@ -18,7 +18,7 @@ import {
   SyncRequests,
   watchFetchRequests,
 } from "../common/mod.ts";
-import type { fetchSource } from "../git/mod.ts";
+import { CloneCache, type fetchSource } from "../git/mod.ts";
 import { startPullRequestLoop } from "./pull_requests/loop.ts";
 import { GitSourceReconciler } from "./reconcile.ts";
 
@@ -38,7 +38,9 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
       const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);
       const syncRequests = new SyncRequests(releases, GIT_REPOSITORIES.kind, grants.mayUse, sets);
       const workDir = join(options.dataDir, "git");
-      await cleanWorkDir(workDir);
+      const cloneDir = join(options.dataDir, "git-clones");
+      await Promise.all([workDir, cloneDir].map(cleanWorkDir));
+      await using clones = new CloneCache(cloneDir);
       const { lister, done } = startPullRequestLoop({ ...ctx, logger }, (key) => dependencies.requestWrite(key));
       const fetching = runSourceController({ ...ctx, logger }, {
         name: "gitrepository",
@@ -61,6 +63,7 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
             syncRequests: (key) => syncRequests.list(key),
             fetch: { workDir, allowFile: options.allowFileProtocol ?? false },
             artifactUrl: options.artifactUrl,
+            clones,
             fetchSource: fetch,
             dependencies,
             amendStatus: (repository, status) => lister.amendStatus(repository, status),

@@ -31,11 +31,26 @@ export type NewEntry =
   | { path: string; executable: boolean; data: Uint8Array }
   | { path: string; link: string };
 
+/** A stored artifact from which a new one takes all entries except those in `removed`. */
+export interface BaseArtifact {
+  digest: string;
+  /** Includes the paths whose entries are replaced. */
+  removed: string[];
+}
+
+/** Looks up the files of an artifact. A trailing slash or `.` in the path of a directory is ignored. */
+export interface ArtifactIndex {
+  file(path: string): ArtifactFile | undefined;
+  isFolder(path: string): boolean;
+  /** Lists the files under a directory in byte order. For a file path, returns only that file. */
+  listFiles(path: string): ArtifactFile[];
+}
+
 /** Stores artifacts by digest. A partially written artifact is never visible. */
 export interface ArtifactStore {
   has(digest: string): Promise<boolean>;
   /** Stores a stream of entries, which may arrive in any order, and returns the digest of the tree. */
-  putEntries(entries: AsyncIterable<NewEntry>): Promise<string>;
+  putEntries(entries: AsyncIterable<NewEntry>, base?: BaseArtifact): Promise<string>;
   /**
    * Stores the contents of an untrusted tar (plain, gzip or zstd) and returns their digest. `strip` is the number of
    * leading path components to remove. The archive is rejected if a symlink points outside the root.
@@ -47,6 +62,8 @@ export interface ArtifactStore {
    * symlinks, under the symlink's path.
    */
   files(ref: ArtifactRef, path: string, options?: { linked?: boolean }): Promise<ArtifactFile[]>;
+  /** Looks up files without listing all of them. Returns undefined if the artifact has directory symlinks. */
+  index?(ref: ArtifactRef): Promise<ArtifactIndex | undefined>;
   /**
    * Returns the digest for which the version ranges and moving remotes of `path` are resolved once. It does not identify
    * the inputs of a render. `extraPaths` lists additional files and directories, relative to `path`.

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { NewEntry } from "./contract.ts";
 import { PathDigests } from "./path_digest.ts";
 import { DiskArtifactStore } from "./store.ts";
-import { sha256, sortTree, Tree } from "./tree.ts";
+import { sha256, Tree } from "./tree.ts";
 
 /** Builds trees from strings and counts blob reads. A value of the form `-> x` is a symlink. */
 class Trees {
@@ -14,7 +14,7 @@ class Trees {
   });
 
   tree(files: Record<string, string>): Tree {
-    return new Tree(sortTree(
+    return Tree.from(
       Object.entries(files).map(([path, text]) => {
         const link = text.startsWith("-> ") ? text.slice(3) : undefined;
         const hash = sha256(link ?? text);
@@ -22,7 +22,7 @@ class Trees {
         const common = { path, sha256: hash, size: text.length };
         return link === undefined ? { ...common, mode: "100644" } : { ...common, mode: "120000", link };
       }),
-    ));
+    );
   }
 }
 

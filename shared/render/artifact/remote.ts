@@ -4,11 +4,34 @@ import { type Sink, unpackTar } from "./archive.ts";
 import type { ArtifactRef } from "./contract.ts";
 import { ArtifactError } from "./error.ts";
 import type { ArtifactLimits } from "./limits.ts";
-import type { TreeEntry } from "./tree.ts";
+import { Tree, type TreeChanges, type TreeEntry } from "./tree.ts";
 
 const FETCH_TIMEOUT_MS = 60_000;
 /** The address of a deleted pod often drops packets instead of refusing the connection. */
 const RESPONSE_TIMEOUT_MS = 10_000;
+
+/**
+ * In a request, lists the digests that the client has. In a response, names the one that the archive is relative to.
+ * Without it, a response has the complete artifact.
+ */
+export const BASE_HEADER = "convoy-artifact-base";
+/** The directories of an archive of changes. */
+const WRITTEN = "+/";
+const REMOVED = "-/";
+
+/** Returns the entries of an archive of changes. A removed path is a symlink, which needs no content. */
+export function toChangeEntries({ written, removed }: TreeChanges): TreeEntry[] {
+  return [
+    ...written.map((entry) => ({ ...entry, path: WRITTEN + entry.path })),
+    ...removed.map((path): TreeEntry => ({ path: REMOVED + path, mode: "120000", sha256: "", size: 1, link: "." })),
+  ];
+}
+
+function fromChangeEntries(entries: readonly TreeEntry[]): TreeChanges {
+  const listUnder = (prefix: string): TreeEntry[] =>
+    entries.filter(({ path }) => path.startsWith(prefix)).map((e) => ({ ...e, path: e.path.slice(prefix.length) }));
+  return { written: listUnder(WRITTEN), removed: listUnder(REMOVED).map(({ path }) => path) };
+}
 
 export interface FetchOptions {
   /** Returns the artifact access key, or undefined if it has not been created. */
@@ -19,17 +42,22 @@ export interface FetchOptions {
 
 /**
  * Downloads an artifact from the process that stores it, never through a proxy. The caller must verify the digest.
+ * @param bases stored trees by digest. If one is similar, only the changes are downloaded.
  * @throws ArtifactError if the artifact has no URL or the download fails
  */
 export async function fetchTree(
   ref: ArtifactRef,
+  bases: ReadonlyMap<string, Tree>,
   limits: ArtifactLimits,
   sink: Sink,
   options: FetchOptions,
-): Promise<TreeEntry[]> {
+): Promise<Tree> {
   const session = new HttpSession({ direct: true });
   try {
-    return await unpackTar(await requestArchive(session, ref, options), sink, { limits, links: "any" });
+    const { headers, body } = await requestArchive(session, ref, [...bases.keys()], options);
+    const entries = await unpackTar(body!, sink, { limits, links: "any" });
+    const base = bases.get(headers.get(BASE_HEADER) ?? "");
+    return base ? base.with(fromChangeEntries(entries)) : Tree.from(entries);
   } finally {
     session.close();
   }
@@ -38,8 +66,9 @@ export async function fetchTree(
 async function requestArchive(
   session: HttpSession,
   ref: ArtifactRef,
+  bases: readonly string[],
   options: FetchOptions,
-): Promise<ReadableStream<Uint8Array>> {
+): Promise<Response> {
   const prefix = `Cannot fetch the artifact ${ref.revision}`;
   if (!ref.url) {
     throw new ArtifactError("NotFound", `${prefix}: it is not stored locally and its source reports no URL`);
@@ -55,7 +84,7 @@ async function requestArchive(
   let response: Response;
   try {
     response = await session.send(url, {
-      headers: key ? { authorization: `Bearer ${key}` } : {},
+      headers: { [BASE_HEADER]: bases.join(), ...key ? { authorization: `Bearer ${key}` } : {} },
       signal: AbortSignal.any([silent.signal, AbortSignal.timeout(FETCH_TIMEOUT_MS), options.signal ?? []].flat()),
     }).finally(() => clearTimeout(timer));
   } catch (error) {
@@ -75,5 +104,5 @@ async function requestArchive(
       : "expected HTTP 200";
     throw new ArtifactError("FetchFailed", `${prefix} from ${host}: HTTP ${response.status}; ${hint}`);
   }
-  return response.body;
+  return response;
 }

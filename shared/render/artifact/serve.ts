@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
+import { BASE_HEADER } from "./remote.ts";
 import { sha256 } from "./tree.ts";
 import type { DiskArtifactStore } from "./store.ts";
 
@@ -17,7 +18,7 @@ export function artifactPath(digest: string): string {
  * other paths, the handler returns false and the caller must respond.
  */
 export function createArtifactHandler(
-  store: Pick<DiskArtifactStore, "archive">,
+  store: Pick<DiskArtifactStore, "archive" | "archiveChanges">,
   accessKey: () => Promise<string | undefined>,
 ): (request: IncomingMessage, response: ServerResponse) => Promise<boolean> {
   return async (request, response) => {
@@ -32,9 +33,11 @@ export function createArtifactHandler(
     const key = await accessKey().catch(() => undefined);
     if (!key || !token || !equalInConstantTime(token, key)) return respond(401, "A valid bearer token is required");
     const digest = PATH.exec(path)?.[1];
-    const body = digest ? await store.archive(digest) : undefined;
+    if (!digest) return respond(404, "Artifact not found");
+    const changes = await store.archiveChanges(digest, String(request.headers[BASE_HEADER] ?? "").split(","));
+    const body = changes?.body ?? await store.archive(digest);
     if (!body) return respond(404, "Artifact not found");
-    response.writeHead(200, { "content-type": "application/gzip" });
+    response.writeHead(200, { "content-type": "application/gzip", ...changes && { [BASE_HEADER]: changes.base } });
     await new Promise<void>((resolve) => {
       const stream = Readable.fromWeb(body as never);
       // If a file is missing or corrupt, abort the response so that the client sees a truncated archive.

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { putDirectory } from "../../../tests/support/render/directory.ts";
 import { listArtifact } from "../pipeline/mod.ts";
-import { ArtifactError, artifactPath, createArtifactHandler, DiskArtifactStore } from "./mod.ts";
+import { ArtifactError, artifactPath, createArtifactHandler, DiskArtifactStore, sha256 } from "./mod.ts";
 import { type RequestOptions, sendRequest } from "../../base/net/mod.ts";
 
 async function withStore(run: (fixture: { dir: string; digest: string; store: DiskArtifactStore }) => Promise<void>) {
@@ -123,4 +123,36 @@ Deno.test("after a failover, a lost file of a shared listing is downloaded from 
       await assert.rejects(read(successor), failed(/will be fetched again/));
       assert.equal(new TextDecoder().decode(await read(successor)), "a: 1\n");
     });
+  }));
+
+Deno.test("a store downloads only what differs from an artifact that it has, unless the server is older", () =>
+  withStore(async ({ dir, store }) => {
+    const put = (files: Record<string, string>) =>
+      store.putEntries(ReadableStream.from(
+        Object.entries(files).map(([path, text]) => ({
+          path,
+          executable: false,
+          data: new TextEncoder().encode(text),
+        })),
+      ));
+    const same = Object.fromEntries([..."stuvwxyz"].map((name) => [name, "same"]));
+    const other = new DiskArtifactStore(join(dir, "two"), { accessKey: () => Promise.resolve("key1") });
+    const download = async (base: string, files: Record<string, string>, beforehand = async () => {}) => {
+      const digest = await put(files);
+      await beforehand();
+      const listed = await other.files(ref(digest, base + artifactPath(digest)), "");
+      const texts = await Promise.all(listed.map(async (f) => [f.path, new TextDecoder().decode(await f.read())]));
+      assert.deepEqual(Object.fromEntries(texts), files);
+    };
+    await withArtifactServer(store, async (base) => {
+      await download(base, { ...same, a: "1", b: "1", gone: "1" });
+      // The server would fail if it read an unchanged file.
+      const removeSame = () => rm(join(dir, "one/artifacts/blobs", sha256("same").replace(/^../, "$&/")));
+      await download(base, { ...same, a: "2", "b/c": "3" }, removeSame);
+    });
+    const handle = createArtifactHandler(
+      { archive: (digest) => store.archive(digest), archiveChanges: () => Promise.resolve(undefined) },
+      () => Promise.resolve("key1"),
+    );
+    await withServer(handle, (base) => download(base, { ...same, a: "4" }));
   }));

@@ -6,14 +6,14 @@ import { LRUCache } from "lru-cache";
 import { type Clock, systemClock } from "../../base/runtime/mod.ts";
 import { packTarGz, unpackTar } from "./archive.ts";
 import { Blobs, isMissing, writeAtomically } from "./blobs.ts";
-import type { ArtifactFile, ArtifactRef, ArtifactStore, NewEntry } from "./contract.ts";
+import type { ArtifactFile, ArtifactIndex, ArtifactRef, ArtifactStore, BaseArtifact, NewEntry } from "./contract.ts";
 import { ArtifactError } from "./error.ts";
 import { type ArtifactLimits, defaultLimits, SizeBudget } from "./limits.ts";
-import { type FetchOptions, fetchTree } from "./remote.ts";
+import { type FetchOptions, fetchTree, toChangeEntries } from "./remote.ts";
 import type { ArtifactRecovery } from "./recovery.ts";
 import { expandDirectoryLinks, resolveDirectoryLink } from "./links.ts";
 import { PathDigests } from "./path_digest.ts";
-import { checkPath, normalizePath, sha256, sortTree, Tree, treeDigest, type TreeEntry } from "./tree.ts";
+import { checkPath, normalizePath, resolvePath, sha256, Tree, treeDigest, type TreeEntry } from "./tree.ts";
 import { formatMissingPath } from "../../api/state/mod.ts";
 
 interface DiskArtifactStoreOptions extends FetchOptions {
@@ -29,6 +29,8 @@ interface DiskArtifactStoreOptions extends FetchOptions {
 /** Files are written concurrently up to these limits, so that they share the disk's syncs. */
 const BATCH_FILES = 16;
 const BATCH_BYTES = 2 ** 20;
+/** The number of recently used trees that a download offers as its base. */
+const OFFERED_BASES = 8;
 const DIGEST = /^sha256:([0-9a-f]{64})$/;
 
 /**
@@ -45,6 +47,8 @@ export class DiskArtifactStore implements ArtifactStore {
   readonly #trees = new LRUCache<string, Tree>({ max: 64 });
   readonly #paths = new PathDigests((hash) => this.#readBlob(hash));
   readonly #fetching = new Map<string, Promise<Tree>>();
+  /** The number of running prunes, which may delete the files of any unreferenced tree. */
+  #prunes = 0;
   #ready: Promise<void> | undefined;
 
   constructor(dataDir: string, options: DiskArtifactStoreOptions = {}) {
@@ -77,7 +81,7 @@ export class DiskArtifactStore implements ArtifactStore {
     return await this.#loadTree(digest) !== undefined;
   }
 
-  async putEntries(entries: AsyncIterable<NewEntry>): Promise<string> {
+  async putEntries(entries: AsyncIterable<NewEntry>, base?: BaseArtifact): Promise<string> {
     await this.start();
     const budget = new SizeBudget(this.#limits);
     const tree: TreeEntry[] = [];
@@ -105,13 +109,22 @@ export class DiskArtifactStore implements ArtifactStore {
       tree.push({ path: entry.path, mode, sha256: hash, size: entry.data.length });
     }
     await writeBatch();
-    return await this.#putTree(tree);
+    if (!base) return await this.#putTree(Tree.from(tree));
+    const old = await this.#loadTree(base.digest);
+    if (!old) throw new ArtifactError("NotFound", `Cannot store the artifact: its base ${base.digest} is not stored`);
+    return await this.#putTree(this.#checkLimits(old.with({ written: tree, removed: base.removed })));
+  }
+
+  #checkLimits(tree: Tree): Tree {
+    const budget = new SizeBudget(this.#limits);
+    for (const { path, size } of tree.entries) budget.add(path, size);
+    return tree;
   }
 
   async putArchive(archive: ReadableStream<Uint8Array>, { strip = 0 }: { strip?: number } = {}): Promise<string> {
     await this.start();
     const put = (hash: string, data: Uint8Array) => this.#putBlob(hash, data);
-    return await this.#putTree(await unpackTar(archive, put, { limits: this.#limits, strip }));
+    return await this.#putTree(Tree.from(await unpackTar(archive, put, { limits: this.#limits, strip })));
   }
 
   async files(ref: ArtifactRef, path: string, { linked = false } = {}): Promise<ArtifactFile[]> {
@@ -127,6 +140,27 @@ export class DiskArtifactStore implements ArtifactStore {
     }
     const entries = "file" in found ? [{ ...found.file, path: normalized }] : tree.listEntries(found.folder);
     return [...this.#listPlain(ref, tree, entries), ...linked ? this.#listLinked(ref, tree, entries) : []];
+  }
+
+  async index(ref: ArtifactRef): Promise<ArtifactIndex | undefined> {
+    await this.start();
+    const tree = await this.#loadTree(ref.digest) ?? await this.#downloadTree(ref);
+    if (tree.links.some((link) => resolveDirectoryLink(tree, link) !== undefined)) return undefined;
+    const files = new Map<TreeEntry, ArtifactFile>();
+    const toFile = (entry: TreeEntry): ArtifactFile =>
+      files.getOrInsertComputed(entry, () => this.#file(ref, tree, entry));
+    const clean = (path: string): string => resolvePath("", path) ?? "";
+    return {
+      file(path) {
+        const entry = tree.find(path);
+        return entry && toFile(entry);
+      },
+      isFolder: (path) => tree.isFolder(clean(path)),
+      listFiles(path) {
+        const entry = tree.find(clean(path));
+        return (entry ? [entry] : tree.listEntries(clean(path))).map(toFile);
+      },
+    };
   }
 
   async pathDigest(ref: ArtifactRef, path: string, extraPaths: readonly string[] = []): Promise<string> {
@@ -183,6 +217,11 @@ export class DiskArtifactStore implements ArtifactStore {
 
   async prune(keep: ReadonlySet<string>): Promise<void> {
     await this.start();
+    this.#prunes++;
+    await this.#prune(keep).finally(() => this.#prunes--);
+  }
+
+  async #prune(keep: ReadonlySet<string>): Promise<void> {
     const before = new Date(this.#clock.now() - (this.#options.graceMs ?? 600_000));
     const blobs = new Set<string>();
     for (const hex of await readdir(join(this.#root, "trees"))) {
@@ -190,7 +229,9 @@ export class DiskArtifactStore implements ArtifactStore {
       const path = join(this.#root, "trees", hex);
       const info = await stat(path).catch(() => undefined);
       // A recently stored artifact may not be referenced by a source's status yet.
-      const tree = keep.has(digest) || info && info.mtime >= before ? await this.#loadTree(digest) : undefined;
+      const isNeeded = keep.has(digest) || info && info.mtime >= before;
+      // Caching every recent tree would evict those that are in use.
+      const tree = isNeeded ? this.#trees.peek(digest) ?? await this.#readTree(digest) : undefined;
       if (tree) { for (const entry of tree.entries) blobs.add(entry.sha256); }
       else {
         this.#trees.delete(digest);
@@ -205,6 +246,23 @@ export class DiskArtifactStore implements ArtifactStore {
     await this.start();
     const tree = await this.#loadTree(digest);
     return tree && packTarGz(tree.entries, (entry) => this.#readBlob(entry.sha256, entry.size));
+  }
+
+  /** Returns a tar.gz of the changes since the first of `bases` that is similar, or undefined if there is none. */
+  async archiveChanges(
+    digest: string,
+    bases: readonly string[],
+  ): Promise<{ base: string; body: ReadableStream<Uint8Array> } | undefined> {
+    await this.start();
+    const tree = await this.#loadTree(digest);
+    for (const base of bases.slice(0, OFFERED_BASES)) {
+      const old = this.#trees.peek(base);
+      if (!tree || !old) continue;
+      const changes = tree.changesSince(old);
+      if (changes.written.length + changes.removed.length >= tree.entries.length) continue;
+      return { base, body: packTarGz(toChangeEntries(changes), (entry) => this.#readBlob(entry.sha256, entry.size)) };
+    }
+    return undefined;
   }
 
   /** An artifact with a damaged file counts as lost from then on, so that it is fetched again. */
@@ -226,17 +284,16 @@ export class DiskArtifactStore implements ArtifactStore {
     return this.#blobs.put(hash, data, new Date(this.#clock.now()));
   }
 
-  async #putTree(entries: TreeEntry[], expected?: string): Promise<string> {
-    const sorted = sortTree(entries);
-    const digest = treeDigest(sorted);
+  async #putTree(tree: Tree, expected?: string): Promise<string> {
+    const digest = treeDigest(tree.entries);
     if (expected !== undefined && digest !== expected) {
       throw new ArtifactError("Corrupt", `Cannot fetch the artifact: received digest ${digest}, expected ${expected}`);
     }
     const path = this.#treePath(digest);
     const now = new Date(this.#clock.now());
-    await writeAtomically(path, JSON.stringify(sorted), this.#tempDir);
+    await writeAtomically(path, JSON.stringify(tree.entries), this.#tempDir);
     await utimes(path, now, now);
-    this.#trees.set(digest, new Tree(sorted));
+    this.#trees.set(digest, tree);
     this.#options.recovery?.recordStored(digest);
     return digest;
   }
@@ -252,6 +309,12 @@ export class DiskArtifactStore implements ArtifactStore {
   async #loadTree(digest: string): Promise<Tree | undefined> {
     const cached = this.#trees.get(digest);
     if (cached) return cached;
+    const tree = await this.#readTree(digest);
+    if (tree) this.#trees.set(digest, tree);
+    return tree;
+  }
+
+  async #readTree(digest: string): Promise<Tree | undefined> {
     const path = this.#treePath(digest);
     let entries: TreeEntry[];
     try {
@@ -262,9 +325,7 @@ export class DiskArtifactStore implements ArtifactStore {
       else if (!isMissing(error)) throw error;
       return undefined;
     }
-    const tree = new Tree(entries);
-    this.#trees.set(digest, tree);
-    return tree;
+    return new Tree(entries);
   }
 
   /** Downloads an artifact from another process. Concurrent callers share one download. */
@@ -279,9 +340,14 @@ export class DiskArtifactStore implements ArtifactStore {
   }
 
   async #fetch(ref: ArtifactRef): Promise<Tree> {
+    const download = (bases: ReadonlyMap<string, Tree>): Promise<Tree> =>
+      fetchTree(ref, bases, this.#limits, (hash, data) => this.#putBlob(hash, data), this.#options);
     try {
-      const entries = await fetchTree(ref, this.#limits, (hash, data) => this.#putBlob(hash, data), this.#options);
-      await this.#putTree(entries, ref.digest);
+      const bases = new Map<string, Tree>(this.#prunes > 0 ? [] : [...this.#trees].slice(0, OFFERED_BASES));
+      let tree = await download(bases);
+      const mayLackFiles = bases.keys().some((digest) => this.#prunes > 0 || !this.#trees.has(digest));
+      if (mayLackFiles) tree = await download(new Map());
+      await this.#putTree(this.#checkLimits(tree), ref.digest);
     } catch (cause) {
       if (cause instanceof ArtifactError) throw cause;
       throw new ArtifactError("FetchFailed", `Cannot fetch the artifact ${ref.revision}: ${cause}`, { cause });

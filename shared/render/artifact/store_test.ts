@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { putDirectory } from "../../../tests/support/render/directory.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
-import { ArtifactError, DiskArtifactStore, type NewEntry } from "./mod.ts";
+import { ListedFiles } from "../pipeline/files/source_files.ts";
+import { ArtifactError, DiskArtifactStore, type NewEntry, sha256 } from "./mod.ts";
 
 async function withFolder(run: (folder: string) => Promise<void>): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), "convoy-artifact-"));
@@ -191,6 +192,10 @@ Deno.test("DiskArtifactStore.putEntries() accepts entries in any order and rejec
     for (const path of ["../x", "/x", "a/x", "a", "l/x", "b//x", ""]) {
       await assert.rejects(store.putEntries(entries({ path, ...data("z") })), problem("Unsafe"));
     }
+    const base = { digest: await store.putEntries(entries()), removed: [] };
+    for (const path of ["../x", "a/x", "a", "l/x", "b"]) {
+      await assert.rejects(store.putEntries(ReadableStream.from([{ path, ...data("z") }]), base), problem("Unsafe"));
+    }
   }));
 
 Deno.test("changedPaths() lists added, modified and removed files, also where a symlink shows them", () =>
@@ -208,4 +213,25 @@ Deno.test("changedPaths() lists added, modified and removed files, also where a 
     assert.deepEqual((await store.changedPaths(after, before))!.sort(), expected);
     assert.deepEqual(await store.changedPaths(after, after), []);
     assert.equal(await store.changedPaths(ref(`sha256:${"0".repeat(64)}`), after), undefined);
+  }));
+
+Deno.test("index() finds the same files as a complete listing, and the digest is that of released versions", () =>
+  withFolder(async (dir) => {
+    const store = new DiskArtifactStore(join(dir, "data"));
+    const paths = ["a-b/c", "a.b", "a/b/c", "a/c", "a0", "é/x", "\uff21/x", "😀/x"];
+    const source = await write(join(dir, "src"), Object.fromEntries(paths.map((path) => [path, path])));
+    const lines = paths.map((path) => `100644 ${sha256(path)} ${path}\0`);
+    assert.equal(await putDirectory(store, source), `sha256:${sha256(lines.join(""))}`);
+    await symlink("c", join(source, "a/link"));
+    await symlink("../../outside", join(source, "a/unsafe"));
+    const artifact = ref(await putDirectory(store, source));
+    const views = [(await store.index(artifact))!, new ListedFiles(await store.files(artifact, "", { linked: true }))];
+    for (
+      const path of [...paths, ...paths.map(dirname), "", "..", "./a/", "a/link", "a/unsafe", "./a0", "a/b/..", "b"]
+    ) {
+      const [actual, expected] = views.map((v) => JSON.stringify([v.file(path), v.isFolder(path), v.listFiles(path)]));
+      assert.equal(actual, expected, path);
+    }
+    await symlink("a", join(source, "folder"));
+    assert.equal(await store.index(ref(await putDirectory(store, source))), undefined);
   }));

@@ -21,8 +21,8 @@ export interface TreeEntry {
 }
 
 export interface TreeChanges {
-  /** The added and modified entries. */
   written: TreeEntry[];
+  /** A modified file is both removed and written. */
   removed: string[];
 }
 
@@ -43,33 +43,18 @@ export function compareBytes(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Sorts entries by path. @throws ArtifactError if a path is duplicated or nested under a file or symlink */
-export function sortTree(entries: TreeEntry[]): TreeEntry[] {
-  const keyed = entries.map((entry) => ({ entry, key: Buffer.from(entry.path) }));
-  keyed.sort((a, b) => Buffer.compare(a.key, b.key));
-  const paths = new Set(entries.map((e) => e.path));
-  if (paths.size !== entries.length) {
-    const duplicate = keyed.find(({ entry }, i) => entry.path === keyed[i - 1]?.entry.path)!;
-    throw new ArtifactError("Unsafe", `Cannot store the artifact: the entry "${duplicate.entry.path}" occurs twice`);
-  }
-  for (const path of paths) {
-    for (let at = path.indexOf("/"); at >= 0; at = path.indexOf("/", at + 1)) {
-      if (paths.has(path.slice(0, at))) {
-        throw new ArtifactError(
-          "Unsafe",
-          `Cannot store the artifact: the entry "${path}" is nested under a file or symlink`,
-        );
-      }
-    }
-  }
-  return keyed.map(({ entry }) => entry);
-}
-
 /** Returns the `sha256:HEX` digest of the entries' modes, content hashes and paths. */
 export function treeDigest(sorted: readonly TreeEntry[]): string {
   const hash = createHash("sha256");
-  for (const e of sorted) hash.update(`${e.mode} ${e.sha256} ${e.path}\0`);
-  return `sha256:${hash.digest("hex")}`;
+  let text = "";
+  for (const e of sorted) {
+    text += `${e.mode} ${e.sha256} ${e.path}\0`;
+    // A call costs more than hashing one line.
+    if (text.length < 16_384) continue;
+    hash.update(text);
+    text = "";
+  }
+  return `sha256:${hash.update(text).digest("hex")}`;
 }
 
 /** Validates an entry's path. @throws ArtifactError if it is absolute, contains `..` or is malformed */
@@ -106,6 +91,11 @@ const MAX_LISTED = 10;
 
 /** The sorted entries of an artifact. Lookups use binary search, so a new revision needs no index. */
 export class Tree {
+  /** Builds a tree from entries in any order. @throws ArtifactError like {@link Tree.with} */
+  static from(written: TreeEntry[]): Tree {
+    return new Tree([]).with({ written, removed: [] });
+  }
+
   readonly links: readonly TreeEntry[];
 
   constructor(readonly entries: readonly TreeEntry[]) {
@@ -126,6 +116,38 @@ export class Tree {
     return path === "" || this.entries[this.#countBefore(`${path}/`)]?.path.startsWith(`${path}/`) === true;
   }
 
+  /**
+   * Returns a tree that shares the unchanged entries with this one.
+   * @throws ArtifactError if a path is duplicated or nested under a file or symlink
+   */
+  with({ written, removed }: TreeChanges): Tree {
+    const gone = new Set(removed);
+    const entries: TreeEntry[] = [];
+    let next = 0;
+    const copyUntil = (end: number): void => {
+      for (; next < end; next++) if (!gone.has(this.entries[next]!.path)) entries.push(this.entries[next]!);
+    };
+    for (const entry of written.toSorted((a, b) => compareBytes(a.path, b.path))) {
+      copyUntil(this.#countBefore(entry.path));
+      entries.push(entry);
+    }
+    copyUntil(this.entries.length);
+    const tree = new Tree(entries);
+    for (const { path } of written) tree.#checkConflicts(path);
+    return tree;
+  }
+
+  #checkConflicts(path: string): void {
+    const conflict = (entry: string, problem: string): ArtifactError =>
+      new ArtifactError("Unsafe", `Cannot store the artifact: the entry "${entry}" ${problem}`);
+    const nested = "is nested under a file or symlink";
+    if (this.entries[this.#countBefore(path) + 1]?.path === path) throw conflict(path, "occurs twice");
+    if (this.isFolder(path)) throw conflict(this.listEntries(path)[0]!.path, nested);
+    for (let at = path.indexOf("/"); at >= 0; at = path.indexOf("/", at + 1)) {
+      if (this.find(path.slice(0, at))) throw conflict(path, nested);
+    }
+  }
+
   /** Returns what turns `base` into this tree. */
   changesSince(base: Tree): TreeChanges {
     const changes: TreeChanges = { written: [], removed: [] };
@@ -135,10 +157,12 @@ export class Tree {
       for (; old && old !== entry && compareBytes(old.path, entry.path) < 0; old = base.entries[++at]) {
         changes.removed.push(old.path);
       }
-      if (old?.path === entry.path) at++;
-      if (old?.path !== entry.path || old.sha256 !== entry.sha256 || old.mode !== entry.mode) {
-        changes.written.push(entry);
+      if (old?.path === entry.path) {
+        at++;
+        if (old.sha256 === entry.sha256 && old.mode === entry.mode) continue;
+        changes.removed.push(old.path);
       }
+      changes.written.push(entry);
     }
     for (const { path } of base.entries.slice(at)) changes.removed.push(path);
     return changes;

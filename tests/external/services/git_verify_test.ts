@@ -53,6 +53,22 @@ test("a commit signed with a trusted GPG key is accepted, and the signer is repo
   assert.match(await env.verify(keys, "head"), /^Succeeded/);
 });
 
+test("a requested fetch into the retained clone verifies each commit, and verifies it again with new keys", async (env) => {
+  const ann = await env.signers.gpg("ann");
+  const bob = await env.signers.gpg("bob");
+  const fetch = () => env.requestFetch().then(() => env.api.ready.reason);
+  await env.commit("1", ann);
+  await env.verify({ "ann.asc": ann.publicKey }, "HEAD", { branch: "main" });
+  await env.commit("2");
+  assert.equal(await fetch(), "SignatureMissing");
+  for (const content of ["3", "4"]) {
+    await env.commit(content, ann);
+    assert.equal(await fetch(), "Succeeded");
+  }
+  env.api.putSecret("keys", { "bob.asc": bob.publicKey });
+  assert.equal(await fetch(), "SignerUnknown");
+});
+
 test("missing, untrusted and invalid signatures have distinct reasons and retain the artifact", async (env) => {
   const ann = await env.signers.gpg("ann");
   const eve = await env.signers.gpg("eve");

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { FakeClock } from "../base/fake_clock.ts";
 import { GitSourceReconciler } from "../../../controllers/sources/gitrepository/reconcile.ts";
+import { CloneCache } from "../../../controllers/sources/git/mod.ts";
+import { FETCH_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { FakeApi } from "./fake_api.ts";
 import { GitFixture } from "./fixture.ts";
 
@@ -18,7 +20,7 @@ export class GitHarness {
   #reconciler: GitSourceReconciler;
 
   constructor(readonly git: GitFixture, limits: Record<string, number> = {}, allowFile = true) {
-    this.store = new DiskArtifactStore(join(git.folder, "data"), { clock: this.clock });
+    this.store = new DiskArtifactStore(join(git.folder, "data"), { clock: this.clock, limits });
     this.#workDir = join(git.folder, "data", "git");
     this.#createReconciler = () =>
       new GitSourceReconciler({
@@ -28,6 +30,7 @@ export class GitHarness {
         clock: this.clock,
         get: (key) => this.api.repositories.get(key),
         fetch: { workDir: this.#workDir, allowFile, limits },
+        clones: new CloneCache(join(git.folder, "data", "git-clones"), limits),
         artifactUrl: "http://me:1/",
         random: () => 0.5,
       });
@@ -44,6 +47,12 @@ export class GitHarness {
     const action = await this.#reconciler.reconcile("t/r", new AbortController().signal);
     assert.deepEqual(await readdir(this.#workDir).catch(() => []), [], "the work directory must be empty");
     return "after" in action ? action.after : action.await;
+  }
+
+  /** Reconciles after a fetch request, as a webhook makes it. */
+  async requestFetch(): Promise<void> {
+    this.api.repositories.get("t/r")!.metadata.annotations = { [FETCH_REQUESTED_AT]: crypto.randomUUID() };
+    await this.reconcile();
   }
 
   /** Returns the files of the current artifact. An unreadable file has the content `! <error message>`. */

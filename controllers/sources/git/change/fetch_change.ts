@@ -62,7 +62,7 @@ export async function fetchChange(
     const result = {
       ref: followed.ref,
       headCommit: head.commit,
-      head: await readCommit(remote.git, head.commit),
+      head: (await readCommit(remote.git, head.commit))?.summary,
       base,
     };
     if (commit === history.base.commit) return { ...result, merged: base, holds: [] };

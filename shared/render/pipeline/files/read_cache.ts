@@ -6,7 +6,7 @@ import { type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod
 import type { ManifestFile } from "../common/documents.ts";
 import { ListedFiles, type SourceFiles } from "./source_files.ts";
 
-type FileStore = Pick<ArtifactStore, "files">;
+type FileStore = Pick<ArtifactStore, "files" | "index">;
 
 /** The paths that were passed to each method of {@link SourceFiles}. */
 type Reads = Record<keyof SourceFiles, Set<string>>;
@@ -33,11 +33,15 @@ export function listArtifact(artifacts: FileStore, artifact: ArtifactRef): Promi
   const key = `${artifact.digest} ${artifact.url}`;
   let files = cache.get(key);
   if (!files) {
-    files = artifacts.files(artifact, ".", { linked: true }).then((all) => new ListedFiles(all));
+    files = indexArtifact(artifacts, artifact);
     cache.set(key, files);
     files.catch(() => cache.delete(key));
   }
   return files;
+}
+
+async function indexArtifact(artifacts: FileStore, artifact: ArtifactRef): Promise<SourceFiles> {
+  return await artifacts.index?.(artifact) ?? new ListedFiles(await artifacts.files(artifact, ".", { linked: true }));
 }
 
 export class ReadCache<T> {
