@@ -26,6 +26,8 @@ export interface ReconcilerDeps extends ReleaseDeps {
   lostClusters: Set<string>;
   /** Keys of Releases that wait for their chart's dependencies to be fetched. */
   waitingForCharts: Set<string>;
+  /** Keys of Releases whose running render is slow, not counting its waits. */
+  slowRenders: Set<string>;
 }
 
 export interface ReconcileContext extends ReleaseContext, ReconcilerDeps, ReleaseCaches {

@@ -67,6 +67,7 @@ export const releaseRole: Role = {
       missingDependencies: new MissingDependencyCache(ctx.artifacts),
       lostClusters: new Set(),
       waitingForCharts: new Set(),
+      slowRenders: new Set(),
     };
     const reconciler = new ReleaseReconciler(deps);
     const removers = [writer.writeCache.follow(informers.releases), writer.writeCache.follow(informers.inventories)];

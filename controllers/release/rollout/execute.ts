@@ -1,7 +1,6 @@
 /** Executes the steps that {@link ./plan.ts nextStep} returns until there is something to wait for. @module */
 import type { InventoryEntry, ReleaseInventory } from "../../../shared/api/mod.ts";
 import { entryId, entryKey, hookId } from "../../../shared/status/inventory/mod.ts";
-import { PROGRESS_DELAY_MS } from "../../../shared/status/release/mod.ts";
 import { isRejected } from "../apply/apply.ts";
 import { recheckHealth } from "../apply/recheck_health.ts";
 import { type SendContext, sendObjects } from "../apply/send.ts";
@@ -22,7 +21,8 @@ import { omitBuiltInRule } from "../../../shared/api/state/mod.ts";
 
 /** A rollout yields after this many objects or this time, so that it reports progress and a newer commit can supersede it. */
 const MAX_OBJECTS_PER_RECONCILE = 250;
-const MAX_APPLY_MS = PROGRESS_DELAY_MS;
+/** With a backlog, the queue adds workers until a reconcile takes 5 seconds. Those reconciles should not have to yield. */
+const MAX_APPLY_MS = 8_000;
 
 export interface Execution {
   /** The step at which the execution stopped. */
@@ -52,7 +52,8 @@ export async function executePlan(
   let healthPoll = await recheck();
   let pruned: PruneResult | undefined;
   let budget = isDone ? Infinity : MAX_OBJECTS_PER_RECONCILE;
-  const deadline = isDone ? Infinity : ctx.startedAt + MAX_APPLY_MS;
+  // The wait for a render engine does not count. A backlog would otherwise split every apply in two.
+  const deadline = isDone ? Infinity : ctx.clock.monotonic() + MAX_APPLY_MS;
   const entries = entriesById(inventory);
   const prunesOnlySets = stale.entries.every(isReleaseSet);
   for (;;) {

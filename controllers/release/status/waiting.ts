@@ -14,6 +14,7 @@ import {
   selectMode,
 } from "../../../shared/api/state/mod.ts";
 import { sleep } from "../../../shared/base/runtime/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../../../shared/release/common/mod.ts";
 import { StatusWriter } from "../common/status_writer.ts";
@@ -21,6 +22,9 @@ import type { ReconcileContext, ReconcilerDeps } from "../context.ts";
 import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
 
 const DELAY_MS = 5_000;
+/** A wait behind renders of normal length is reported later, because a write for each would slow the backlog down. */
+const BACKLOG_DELAY_MS = 30_000;
+const SAMPLE_MS = 1_000;
 
 /** The messages name no other object, which could belong to another team. */
 const CAUSES = {
@@ -52,26 +56,35 @@ export async function reportQueued(deps: ReconcilerDeps, key: string): Promise<v
 
 /** Runs `select`, which must not write the status, and reports a render that takes long meanwhile. */
 export async function withRenderReports<T>(ctx: ReconcileContext, select: () => Promise<T>): Promise<T> {
-  const { clock, release, renderer, statusWriter } = ctx;
   const abort = new AbortController();
-  const report = async (): Promise<void> => {
-    while (!ctx.signal.aborted) {
-      const progress = renderer.getProgress(release);
-      if (progress && hasPendingChange(ctx, release)) {
-        await writeDelay(ctx, statusWriter, progress.waitsFor ?? "Render");
-      }
-      await sleep(clock, DELAY_MS, abort.signal);
-    }
-  };
   let reporting: Promise<void> | undefined;
   // The reconcile's own write reports an API server that fails.
-  const cancel = clock.after(DELAY_MS, () => reporting = report().catch(() => {}));
+  const cancel = ctx.clock.after(SAMPLE_MS, () => reporting = reportRender(ctx, abort.signal).catch(() => {}));
   try {
     return await select();
   } finally {
     cancel();
     if (reporting) abort.abort();
     await reporting;
+    ctx.slowRenders.delete(keyOf(ctx.release));
+  }
+}
+
+/** Samples what the Release's render is doing until `signal` aborts, and reports a cause that has lasted for long. */
+async function reportRender(ctx: ReconcileContext, signal: AbortSignal): Promise<void> {
+  const { clock, release, renderer, statusWriter, slowRenders } = ctx;
+  const durations = new Map<Cause, number>();
+  while (!ctx.signal.aborted) {
+    const progress = renderer.getProgress(release);
+    if (progress) {
+      const cause = progress.waitsFor ?? "Render";
+      const ms = (durations.get(cause) ?? 0) + SAMPLE_MS;
+      durations.set(cause, ms);
+      if (cause === "Render" && ms >= DELAY_MS) slowRenders.add(keyOf(release));
+      const limitMs = cause === "Engine" && slowRenders.size === 0 ? BACKLOG_DELAY_MS : DELAY_MS;
+      if (ms >= limitMs && hasPendingChange(ctx, release)) await writeDelay(ctx, statusWriter, cause);
+    }
+    await sleep(clock, SAMPLE_MS, signal);
   }
 }
 

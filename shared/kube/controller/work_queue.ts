@@ -54,8 +54,8 @@ interface Partition {
   running: number;
   /** Current limit on `running`. */
   budget: number;
-  /** When its latest key was taken. */
-  takenAt: number;
+  /** When one of its keys was last taken or finished. While its budget shrinks, keys finish but none is taken. */
+  movedAt: number;
 }
 
 /** A normal key is served after this many consecutive priority keys, which prevents starvation. */
@@ -198,6 +198,7 @@ export class WorkQueue {
     this.#running.delete(key);
     const { partition, partition: { tenant } } = running;
     partition.running--;
+    partition.movedAt = this.#options.clock.monotonic();
     tenant.running--;
     this.#adjustBudget(partition, key, running.since);
     if (running.again && !this.#closed) this.#enqueue(key, running.priority);
@@ -213,7 +214,7 @@ export class WorkQueue {
   *listStalled(): Generator<string> {
     for (const [key, waiting] of this.#waiting) {
       const { partition, since, isStalled } = waiting;
-      const movedAt = partition.running >= partition.budget ? partition.takenAt : this.#takenAt;
+      const movedAt = partition.running >= partition.budget ? partition.movedAt : this.#takenAt;
       if (isStalled || this.#options.clock.monotonic() - Math.max(since, movedAt) < SLOW_KEY_MS) continue;
       waiting.isStalled = true;
       yield key;
@@ -271,7 +272,7 @@ export class WorkQueue {
       priorityStreak: 0,
       running: 0,
       budget: this.#options.partitionBudget ?? Infinity,
-      takenAt: -Infinity,
+      movedAt: -Infinity,
     }));
   }
 
@@ -305,7 +306,7 @@ export class WorkQueue {
     if (!tenant) return undefined;
     const partition = tenant.rotation.values().next().value!;
     const key = takeFirst(partition)!;
-    const now = this.#takenAt = partition.takenAt = this.#options.clock.monotonic();
+    const now = this.#takenAt = partition.movedAt = this.#options.clock.monotonic();
     const { since } = this.#waiting.get(key)!;
     partition.running++;
     tenant.running++;

@@ -225,3 +225,15 @@ Deno.test("WorkQueue keeps the earlier of two delays when the wall clock jumps b
     assert.deepEqual(takeAll(queue).sort(), ["shortened", "unchanged"]);
   }
 });
+
+Deno.test("WorkQueue reports no stalled key while a partition with a shrinking budget finishes keys", async () => {
+  const { queue, clock } = setUp({ partitionBudget: 1, growth: { maxBudget: () => 2, reservedWorkers: -1 } });
+  for (const key of "abcd") queue.add(key);
+  queue.done(queue.tryTake()!);
+  assert.deepEqual(takeAll(queue), ["b", "c"]);
+  await clock.advance(6_000);
+  queue.done("b");
+  assert.deepEqual([...takeAll(queue), ...queue.listStalled()], []);
+  await clock.advance(5_000);
+  assert.deepEqual([...queue.listStalled()], ["d"]);
+});

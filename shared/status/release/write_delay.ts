@@ -28,8 +28,6 @@ export const WRITE_DELAYS_MS = {
   firstRollout: 60_000,
 } as const;
 
-export const PROGRESS_DELAY_MS: number = WRITE_DELAYS_MS.controllerProgress;
-
 /** Returns how many milliseconds the Release controller may delay its change from `before` to `next`. */
 export function selectControllerDelay(before: ReleaseStatus, next: ReleaseStatus): number {
   if (!statusChanged(before, next) || !equalJson(withoutProgress(before), withoutProgress(next))) return 0;
