@@ -8,19 +8,13 @@ import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
 import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { entryId, isObserved, type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
-import { type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
+import { APPLY_WAIT_MS, type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
 import type { CachedCheck, DriftCache, DriftResult, StoredDrift } from "./cache.ts";
 import { type CheckInput, checkObject } from "./check.ts";
 import type { EntryDrift } from "./condition.ts";
 import { CrdSchemas } from "./crd_schemas.ts";
 import { getStoredResult, isStoredResultTrusted } from "./entries.ts";
 import { createRenderRedactor } from "../../shared/masking/mod.ts";
-
-/**
- * How long to delay the check of an object that changes while its entry waits for an apply. The change is usually that
- * apply, which the Release's status confirms within this time.
- */
-const WAITING_DELAY_MS = 5_000;
 
 const MAX_CONCURRENT_CHECKS = 4;
 /** After this time, a reconcile writes its partial results and requeues the Release. */
@@ -44,6 +38,8 @@ interface CheckContext {
   release: Release;
   view: ClusterView;
   cache: DriftCache;
+  /** The monotonic time of the first change since the last reconcile. */
+  changedAt: number;
   signal: AbortSignal;
 }
 
@@ -194,7 +190,8 @@ export class DriftChecks {
     const id = entryId(entry);
     const now = this.#deps.clock.monotonic();
     const state = cache.waiting.getOrInsertComputed(id, () => ({ dueAt: Infinity, isOutdated: true }));
-    if (state.isOutdated) state.dueAt = Math.min(state.dueAt, now + WAITING_DELAY_MS);
+    // The change is usually the apply itself, which the Release's status soon confirms.
+    if (state.isOutdated) state.dueAt = Math.min(state.dueAt, ctx.changedAt + APPLY_WAIT_MS);
     if (now < state.dueAt) return state.dueAt - now;
     state.isOutdated = false;
     const resource = view.findResource(entry);

@@ -36,7 +36,7 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
   }
 
   async observe(
-    { key, release, entries, cache, signal }: ObserverContext<DriftCache>,
+    { key, release, entries, cache, changedAt, signal }: ObserverContext<DriftCache>,
   ): Promise<DriftResults | undefined> {
     const { clock, events } = this.deps;
     const startedAt = clock.monotonic();
@@ -49,7 +49,7 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
       events.event(release, "Warning", "IgnoreUnreadable", `spec.drift.ignore: ${problem}`);
     }
     if (entries.some((entry) => view.lookup(entry).kind === "pending")) return undefined;
-    const summary = await this.#checks.checkEntries(key, { release, view, cache, signal }, entries);
+    const summary = await this.#checks.checkEntries(key, { release, view, cache, changedAt, signal }, entries);
     return { ...summary, hasInheritedResults: entries.some((entry) => isStoredResultTrusted(entry, cache, startedAt)) };
   }
 

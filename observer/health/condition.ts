@@ -25,6 +25,11 @@ export interface EntryHealth extends Pick<Assessment, "isPromoting" | "isUndeplo
   isUnverified?: boolean | undefined;
 }
 
+export const BEING_APPLIED: ConditionResult = unknownCondition(
+  "Progressing",
+  "A new render is being applied and its health has not been assessed yet",
+);
+
 const OPTIONAL_COUNTS = [["unverified", "isUnverified"], ["promoting", "isPromoting"], [
   "undeployed",
   "isUndeployed",
@@ -57,9 +62,7 @@ export function computeHealthyCondition(release: Release, entries: readonly Entr
   const indeterminate = entries.filter((health) => health.state === "Unknown");
   if (indeterminate.length > 0) return unknownCondition("NotAssessed", describeEntries(indeterminate, entries.length));
   const outdated = entries.filter((health) => !health.current);
-  if (outdated.length > 0 && isRollingOut(release)) {
-    return unknownCondition("Progressing", "A new render is being applied and its health has not been assessed yet");
-  }
+  if (outdated.length > 0 && isRollingOut(release)) return BEING_APPLIED;
   const unassessed = entries.filter((health) => health.state === undefined);
   if (unassessed.length > 0) {
     const fraction = `${unassessed.length} of ${formatObjectCount(entries.length)}`;

@@ -26,7 +26,7 @@ const NOT_FOUND_TTL_MS = 300_000;
 /**
  * Returns the entries that are ready to be assessed for their Render, but whose objects are not known to have been read
  * after its apply, grouped by resource. In a first rollout, this function itself confirms the watched objects that have
- * the owner label.
+ * the owner label. `after` is the time in ms until it stops waiting for the watch events of the others.
  * @param now The monotonic time.
  */
 export function findUnconfirmedEntries(
@@ -35,7 +35,8 @@ export function findUnconfirmedEntries(
   view: ClusterView,
   cache: HealthCache,
   now: number,
-) {
+): { byKind: Map<Resource, ManagedEntry[]>; after: number } {
+  let after = Infinity;
   const byKind = new Map<Resource, ManagedEntry[]>();
   const isFirst = isFirstRollout(release);
   const unchanged = findUnchangedWaveEntries(release, entries);
@@ -51,12 +52,15 @@ export function findUnconfirmedEntries(
       if (observed.kind === "object" && hasOwnerLabel(observed.object, release)) {
         cached.confirmedRenderRef = entry.renderRef;
       } // The watch event can arrive slightly later than the Release's status update.
-      else if (now - (cached.awaitedSince ??= now) < WATCH_EVENT_TIMEOUT_MS) continue;
+      else if (now - (cached.awaitedSince ??= now) < WATCH_EVENT_TIMEOUT_MS) {
+        after = Math.min(after, cached.awaitedSince + WATCH_EVENT_TIMEOUT_MS - now);
+        continue;
+      }
     }
     if (cached.confirmedRenderRef === entry.renderRef) continue;
     byKind.getOrInsert(resource, []).push(entry);
   }
-  return byKind;
+  return { byKind, after };
 }
 
 /** Reports whether this is the Release's first rollout, in which the owner label proves that an object was applied. */

@@ -1,6 +1,7 @@
 /** The health loop's part of a reconcile. @module */
 import type { HealthRuleObject, Release, ReleaseInventory, ReleaseSet } from "../../shared/api/mod.ts";
 import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
 import {
   type AssessedEntry,
   entryId,
@@ -9,10 +10,16 @@ import {
   type ManagedEntry,
 } from "../../shared/status/inventory/mod.ts";
 import { evictRender, runsToCompletion } from "../../shared/render/pipeline/mod.ts";
-import { type ConditionResult, WRITE_DELAYS_MS, writeHealth } from "../../shared/status/release/mod.ts";
+import {
+  type ConditionResult,
+  WRITE_DELAYS_MS,
+  writeHealth,
+  type WriteResult,
+} from "../../shared/status/release/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import {
   attachRelease,
+  findAwaitedEntries,
   isRollingOut,
   type Observer,
   type ObserverContext,
@@ -30,7 +37,7 @@ import { confirmEntries, findUnconfirmedEntries } from "./observe.ts";
 import { addPodFacts, findRecovery } from "./add_pod_facts.ts";
 import { createHealthRedactor, redactResults } from "./redact_results.ts";
 import { StorageClasses } from "./storage_classes.ts";
-import { computeHealthyCondition, findAssessedRender, summarizeHealth } from "./condition.ts";
+import { BEING_APPLIED, computeHealthyCondition, findAssessedRender, summarizeHealth } from "./condition.ts";
 import { endWithRule } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 
@@ -68,6 +75,20 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
   /** Delete hooks run while their Release is terminating. */
   followsDeletion(inventory: ReleaseInventory | undefined): boolean {
     return runningHooks(inventory).length > 0;
+  }
+
+  withdraw({ release, inventory, entries, cache }: ObserverContext<HealthCache>): Promise<WriteResult> | undefined {
+    const { writer, clock } = this.#deps;
+    const { conditions, healthSummary } = writer.writeCache.newest(release).status ?? {};
+    if (findCondition(conditions, "Healthy")?.status !== "True" || !healthSummary) return undefined;
+    // Hooks, and objects that this process has not seen before, need their watches now.
+    if (runningHooks(inventory).length > 0 || entries.some((entry) => !cache.entries.has(entryId(entry)))) {
+      return undefined;
+    }
+    const awaited = findAwaitedEntries(release, inventory);
+    if (awaited.size === 0 || entries.some((entry) => !awaited.has(entryId(entry)))) return undefined;
+    cache.spans.observe(release, clock.now());
+    return writeHealth(writer, release, BEING_APPLIED, healthSummary, clock.now());
   }
 
   async observe(
@@ -146,7 +167,8 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     const eager = isRollingOut(release) && managed.some((entry) => entry.assessedRenderRef !== entry.renderRef);
     const watched = [...managed, ...hooks.filter(runsToCompletion).map(hookEntry)];
     const view = await attachRelease(this.#deps, release, watched, eager);
-    for (const [resource, unconfirmed] of findUnconfirmedEntries(release, managed, view, cache, clock.monotonic())) {
+    const { byKind, after } = findUnconfirmedEntries(release, managed, view, cache, clock.monotonic());
+    for (const [resource, unconfirmed] of byKind) {
       const ctx = { client: this.#deps.client, release, view, cache, now: clock.now() };
       const remaining = await confirmWatched(ctx, resource, unconfirmed);
       if (remaining.length === 0) continue;
@@ -157,6 +179,7 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     const classes = this.#classes.getOrInsertComputed(shared, () => new StorageClasses(shared, clock));
     const rules = await loadRules(this.#deps.client, this.#deps.healthRules, release, managed, cache);
     const results = await assessEntries(release, managed, view, cache, classes, rules, clock, signal);
+    results.after = Math.min(results.after, after);
     if (!results.pending) {
       await addPodFacts({ release, sets: this.#deps.sets, target: view.target, rules, cache, clock, signal }, results);
     }

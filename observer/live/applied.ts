@@ -1,7 +1,13 @@
 /** Determines from a Release's status which inventory entries have been applied. @module */
 import { activeRender, appliedRender, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
 import { isCurrent, selectMode } from "../../shared/api/state/mod.ts";
-import { isObserved, type ManagedEntry, monitoredEntries, toRenderName } from "../../shared/status/inventory/mod.ts";
+import {
+  entryId,
+  isObserved,
+  type ManagedEntry,
+  monitoredEntries,
+  toRenderName,
+} from "../../shared/status/inventory/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 
@@ -54,6 +60,26 @@ export function findUnchangedWaveEntries(release: Release, entries: readonly Man
       (entry.state === "Healthy" || entry.state === "Suspended") && isStarted(release, entry)
     ),
   );
+}
+
+/** Both loops poll the awaited entries. A result is valid for one version of the Release, and is freed with its inventory. */
+const awaitedEntries = new WeakMap<ReleaseInventory, { version: string | undefined; ids: ReadonlySet<string> }>();
+
+/**
+ * Returns the IDs of the entries that a running rollout has yet to apply. A change of their objects is usually that
+ * apply, and no result counts for their Render until the Release's status records it.
+ */
+export function findAwaitedEntries(release: Release, inventory: ReleaseInventory | undefined): ReadonlySet<string> {
+  if (!inventory || selectMode(release) !== "Manage" || !isRollingOut(release)) return new Set();
+  const version = release.metadata.resourceVersion;
+  const known = awaitedEntries.get(inventory);
+  if (known && known.version === version) return known.ids;
+  const entries = monitoredEntries(inventory).filter(({ stale }) => !stale);
+  const unchanged = findUnchangedWaveEntries(release, entries);
+  const awaited = entries.filter((entry) => !wasObserved(entry) && !isApplied(release, entry) && !unchanged.has(entry));
+  const ids = new Set(awaited.map(entryId));
+  if (ids.size > 0) awaitedEntries.set(inventory, { version, ids });
+  return ids;
 }
 
 /**

@@ -20,6 +20,8 @@ import type { RoleContext } from "../../shared/role/mod.ts";
 import { HeartbeatSender, LOOP_CONDITIONS, type LoopName } from "../../shared/status/heartbeat/mod.ts";
 import { createWriterDeps } from "../../shared/status/release/mod.ts";
 import { type LiveChange, LiveObjects } from "./live_objects.ts";
+import { findAwaitedEntries } from "./applied.ts";
+import { Schedule } from "./schedule.ts";
 import type { ReleaseCache } from "./cache.ts";
 import { type Observer, type ObserverDeps, ObserverReconciler } from "./reconcile.ts";
 import { entryId, hookId, monitoredEntries, recordedHooks } from "../../shared/status/inventory/mod.ts";
@@ -53,22 +55,36 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
   limitRenderCache(ctx.client, MAX_CACHED_RENDERS);
   const writer = createWriterDeps(ctx);
   let queue: Enqueue | undefined;
-  const enqueue = (key: string): void => {
+  const schedule = new Schedule({
+    clock: ctx.clock,
+    debounceMs: loop.debounceMs,
+    untilWritable: (key) => reconciler.untilWritable(key),
+    findAwaited(key) {
+      const release = releases.get(key);
+      return release ? findAwaitedEntries(release, inventories.get(key)) : new Set();
+    },
+    enqueue: (key, priority) => queue?.add(key, priority),
+  });
+  const addChange = (key: string, entries?: readonly string[]): void => {
     heartbeat.sender.expect(key);
-    queue?.addAfter(key, loop.debounceMs);
+    schedule.add(key, new Set(entries));
   };
+  const enqueue = (key: string): void => addChange(key);
   const live = new LiveObjects(ctx.targets, ctx.clock, {
     onChange(change) {
       const key = change.release;
-      if (loop.onChange(change, reconciler.caches.peek(key)) && releases.get(key)) enqueue(key);
+      if (!loop.onChange(change, reconciler.caches.peek(key)) || !releases.get(key)) return;
+      // An apply rarely deletes an object, so a deletion does not wait for one.
+      addChange(key, change.object && [change.entry]);
     },
     onWatchStateChange: enqueue,
   });
   const markAssessed = (key: string): void => heartbeat.sender.markAssessed(key);
   const deps = { ...ctx, ...access, releases, inventories, live, writer, enqueue };
+  const observer = loop.createObserver(deps);
   const reconciler: ObserverReconciler<Cache, Results> = new ObserverReconciler(
     deps,
-    loop.createObserver(deps),
+    observer,
     markAssessed,
   );
   const stopFollowing = [writer.writeCache.follow(releases), writer.writeCache.follow(inventories)];
@@ -80,7 +96,7 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
       waitForInformers: [...loop.waitForInformers ?? [], inventories, clusters, grants],
       reconcile(key, { signal }) {
         heartbeat.sender.expect(key);
-        return reconciler.reconcile(key, signal);
+        return schedule.run(key, (changedAt) => reconciler.reconcile(key, changedAt, signal));
       },
       partitionOf: (key) => {
         const release = releases.get(key);
@@ -100,7 +116,9 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
         return inventories.addHandler({
           onAdd: (inventory) => enqueue(keyOf(inventory)),
           onUpdate(old, inventory) {
-            if (membershipChanged(old, inventory)) enqueue(keyOf(inventory));
+            if (!membershipChanged(old, inventory)) return;
+            if (observer.withdraw) return enqueue(keyOf(inventory));
+            addChange(keyOf(inventory), monitoredEntries(inventory).filter(({ stale }) => !stale).map(entryId));
           },
         });
       },
@@ -108,6 +126,7 @@ export async function runObserverLoop<Cache extends ReleaseCache, Results>(
   } finally {
     for (const stop of stopFollowing) stop();
     live.close();
+    schedule.close();
     await heartbeat.stop();
   }
 }

@@ -8,5 +8,6 @@ export { ReleaseCache } from "./cache.ts";
 export { findManifest } from "./render_index.ts";
 export type { Observer, ObserverContext, ObserverDeps, Report, ReportWriter } from "./reconcile.ts";
 export { attachRelease } from "./release_view.ts";
+export { APPLY_WAIT_MS } from "./schedule.ts";
 export * from "./pod_sample.ts";
 export * from "./workload.ts";

@@ -17,6 +17,7 @@ import { activeEntries, awaitsEmptyRender, checkApplyProgress, isRollingOut } fr
 import { KeyedCache, type ReleaseCache } from "./cache.ts";
 import { classifyClusterError, unknownCondition } from "./conditions.ts";
 import type { LiveObjects } from "./live_objects.ts";
+import { APPLY_WAIT_MS } from "./schedule.ts";
 
 /** The requeue delay while a Release's cluster is unreachable. */
 const UNREACHABLE_RETRY_MS = 15_000;
@@ -41,6 +42,8 @@ export interface ObserverContext<Cache> {
   /** The entries to monitor. A terminating Release has none, because its objects are expected to disappear. */
   entries: readonly ManagedEntry[];
   cache: Cache;
+  /** The monotonic time of the first change that this reconcile covers. */
+  changedAt: number;
   signal: AbortSignal;
 }
 
@@ -75,6 +78,11 @@ export interface Observer<Cache, Results> {
   createCache(): Cache;
   /** Whether a terminating Release still needs results in its inventory. */
   followsDeletion?(inventory: ReleaseInventory | undefined): boolean;
+  /**
+   * Withdraws the condition without reading any object, if a rollout has started and none can be assessed yet.
+   * Otherwise returns undefined. A loop without this method is not run for the start of a rollout.
+   */
+  withdraw?(ctx: ObserverContext<Cache>): Promise<WriteResult> | undefined;
   /** Reads the target cluster. Returns undefined if a watch has not synced. */
   observe(ctx: ObserverContext<Cache>): Promise<Results | undefined>;
   /**
@@ -102,7 +110,17 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
     this.caches = new KeyedCache(() => observer.createCache());
   }
 
-  async reconcile(key: string, signal: AbortSignal): Promise<Action> {
+  /** Returns the ms until the Release's write interval ends, which is not positive if it has ended. */
+  untilWritable(key: string): number {
+    const { clock, options } = this.deps;
+    return (this.caches.peek(key)?.writtenAt ?? -Infinity) + options.healthWriteMs - clock.monotonic();
+  }
+
+  async reconcile(
+    key: string,
+    changedAt: number,
+    signal: AbortSignal,
+  ): Promise<Action & { hasProgressed?: (() => boolean) | undefined }> {
     const { releases, inventories, writer } = this.deps;
     const release = releases.get(key);
     if (!release) {
@@ -119,16 +137,20 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
     }
     const entries = isTerminating ? [] : activeEntries(release, monitoredEntries(inventory));
     const cache = this.caches.get(key, release);
-    const { after, awaitsApply } = await this.#update({ key, release, inventory, entries, cache, signal });
-    const when = awaitsApply && !isTerminating ? checkApplyProgress(releases, release) : undefined;
-    return { ...toAction(Math.min(after, resetAfter)), when };
+    const { after, awaitsApply } = await this.#update({ key, release, inventory, entries, cache, changedAt, signal });
+    const hasProgressed = awaitsApply && !isTerminating ? checkApplyProgress(releases, release) : undefined;
+    return { ...toAction(Math.min(Math.max(after, this.untilWritable(key)), resetAfter)), hasProgressed };
   }
 
   /** Observes a Release and writes the results, at most once per `healthWriteMs`. */
   async #update(ctx: ObserverContext<Cache>): Promise<Pick<Report, "after" | "awaitsApply">> {
-    const { clock, options } = this.deps;
-    const wait = ctx.cache.writtenAt + options.healthWriteMs - clock.monotonic();
+    const wait = this.untilWritable(ctx.key);
     if (wait > 0) return { after: wait };
+    const withdrawal = this.observer.withdraw?.(ctx);
+    if (withdrawal) {
+      this.#recordWrite(ctx.cache, await withdrawal);
+      return { after: APPLY_WAIT_MS, awaitsApply: true };
+    }
     let results: Results | undefined;
     try {
       results = await this.observer.observe(ctx);

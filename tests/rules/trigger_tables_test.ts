@@ -16,7 +16,7 @@ const TRIGGER_FOLDER = "controllers/release/triggers/";
 /** Subscribes to an informer, to Grants, to connections, to heartbeats or to a shard. */
 const SUBSCRIPTION = /\.addHandler\(|\bwatch(Grants|Access)\(|\b(targets|heartbeats|shard)\??\.onChange\(/;
 /** Returns a cache poll from a reconcile. */
-const POLL = /(?<!\$)[{,]\s*when\s*[:,}]/;
+const POLL = /\bnew CachePoller\(/;
 
 async function findFiles(pattern: RegExp): Promise<string[]> {
   const loops = (await walkSource()).filter(({ path }) =>
@@ -48,7 +48,7 @@ Deno.test("every other file that subscribes to changes is on the page, and every
 });
 
 Deno.test("only the observer polls a cache for another loop's status write", async () => {
-  assert.deepEqual(await findFiles(POLL), ["observer/live/reconcile.ts"]);
+  assert.deepEqual(await findFiles(POLL), ["observer/live/schedule.ts"]);
 });
 
 /** What each trigger reacts to. The last group reads no status. */

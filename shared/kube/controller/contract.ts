@@ -5,11 +5,6 @@ import type { KubeObject } from "../client/mod.ts";
 export type Action = ({ after: number } | { await: "change" }) & {
   /** Requeues the key ahead of keys whose work has not started. */
   priority?: boolean | undefined;
-  /**
-   * A cheap check of cached state whose changes trigger no reconcile. It is polled at least once per second until the next
-   * reconcile starts. Once it is true, the key is requeued with priority.
-   */
-  when?: (() => boolean) | undefined;
 };
 
 /** Records core/v1 Events. Repeated events are aggregated and rate-limited. Recording never throws or blocks. */

@@ -1,7 +1,6 @@
 /** Runs a controller: informer events fill a work queue, and a worker pool reconciles its keys. @module */
 import { type BackoffOptions, type Clock, type Logger, type Metrics, runAsTenant } from "../../base/runtime/mod.ts";
 import { type Informer, keyOf, type KubeClient, type KubeObject, StatusError } from "../client/mod.ts";
-import { CachePoller } from "./cache_poller.ts";
 import { type Action, NotReadyError, TransientError } from "./contract.ts";
 import { LeadershipLostError } from "./leader_election.ts";
 import { runWorkerPool } from "./worker_pool.ts";
@@ -83,7 +82,6 @@ export async function runController<T extends KubeObject>(options: ControllerOpt
   const workers = options.workers ?? options.defaultWorkers ?? 8;
   const overflow = options.workers === undefined;
   const queue = createQueue(options, workers, overflow);
-  const poller = new CachePoller(options.clock, (key) => queue.add(key, true));
   const stalls = new StallReporter(queue, options, logger);
   const cancellations = new Map<string, AbortController>();
   const cancel = (key: string): void => {
@@ -119,7 +117,7 @@ export async function runController<T extends KubeObject>(options: ControllerOpt
     whenAborted(options.signal).then(() => queue.close());
     logger.info("Loop started", { workers });
     stalls.start();
-    const work = createKeyHandler(options, { queue, poller, stalls, cancellations }, logger);
+    const work = createKeyHandler(options, { queue, stalls, cancellations }, logger);
     const isSaturated = () => options.client?.isSaturated?.() ?? false;
     await runWorkerPool({ size: workers, overflow, isSaturated, clock: options.clock, take: () => queue.take(), work });
     logger.info("Loop stopped");
@@ -128,7 +126,6 @@ export async function runController<T extends KubeObject>(options: ControllerOpt
   } finally {
     removeHandler();
     removeSources?.();
-    poller.close();
     queue.close();
     await stalls.stop();
   }
@@ -159,7 +156,6 @@ export async function whenAborted(signal: AbortSignal): Promise<void> {
 
 interface LoopState {
   queue: WorkQueue;
-  poller: CachePoller;
   stalls: StallReporter;
   /** The running reconciles that a deletion cancels. */
   cancellations: Map<string, AbortController>;
@@ -167,7 +163,7 @@ interface LoopState {
 
 function createKeyHandler<T extends KubeObject>(
   options: ControllerOptions<T>,
-  { queue, poller, stalls, cancellations }: LoopState,
+  { queue, stalls, cancellations }: LoopState,
   logger: Logger,
 ) {
   const seconds = options.metrics?.histogram("convoy_reconcile_seconds", "Duration of reconciles in seconds", ["loop"]);
@@ -176,17 +172,15 @@ function createKeyHandler<T extends KubeObject>(
     "result",
   ]);
   return async (key: string): Promise<void> => {
-    poller.set(key, undefined);
     if (stalls.current?.key === key) await stalls.current.done;
     const started = options.clock.monotonic();
     const retained = options.informer.retain?.(key);
     if (options.informer.retain && !retained) return queue.done(key);
     if (options.cancelOnDelete) cancellations.set(key, new AbortController());
     const signals = { move: retained?.signal, deletion: cancellations.get(key)?.signal };
-    const { result, ended, when } = await reconcileOne(options, queue, key, logger.with({ key }), signals);
+    const { result, ended } = await reconcileOne(options, queue, key, logger.with({ key }), signals);
     cancellations.delete(key);
     if (retained) ended.then(retained.release);
-    poller.set(key, when);
     seconds?.observe((options.clock.monotonic() - started) / 1000, { loop: options.name });
     results?.inc({ loop: options.name, result });
     if (result === "abandoned") {
@@ -205,7 +199,7 @@ async function reconcileOne<T extends KubeObject>(
   key: string,
   logger: Logger,
   { move, deletion }: { move?: AbortSignal | undefined; deletion?: AbortSignal | undefined } = {},
-): Promise<{ result: Result; ended: Promise<unknown> } & Pick<Action, "when">> {
+): Promise<{ result: Result; ended: Promise<unknown> }> {
   const deadline = startDeadline(options, move);
   deletion?.addEventListener("abort", () => deadline.abort(deletion.reason));
   const context = { signal: deadline.signal, logger, clock: options.clock, failures: queue.failures(key) };
@@ -215,7 +209,7 @@ async function reconcileOne<T extends KubeObject>(
     const action = await Promise.race([work, deadline.abandoned]);
     queue.forget(key);
     queue.setNext(key, "after" in action ? action.after : undefined, action.priority);
-    return { result: "after" in action ? "requeue" : "success", ended, when: action.when };
+    return { result: "after" in action ? "requeue" : "success", ended };
   } catch (error) {
     if (move?.aborted || (deletion?.aborted && !(error instanceof AbandonedError))) return { result: "stopped", ended };
     return { result: handleFailure(options, queue, key, logger, error, deadline.timedOut()), ended };

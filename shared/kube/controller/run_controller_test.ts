@@ -101,30 +101,6 @@ function start(
 
 const wait = (): Promise<Action> => Promise.resolve({ await: "change" });
 
-Deno.test("runController() polls the check of an action until it is true or the key is reconciled again", async () => {
-  let isDue = false;
-  let checks = 0;
-  const when = (): boolean => ++checks > 0 && isDue;
-  const controller = start(() => Promise.resolve({ await: "change", when: isDue ? undefined : when }));
-  controller.add(release("a"));
-  await controller.clock.advance(60_000);
-  assert.ok(controller.calls.length === 1 && checks < 70, `${checks} checks`);
-  isDue = true;
-  await controller.clock.advance(1_000);
-  assert.equal(controller.calls.length, 2);
-  isDue = false;
-  controller.add(release("a"));
-  await controller.clock.advance(0);
-  isDue = true;
-  controller.add(release("a"));
-  await controller.clock.advance(5_000);
-  assert.equal(controller.calls.length, 4);
-  isDue = false;
-  controller.add(release("a"));
-  await controller.clock.advance(0);
-  await controller.stop();
-});
-
 Deno.test("runController() reconciles on add, delete, resync and a new generation, but not on a status write", async () => {
   const controller = start(wait);
   controller.add(release("a"));

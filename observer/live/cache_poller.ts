@@ -1,5 +1,5 @@
-/** Polls the `when` checks that reconciles return. @module */
-import { backoffDelay, type Clock } from "../../base/runtime/mod.ts";
+/** Polls cached state whose changes trigger no reconcile. @module */
+import { backoffDelay, type Clock } from "../../shared/base/runtime/mod.ts";
 
 const BACKOFF = { minMs: 25, maxMs: 1_000, jitter: 0 };
 
