@@ -319,6 +319,8 @@ export function kindDefinitions(): KindDefinition[] {
     flavor: "custom" as const,
     ...(BUCKETED.some(({ kind }) => kind === entry.kind) ? { parseFilter: parseBucketFilter } : {}),
     ...(entry.kind === "GitRepository" ? { parseFilter: omitCopies } : {}),
+    // A Render is immutable, and managedFields would be a quarter of a small one.
+    omitsCreator: entry.kind === "Render",
     versions: [{
       name: VERSION,
       served: true,

@@ -251,6 +251,8 @@ export interface KindDefinition {
   strategy?: KindStrategy;
   /** Returns a filter for lists and watches from query parameters of this kind. @throws StatusError 400 */
   parseFilter?(query: URLSearchParams, isTable: boolean): ObjectFilter | undefined;
+  /** A create records no managedFields, so fields are tracked only from the first apply. @default false */
+  omitsCreator?: boolean;
   /**
    * Retains objects that the finalizers of other objects may need. In a terminating namespace, they are deleted after
    * all other kinds. During foreground deletion, they outlive an owner whose deletion they do not block.

@@ -173,7 +173,7 @@ async function findMissingKey(storage: Storage, codec: EncryptionCodec): Promise
         if (!(error instanceof DecryptionFailed)) return;
         if (!keys.some((key) => key.name === error.keyName)) throw error;
         failures.set(error.keyName, error);
-      });
+      }, { needsValue: () => false });
     }
   } catch (error) {
     if (error instanceof DecryptionFailed) return error;

@@ -37,7 +37,7 @@ export async function switchMode(options: SwitchOptions): Promise<void> {
   const marker = await storage.get(AGGREGATED_KEY);
   if (Boolean(marker) === Boolean(aggregation)) return;
   const keys: string[] = [];
-  await scan(storage, `/${GROUP}/`, ({ key }) => void keys.push(key), () => {});
+  await scan(storage, `/${GROUP}/`, ({ key }) => void keys.push(key), () => {}, { needsValue: () => false });
   const namespaces = Map.groupBy(
     keys.filter((key) => !key.startsWith(`/${GROUP}/renders/`)),
     (key) => key.split("/").slice(3, -1).join(),

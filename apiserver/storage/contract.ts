@@ -13,7 +13,7 @@
 /** A stored value. `revision` identifies the write that stored it and serves as the object's resourceVersion. */
 export interface StoredValue {
   key: string;
-  /** The object serialized as JSON, without its resourceVersion. */
+  /** The object serialized as JSON, without its resourceVersion. It can be a getter, which a spread does not copy. */
   value: string;
   revision: number;
 }
@@ -34,6 +34,12 @@ export interface ListOptions {
   limit?: number;
   /** Lists the state at this revision instead of the current state. Continue tokens depend on it. */
   revision?: number | undefined;
+  /**
+   * Lets a remote store skip reading values that it does not cache. If this returns false for an object's summary, the
+   * item's value is that summary: JSON with only the `namespace`, `labels` and `ownerReferences` of its `metadata`.
+   * A terminating object is never summarized. By default, all values are read.
+   */
+  needsValue?: ((summary: string) => boolean) | undefined;
 }
 
 /** One page of a list. All items reflect the state at `revision`. */

@@ -25,8 +25,6 @@ const SALT_BYTES = 16;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const LABEL = "convoy value key v1";
-/** The maximum number of storage keys tracked as stale. Further stale values are detected when they are read again. */
-const MAX_STALE = 100_000;
 
 /** The key that a value names is missing or does not decrypt it. */
 export class DecryptionFailed extends StorageUnreadable {
@@ -38,6 +36,7 @@ export class DecryptionFailed extends StorageUnreadable {
 export class EncryptionCodec implements ValueCodec {
   /** Names of the keys that have decrypted a value. A failure with such a key means corruption, not a wrong key. */
   readonly verifiedKeys: Set<string> = new Set();
+  /** Has no limit, because a store with a cache decodes a value only once, and a rotation must not miss it. */
   readonly #stale = new Set<string>();
   readonly #cache = new Map<string, EncryptionRule | undefined>();
   #rules: readonly EncryptionRule[];
@@ -62,7 +61,7 @@ export class EncryptionCodec implements ValueCodec {
     return writeKey ? encrypt(writeKey, key, plain) : plain;
   }
 
-  decode(key: string, encoded: EncodedValue): string {
+  decode(key: string, encoded: EncodedValue, isReplaced = false): string {
     const rule = this.#findRule(key);
     const writeKey = getWriteKey(rule);
     if (typeof encoded === "string" || encoded[0] !== ENCRYPTED) {
@@ -72,22 +71,18 @@ export class EncryptionCodec implements ValueCodec {
           "it is not encrypted, and the encryption configuration has no identity provider for its resource. Add {identity: {}} as the last provider until all objects have been rewritten",
         );
       }
-      if (writeKey) this.#markStale(key);
+      if (writeKey && !isReplaced) this.#stale.add(key);
       return plainCodec.decode(key, encoded);
     }
     const { name, text } = decrypt(key, encoded, rule);
     this.verifiedKeys.add(name);
-    if (name !== writeKey?.name) this.#markStale(key);
+    if (name !== writeKey?.name && !isReplaced) this.#stale.add(key);
     return plainCodec.decode(key, text);
   }
 
   /** Reports whether the value must be rewritten to match the current encryption rules, and clears that flag. */
   takeStale(key: string): boolean {
     return this.#stale.delete(key);
-  }
-
-  #markStale(key: string): void {
-    if (this.#stale.size < MAX_STALE) this.#stale.add(key);
   }
 
   #findRule(key: string): EncryptionRule | undefined {

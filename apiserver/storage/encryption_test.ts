@@ -215,3 +215,10 @@ Deno.test("findUnservedResources returns the names and patterns that match no re
   assert.deepEqual(evaluate("secrets, secrets., renders.convoy.kumodo.io, '*.convoy.kumodo.io', '*.', '*.*'"), []);
   assert.deepEqual(evaluate("secret, renders, secrets, '*.apps'"), ["secret", "renders", "*.apps"]);
 });
+
+Deno.test("EncryptionCodec reports every stale value of a large store", () => {
+  const codec = new EncryptionCodec(parseEncryptionConfig(config(aes("k1"), "{identity: {}}"), "config"));
+  const keys = Array.from({ length: 100_001 }, (_, i) => `/core/secrets/a/${i}`);
+  for (const key of keys) codec.decode(key, "{}");
+  assert.ok(keys.every((key) => codec.takeStale(key)));
+});

@@ -69,7 +69,7 @@ Deno.test("SqliteStorage rejects writes on a full disk, keeps acknowledged write
   const failed = await (async () => {
     for (let i = 0; i < 200; i++) {
       try {
-        await store.create(`/g/r/${i}`, "x".repeat(3_000));
+        await store.create(`/g/r/${i}`, crypto.getRandomValues(new Uint8Array(3_000)).toBase64());
         acknowledged++;
       } catch (error) {
         return error;

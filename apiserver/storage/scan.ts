@@ -1,5 +1,5 @@
 /** Lists all values under a prefix and skips the unreadable ones. @module */
-import { type Storage, type StoragePage, StorageUnreadable, type StoredValue } from "./contract.ts";
+import { type ListOptions, type Storage, type StoragePage, StorageUnreadable, type StoredValue } from "./contract.ts";
 
 const PAGE_SIZE = 500;
 
@@ -13,10 +13,11 @@ export async function scan(
   prefix: string,
   onItem: (item: StoredValue) => void,
   onUnreadable: (error: StorageUnreadable) => void,
+  { needsValue }: Pick<ListOptions, "needsValue"> = {},
 ): Promise<number> {
   const revision = await storage.currentRevision();
   const list = (after: string | undefined, limit: number): Promise<StoragePage | StorageUnreadable> =>
-    storage.list(prefix, { limit, revision, after }).catch((error) => {
+    storage.list(prefix, { limit, revision, after, needsValue }).catch((error) => {
       if (error instanceof StorageUnreadable) return error;
       throw error;
     });

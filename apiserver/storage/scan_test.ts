@@ -36,7 +36,7 @@ Deno.test("scan returns all readable values at one revision and reports each unr
 Deno.test("WatchCache returns a page even if the value after it is unreadable", () => {
   const cache = new WatchCache();
   const unreadable = new StorageUnreadable("/b", "no key");
-  cache.load([{ key: "/a", value: "1", revision: 1 }, { key: "/b", unreadable, revision: 2 }], 2);
+  cache.load([{ key: "/a", value: "1", revision: 1 }, { key: "/b", value: "", unreadable, revision: 2 }], 2);
   assert.deepEqual(cache.list("/", { limit: 1 })?.items.map((i) => i.key), ["/a"]);
   assert.throws(() => cache.list("/", { limit: 2 }), StorageUnreadable);
   assert.throws(() => cache.list("/", { after: "/a" }), StorageUnreadable);

@@ -3,8 +3,9 @@
  * deleted with foreground or orphan propagation remains until its dependents have been processed.
  * @module
  */
+import type { StoredValue } from "../../storage/mod.ts";
 import { asArray, asString } from "../../../shared/base/json_fields/mod.ts";
-import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
+import { equalJson, isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { deleteObject, FOREGROUND, ORPHAN } from "../handlers/delete.ts";
 import { StatusError } from "../errors.ts";
 import type { KeyQueue } from "./key_queue.ts";
@@ -17,15 +18,18 @@ export interface GcHost extends WriteHost {
   registry: Registry;
 }
 
-interface Owner {
+type Owner = {
   apiVersion: string;
   kind: string;
   name: string;
   uid: string;
   blocksDeletion: boolean;
-}
+};
 
 type OwnerState = "exists" | "waitingForDependents" | "deleted" | "unknown";
+
+/** The first dependent of a Release can be its inventory, whose reference differs from that of its Renders. */
+const COMPARED_SIBLINGS = 2;
 
 export class GarbageCollector {
   /** The storage keys of dependents, by owner UID. */
@@ -34,6 +38,8 @@ export class GarbageCollector {
   #owners = new Map<string, Owner[]>();
   /** The storage keys of owners in foreground deletion, by UID. */
   #waiting = new Map<string, string>();
+  /** The UID of each cached owner that is not terminating, so that it is parsed once for all its dependents. */
+  #liveUids = new WeakMap<StoredValue, string | undefined>();
 
   constructor(private readonly host: GcHost, private readonly queue: KeyQueue) {}
 
@@ -45,7 +51,7 @@ export class GarbageCollector {
 
   /** Indexes an object that has owners or is terminating. If `check` is true, also enqueues a check of its owners. */
   onStored(key: string, object: JsonObject, check: boolean): void {
-    const owners = getOwners(object);
+    const owners = this.#shareOwners(getOwners(object));
     this.#index(key, owners);
     const meta = ensureMetadata(object);
     const namespace = getMetaString(object, "namespace");
@@ -82,8 +88,16 @@ export class GarbageCollector {
   #isCachedAsLive({ apiVersion, kind, name, uid }: Owner, namespace: string): boolean {
     const served = this.host.registry.findByKind(apiVersion, kind);
     const cached = served && this.host.storage.getCached?.(buildStorageKey(served, namespace, name));
-    const meta = cached && ensureMetadata(parseJson(cached.value) as JsonObject);
-    return meta?.uid === uid && meta.deletionTimestamp === undefined;
+    return cached !== undefined && this.#liveUids.getOrInsertComputed(cached, readLiveUid) === uid;
+  }
+
+  /** Returns the equal list of another dependent if there is one, which saves memory for each Render. */
+  #shareOwners(owners: Owner[]): Owner[] {
+    for (const sibling of this.#dependents.get(owners[0]?.uid ?? "")?.values().take(COMPARED_SIBLINGS) ?? []) {
+      const shared = this.#owners.get(sibling)!;
+      if (equalJson(shared, owners)) return shared;
+    }
+    return owners;
   }
 
   #enqueueDependent(key: string): void {
@@ -191,6 +205,11 @@ export class GarbageCollector {
     }
     await editStored(this.host.storage, key, (o) => dropFinalizer(o, ORPHAN));
   }
+}
+
+function readLiveUid({ value }: StoredValue): string | undefined {
+  const object = parseJson(value) as JsonObject;
+  return ensureMetadata(object).deletionTimestamp === undefined ? getMetaString(object, "uid") : undefined;
 }
 
 function getOwners(object: JsonObject): Owner[] {

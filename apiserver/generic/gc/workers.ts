@@ -79,6 +79,7 @@ export class Workers {
       "/",
       ({ key, value }) => this.#runLoggingErrors(key, () => this.#onStored(key, value, true)),
       (error) => this.#options.logger.error("Skipping garbage collection for an unreadable stored object", error),
+      { needsValue: () => false },
     );
     const stop = await storage.watch("/", revision, (event) => this.#onEvent(event), (error) => this.#onLost(error));
     if (this.#closed) stop();

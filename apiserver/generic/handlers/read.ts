@@ -5,8 +5,9 @@ import type { FieldError, ServerResponse } from "../contract.ts";
 import { badRequest, invalid, notFound, resourceExpired, tooLargeResourceVersion } from "../errors.ts";
 import { formatMismatchError, type ResponseFormat } from "../codec/negotiate.ts";
 import { buildStorageKey, type ServedKind, type ServedResource } from "../registry.ts";
-import { matchesListSelector, parseSelector } from "./selectors.ts";
+import { matchesListSelector, matchesSummary, parseSelector } from "./selectors.ts";
 import {
+  type ListOptions,
   type Storage,
   StorageCompacted,
   StorageFuture,
@@ -180,6 +181,8 @@ export async function listObjects(
     let object: JsonObject | undefined;
     const text = () => format.dropManagedFields ? cutManagedFields(item.value) : item.value;
     const parse = () => object ??= parseStored(kind, version, text(), item.revision);
+    // Reading the value may decompress it, which the filter of a shard can avoid.
+    if (selector?.filter?.(parse, item) === false) return;
     if (!matchesListSelector(selector, item.value, parse, item)) return;
     const toJson = () => storedToJson(kind, version, text(), item.revision);
     if (format.as === "object") parts.push(toListItem(kind, toJson()));
@@ -200,6 +203,7 @@ export async function listObjects(
         ...(after === undefined ? {} : { after }),
         ...(limit > 0 ? { limit: selector ? Math.max(limit, 500) : limit } : {}),
         ...(listRevision === undefined ? {} : { revision: listRevision }),
+        needsValue: selector && ((summary) => matchesSummary(selector, summary)),
       }, token !== "");
       listRevision = page.revision;
       more = page.more;
@@ -247,7 +251,7 @@ function serializeList(served: ServedResource, format: ResponseFormat, parts: st
 async function readPage(
   storage: Storage,
   prefix: string,
-  options: { after?: string; limit?: number; revision?: number },
+  options: ListOptions,
   continued: boolean,
 ): Promise<StoragePage> {
   try {

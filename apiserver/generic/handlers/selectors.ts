@@ -150,6 +150,11 @@ export function parseSelector(
   return { labels, fields, hints, filter, ...(name ? { name } : {}) };
 }
 
+/** Reports whether the labels in the store's summary of an object match the selector. */
+export function matchesSummary({ labels }: Selector, summary: string): boolean {
+  return matchesLabels(labels, summary.includes('"labels"') ? JSON.parse(summary).metadata.labels : undefined);
+}
+
 /** Reports whether an object matches the selector. `parse` is called only if the JSON text contains all hints. */
 export function matchesListSelector(
   selector: Selector | undefined,

@@ -158,7 +158,7 @@ export async function createObject(
   // selfLink is never stored, but a dry-run apply returns it.
   if (!tracked || !req.query.dryRun) delete ensureMetadata(object).selfLink;
   await host.checkNamespace(served, req.namespace);
-  let next = tracked ? object : trackManagedFields(req, undefined, object, now);
+  let next = tracked || served.kind.def.omitsCreator ? object : trackManagedFields(req, undefined, object, now);
   const onStored: OnStored[] = [];
   let guard: CreateGuard = (_name, create) => create();
   const guardCreate = (registered: CreateGuard): void => void (guard = registered);

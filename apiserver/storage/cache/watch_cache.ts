@@ -2,7 +2,8 @@
  * Caches a store's state and recent changes in memory, and serves gets, lists and watches without contacting the
  * backend. The backend applies changes to the cache in revision order.
  *
- * Each value is a single string that the state, the history and all readers share.
+ * A recently changed value is a single string that the state, the history and all readers share. Other values are
+ * compressed, or replaced by a {@link Summary}, for which the caller must read the backend.
  * @module
  */
 import {
@@ -14,6 +15,7 @@ import {
 } from "../contract.ts";
 import { compareKeys } from "../keys.ts";
 import { createEvent, WatchHub } from "../watch_hub.ts";
+import { shrinkValue, Summary } from "./idle_values.ts";
 import { SortedKeys } from "./sorted_keys.ts";
 import { partitionPoint } from "../../../shared/base/runtime/mod.ts";
 
@@ -30,6 +32,8 @@ export interface CacheChange {
   key: string;
   value?: string;
   unreadable?: Error;
+  /** The state before the change. It is required if the cache has only a summary of it. */
+  replaced?: Pick<CacheChange, "value" | "unreadable">;
 }
 
 /** A change together with the value that it replaced. */
@@ -74,12 +78,12 @@ export class WatchCache {
   }
 
   /** Replaces the cache with the state at `revision`. Call {@link terminateWatchers} if watchers missed changes. */
-  load(changes: Iterable<CacheChange & { revision: number }>, revision: number): void {
+  load(items: Iterable<StoredValue & { unreadable?: Error }>, revision: number): void {
     this.#values.clear();
     this.#unreadable.clear();
-    for (const { key, value = "", unreadable, revision } of changes) {
-      this.#values.set(key, { key, value, revision });
-      if (unreadable) this.#unreadable.set(key, unreadable);
+    for (const item of items) {
+      this.#values.set(item.key, item);
+      if (item.unreadable) this.#unreadable.set(item.key, item.unreadable);
     }
     this.#keys.reset(this.#values.keys());
     this.#history = [];
@@ -93,9 +97,10 @@ export class WatchCache {
   apply(revision: number, changes: readonly CacheChange[]): void {
     const events: StorageEvent[] = [];
     const failed: [string, Error][] = [];
-    for (const { key, value, unreadable } of changes) {
-      const previous = this.#values.get(key);
-      const previousError = this.#unreadable.get(key);
+    for (const { key, value, unreadable, replaced } of changes) {
+      const cached = this.#values.get(key);
+      const previous = cached && { key, value: replaced?.value ?? cached.value, revision: cached.revision };
+      const previousError = replaced?.unreadable ?? this.#unreadable.get(key);
       this.#unreadable.delete(key);
       if (unreadable) this.#unreadable.set(key, unreadable);
       const decodeError = unreadable ?? previousError;
@@ -145,9 +150,13 @@ export class WatchCache {
     return this.#values.get(key);
   }
 
-  /** Works like {@link get}, but returns undefined for a value that cannot be decoded. */
+  /** Works like {@link get}, but returns undefined for a summary, and for a value that cannot be decoded. */
   peek(key: string): StoredValue | undefined {
-    return this.#unreadable.has(key) ? undefined : this.#values.get(key);
+    return this.#unreadable.has(key) || this.hasOnlySummary(key) ? undefined : this.#values.get(key);
+  }
+
+  hasOnlySummary(key: string): boolean {
+    return this.#values.get(key) instanceof Summary;
   }
 
   /** Lists the values under a prefix. Returns undefined if the requested revision is older than the history. */
@@ -187,7 +196,7 @@ export class WatchCache {
   repair(key: string, value: string, revision: number): void {
     const stored = this.#values.get(key);
     if (stored?.revision !== revision || !this.#unreadable.delete(key)) return;
-    this.#values.set(key, { key, value, revision });
+    this.#values.set(key, shrinkValue({ key, value, revision }));
   }
 
   /** Discards the history up to `revision`. */
@@ -275,8 +284,11 @@ export class WatchCache {
   }
 
   #drop(n: number): void {
-    for (let i = 0; i < n; i++) this.#size -= this.#history[i]!.event.value.length;
-    this.#history.splice(0, n);
+    for (const { event } of this.#history.splice(0, n)) {
+      this.#size -= event.value.length;
+      const current = this.#values.get(event.key);
+      if (current?.revision === event.revision) this.#values.set(event.key, shrinkValue(current));
+    }
   }
 
   /** Returns the index of the first change after `revision`. */

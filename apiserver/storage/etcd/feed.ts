@@ -12,14 +12,14 @@ import {
   systemClock,
 } from "../../../shared/base/runtime/mod.ts";
 import { createEvent } from "../watch_hub.ts";
-import type { CacheChange, HistoryEntry, WatchCache } from "../cache/mod.ts";
-import { StorageCompacted, StorageUnavailable } from "../contract.ts";
+import { type CacheChange, type HistoryEntry, shrinkValue, type WatchCache } from "../cache/mod.ts";
+import { StorageCompacted, StorageUnavailable, type StoredValue } from "../contract.ts";
 import type { EtcdConnection } from "./connection.ts";
 import { isCompacted, isPermissionDenied, throwUnavailable, unavailable } from "./errors.ts";
-import { type Event, Event_EventType } from "./gen/etcd.ts";
+import { type Event, Event_EventType, type RangeResponse } from "./gen/etcd.ts";
 import { RANGE, STATUS, TXN } from "./methods.ts";
 import { RevisionProbe } from "./probe.ts";
-import type { KeySpace } from "./key_space.ts";
+import { findCompressed, type KeySpace } from "./key_space.ts";
 import { openWatch, type RunningWatch } from "./watch_stream.ts";
 import { createTxn } from "./txn.ts";
 
@@ -158,22 +158,23 @@ export class EtcdFeed {
   }
 
   async #load(): Promise<void> {
-    const { first, end } = this.space;
-    const items: (CacheChange & { revision: number })[] = [];
+    const items: (StoredValue & { unreadable?: Error })[] = [];
+    const summaries = new Map<string, string>();
     let revision = 0;
     let limit = FIRST_PAGE_SIZE;
-    for (let key = first;;) {
-      const request = { key, rangeEnd: end, limit: BigInt(limit), revision: BigInt(revision) };
-      const { value } = await this.connection.call(RANGE, request, this.options.timeoutMs);
+    for (let key = this.space.first;;) {
+      const value = await this.#readPage(key, limit, revision);
       revision ||= Number(value.header!.revision);
       let bytes = 0;
       for (const kv of value.kvs) {
         bytes += kv.value.length;
         if (this.space.isMigrationMarker(kv.key)) throw this.#migrationError();
         const name = this.space.toStorageKey(kv.key);
-        if (name !== undefined) {
-          items.push({ ...this.space.toCacheChange(name, kv.value), revision: Number(kv.modRevision) });
-        }
+        if (name === undefined) continue;
+        const { value: text = "", unreadable } = this.space.toCacheChange(name, kv.value);
+        const stored = { key: name, value: text, revision: Number(kv.modRevision) };
+        if (unreadable) items.push({ ...stored, unreadable });
+        else items.push(shrinkValue(stored, { compressed: findCompressed(kv.value), summaries }));
       }
       const last = value.kvs.at(-1);
       if (!value.more || !last) break;
@@ -187,11 +188,22 @@ export class EtcdFeed {
     for (const done of this.#loadedWaiters.splice(0)) done();
   }
 
+  /** A page can time out if its values are much larger than the previous ones. Restarting the load would repeat that. */
+  async #readPage(key: Uint8Array, limit: number, revision: number): Promise<RangeResponse> {
+    const request = { key, rangeEnd: this.space.end, limit: BigInt(limit), revision: BigInt(revision) };
+    try {
+      return (await this.connection.call(RANGE, request, this.options.timeoutMs)).value;
+    } catch (error) {
+      if (!(error instanceof StorageUnavailable) || limit <= FIRST_PAGE_SIZE) throw error;
+      return await this.#readPage(key, Math.ceil(limit / 4), revision);
+    }
+  }
+
   /** Applies watch events to the cache until the watch ends. Returns the error that ended it, if any. */
   async #runWatch(created: () => void): Promise<unknown> {
     this.#supportsProgress ??= await this.#progressIsReliable();
     const { first: key, end: rangeEnd } = this.space;
-    const range = { key, rangeEnd, start: this.cache.revision + 1 };
+    const range = { key, rangeEnd, start: this.cache.revision + 1, previous: true };
     this.#watch = await openWatch(this.connection, range, {
       created,
       changes: (revision, events) => {
@@ -225,7 +237,14 @@ export class EtcdFeed {
   #toCacheChange(event: Event): CacheChange | undefined {
     const key = this.space.toStorageKey(event.kv!.key);
     if (key === undefined) return undefined;
-    return event.type === Event_EventType.DELETE ? { key } : this.space.toCacheChange(key, event.kv!.value);
+    const change = event.type === Event_EventType.DELETE ? { key } : this.space.toCacheChange(key, event.kv!.value);
+    if (!this.cache.hasOnlySummary(key)) return change;
+    if (!event.prevKv) {
+      // etcd has compacted the previous value, without which watchers cannot be given this event.
+      this.#loaded = false;
+      throw new StorageUnavailable("etcd is unavailable: the store is being reloaded after a compaction");
+    }
+    return { ...change, replaced: this.space.toCacheChange(key, event.prevKv.value, true) };
   }
 
   /**

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { StorageUnreadable } from "../contract.ts";
 import type { CacheChange } from "../cache/mod.ts";
-import type { EncodedValue, ValueCodec } from "../value_codec.ts";
+import { DEFLATE, type EncodedValue, type ValueCodec } from "../value_codec.ts";
 
 /**
  * Tags in the first byte of a stored value. Binary codec output is always tagged. Text is stored as is, so that
@@ -68,10 +68,10 @@ export class KeySpace {
   }
 
   /** Decodes a value read from etcd. @throws StorageUnreadable if it is corrupt or cannot be decrypted. */
-  decode(key: string, bytes: Uint8Array): string {
+  decode(key: string, bytes: Uint8Array, isReplaced = false): string {
     try {
-      if (bytes[0] === BINARY_TAG) return this.codec.decode(key, bytes.subarray(1));
-      return this.codec.decode(key, decodeUtf8(bytes[0] === TEXT_TAG ? bytes.subarray(1) : bytes));
+      if (bytes[0] === BINARY_TAG) return this.codec.decode(key, bytes.subarray(1), isReplaced);
+      return this.codec.decode(key, decodeUtf8(bytes[0] === TEXT_TAG ? bytes.subarray(1) : bytes), isReplaced);
     } catch (error) {
       if (error instanceof StorageUnreadable) throw error;
       throw new StorageUnreadable(key, `the stored bytes are corrupt (${(error as Error).message})`);
@@ -79,13 +79,18 @@ export class KeySpace {
   }
 
   /** Converts an etcd value to a cache change. A decoding error is recorded in the change instead of being thrown. */
-  toCacheChange(key: string, bytes: Uint8Array): CacheChange {
+  toCacheChange(key: string, bytes: Uint8Array, isReplaced = false): CacheChange {
     try {
-      return { key, value: this.decode(key, bytes) };
+      return { key, value: this.decode(key, bytes, isReplaced) };
     } catch (error) {
       return { key, value: "", unreadable: error as Error };
     }
   }
+}
+
+/** Returns the codec's output within an etcd value, if it is compressed and not encrypted. */
+export function findCompressed(bytes: Uint8Array): Uint8Array | undefined {
+  return bytes[0] === BINARY_TAG && bytes[1] === DEFLATE ? bytes.subarray(1) : undefined;
 }
 
 function decodeUtf8(bytes: Uint8Array): string {

@@ -1,10 +1,11 @@
 /**
- * The etcd store. Writes are etcd transactions. Linearizable reads and watches are served from an in-memory cache.
+ * The etcd store. Writes are etcd transactions. Linearizable reads and watches are served from an in-memory cache,
+ * except that old Renders are read from etcd.
  * @module
  */
 import { Buffer } from "node:buffer";
 import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
-import { type KeyChange, WatchCache } from "../cache/mod.ts";
+import { type KeyChange, Summary, WatchCache } from "../cache/mod.ts";
 import {
   type ListOptions,
   type Storage,
@@ -43,6 +44,7 @@ import { WriteFailure } from "../write_failure.ts";
 import { KeySpace } from "./key_space.ts";
 import { RAISE_BATCH_SIZE, repeatWrite } from "./bulk.ts";
 import { createTxn, deleteTxn, getCurrentValue, putTxn } from "./txn.ts";
+import { ValueReader } from "./value_reader.ts";
 
 interface AttemptedWrite {
   key: string;
@@ -63,6 +65,7 @@ export class EtcdStorage implements Storage {
   readonly #cache: WatchCache;
   readonly #history: EtcdHistory;
   readonly #feed: EtcdFeed;
+  readonly #reader: ValueReader;
   readonly #leases: Leases;
   readonly #compactor: Compactor;
   readonly #timeoutMs: number;
@@ -88,6 +91,7 @@ export class EtcdStorage implements Storage {
     this.#cache = new WatchCache(options.cache);
     this.#history = new EtcdHistory(this.#connection, this.#space, this.#timeoutMs);
     this.#feed = new EtcdFeed(this.#connection, this.#space, this.#cache, { timeoutMs: this.#timeoutMs, logger });
+    this.#reader = new ValueReader(this.#connection, this.#space, this.#timeoutMs);
     this.#leases = new Leases(this.#connection, clock, this.#timeoutMs);
     this.#compactor = new Compactor(this.#connection, this.#history, this.#space.internalKey("compacted"), {
       everyMs: options.compactEveryMs ?? 300_000,
@@ -101,7 +105,9 @@ export class EtcdStorage implements Storage {
   async get(key: string): Promise<StoredValue | undefined> {
     this.#assertOpen();
     await this.#sync();
-    return this.#cache.get(key);
+    const cached = this.#cache.get(key);
+    if (cached instanceof Summary) return await this.#whileOpen(() => this.#reader.get(key));
+    return cached && { key, value: cached.value, revision: cached.revision };
   }
 
   getCached(key: string): StoredValue | undefined {
@@ -114,14 +120,15 @@ export class EtcdStorage implements Storage {
     await this.#ready();
     if (revision === undefined) {
       await this.#sync();
-      return this.#cache.list(prefix, options)!;
+      return await this.#completePage(this.#cache.list(prefix, options)!, options);
     }
     if (revision > this.#cache.revision) {
       const current = await this.#sync();
       if (revision > current) throw new StorageFuture(current);
     }
     if (revision < this.#compacted) throw new StorageCompacted(this.#compacted);
-    return this.#cache.list(prefix, options) ?? await this.#listFromEtcd(prefix, revision, options);
+    const page = this.#cache.list(prefix, options);
+    return await (page ? this.#completePage(page, options) : this.#listFromEtcd(prefix, revision, options));
   }
 
   async create(key: string, value: string, options: WriteOptions = {}): Promise<StoredValue> {
@@ -366,6 +373,10 @@ export class EtcdStorage implements Storage {
       throw unavailable(error, true);
     }
     return this.#cache.oldest <= expected ? this.#cache.listChanges(key, expected) : [];
+  }
+
+  #completePage(page: StoragePage, options: ListOptions): Promise<StoragePage> {
+    return this.#whileOpen(() => this.#reader.complete(page, options));
   }
 
   async #listFromEtcd(prefix: string, revision: number, options: ListOptions): Promise<StoragePage> {

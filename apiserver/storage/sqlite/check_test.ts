@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import { withTempDir } from "../../../tests/support/storage/temp_dir.ts";
+import { plainCodec } from "../value_codec.ts";
 import { checkSqliteFile } from "./check.ts";
 import { SqliteStorage } from "./store.ts";
 import { StorageOpenError } from "./open.ts";
@@ -12,7 +13,8 @@ const secretJson = (i: number, n: number) =>
 
 /** Creates and closes a store whose history contains creates, updates and deletes. */
 async function createStore(file: string): Promise<void> {
-  const store = new SqliteStorage(file);
+  // Without compression, the number of rows on a page is predictable.
+  const store = new SqliteStorage(file, { codec: { ...plainCodec, encode: (_key, value) => value } });
   for (let i = 0; i < KEYS; i++) {
     const a = await store.create(secretKey(i), secretJson(i, 0));
     if (i % 3 === 0) await store.update(secretKey(i), secretJson(i, 1), a.revision);
