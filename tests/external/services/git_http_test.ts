@@ -1,6 +1,8 @@
 /** Tests GitRepositories against `git http-backend`, with a proxy for TLS, redirects and authentication. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { GitFixture } from "../../support/git/fixture.ts";
 import { GitHarness } from "../../support/git/harness.ts";
 import { type GitHttp, startGitHttp } from "../../support/sources/git_http.ts";
@@ -275,3 +277,23 @@ test("a repository on a static file server is fetched, within the size limit", a
   await publish({ large: randomBytes(2 ** 21).toString("base64") });
   assert.equal(env.api.ready.reason, "TooLarge");
 }, { limits: { packBytes: 2 ** 20 } });
+
+test("a retained clone saves a connection, has no credentials and does not replace a login", async (env, http) => {
+  await env.git.commit({ a: "1" });
+  env.api.putSecret("login", { username: AUTH.user, password: AUTH.password });
+  env.api.put({ url: `${http.url}/repo.git`, ref: { branch: "main" }, secretRef: { name: "login" } });
+  await env.reconcile();
+  await env.git.commit({ a: "2" });
+  http.requests.splice(0);
+  await env.requestFetch();
+  assert.deepEqual(await env.files(), { a: "2" });
+  assert.equal(http.requests.filter((request) => request.includes("/info/refs")).length, 1);
+  const entries = await readdir(join(env.git.folder, "data/git-clones"), { recursive: true, withFileTypes: true });
+  const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
+  const text = (await Promise.all(files.map((path) => readFile(path, "latin1")))).join();
+  assert.match(text, /PACK/);
+  for (const secret of [AUTH.password, btoa(`${AUTH.user}:${AUTH.password}`)]) assert.ok(!text.includes(secret));
+  env.api.putSecret("login", LOGIN);
+  await env.requestFetch();
+  assert.equal(env.api.ready.reason, "AuthFailed");
+}, { auth: AUTH });
