@@ -28,6 +28,7 @@ import {
   releaseSpec,
   releaseStatus,
   renderSpec,
+  SHORT_NAMES,
   sourceStatus,
   toOpenApi,
   VERSION,
@@ -50,7 +51,6 @@ interface KindEntry {
   kind: string;
   description: string;
   plural: string;
-  shortNames?: string[];
   clusterScoped?: boolean;
   fields: Record<string, z.ZodType>;
   status: boolean;
@@ -121,7 +121,6 @@ const entries: KindEntry[] = [
     kind: "Release",
     description: "Release deploys an application from a source to one target cluster.",
     plural: "releases",
-    shortNames: ["rel"],
     fields: { spec: releaseSpec, status: releaseStatus.optional() },
     status: true,
     selectable: ["spec.cluster.name"],
@@ -148,7 +147,6 @@ const entries: KindEntry[] = [
     kind: "ReleaseSet",
     description: "ReleaseSet creates a Release for each selected cluster and rolls out changes to them in steps.",
     plural: "releasesets",
-    shortNames: ["relset"],
     fields: { spec: releaseSetSpec, status: releaseSetStatus.optional() },
     status: true,
     columns: [
@@ -168,7 +166,6 @@ const entries: KindEntry[] = [
     description: "ReleaseInventory lists the objects managed by the Release of the same name, with their health " +
       "and drift status. It is written by Convoy.",
     plural: "releaseinventories",
-    shortNames: ["relinv"],
     fields: releaseInventoryFields,
     status: false,
     columns: [age],
@@ -192,7 +189,6 @@ const entries: KindEntry[] = [
     kind: "GitRepository",
     description: "GitRepository specifies a Git repository and the ref to fetch manifests from.",
     plural: "gitrepositories",
-    shortNames: ["gitrepo"],
     fields: { spec: gitRepositorySpec, status: sourceStatus.optional() },
     status: true,
     columns: sourceColumns,
@@ -201,7 +197,6 @@ const entries: KindEntry[] = [
     kind: "HelmRegistry",
     description: "HelmRegistry specifies a Helm repository or OCI registry to fetch charts from.",
     plural: "helmregistries",
-    shortNames: ["helmreg"],
     fields: { spec: helmRegistrySpec, status: registryStatus.optional() },
     status: true,
     columns: registryColumns,
@@ -210,7 +205,6 @@ const entries: KindEntry[] = [
     kind: "OCIRegistry",
     description: "OCIRegistry specifies a registry to fetch OCI artifacts from.",
     plural: "ociregistries",
-    shortNames: ["ocireg"],
     fields: { spec: ociRegistrySpec, status: registryStatus.optional() },
     status: true,
     columns: registryColumns,
@@ -312,7 +306,7 @@ export function kindDefinitions(): KindDefinition[] {
     listKind: `${entry.kind}List`,
     plural: entry.plural,
     singular: entry.kind.toLowerCase(),
-    ...(entry.shortNames ? { shortNames: entry.shortNames } : {}),
+    ...(entry.kind in SHORT_NAMES ? { shortNames: SHORT_NAMES[entry.kind]! } : {}),
     // `kubectl get convoy` and `kubectl delete convoy --all` must stay within one namespace.
     ...(entry.clusterScoped ? {} : { categories: ["convoy"] }),
     namespaced: !entry.clusterScoped,

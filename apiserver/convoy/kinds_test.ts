@@ -9,6 +9,7 @@ import { compileSchema, type OpenApiSchema } from "../../shared/kube/ssa/mod.ts"
 import { buildInvalidObject, INVALID_CASES, VALID_OBJECTS } from "../../tests/support/apiserver/validation_cases.ts";
 import {
   clusterSpec,
+  CONVOY_RESOURCES,
   gitRepositorySpec,
   helmRegistrySpec,
   ociRegistrySpec,
@@ -19,6 +20,7 @@ import {
   renderSpec,
 } from "../../shared/api/mod.ts";
 import { kindDefinitions } from "./kinds.ts";
+import type { Resource } from "../../shared/kube/client/mod.ts";
 
 const TYPES: Readonly<Record<string, z.ZodType>> = {
   releases: z.object({ spec: releaseSpec }),
@@ -150,4 +152,9 @@ Deno.test("randomly mutated objects produce readable errors with valid paths, an
     }),
     { numRuns: 3000 },
   );
+});
+
+Deno.test("CONVOY_RESOURCES lists the kinds that are served", () => {
+  const pickNames = ({ kind, plural, namespaced }: Omit<Resource, "version">) => [kind, plural, namespaced];
+  assert.deepEqual(CONVOY_RESOURCES.map(pickNames), kindDefinitions().map(pickNames));
 });

@@ -1,5 +1,5 @@
 /** The API definitions of Convoy's kinds. @module */
-export { findClosest, openAdmission } from "./admission/mod.ts";
+export { openAdmission } from "./admission/mod.ts";
 export { customResourceDefinitions, kindDefinitions } from "./kinds.ts";
 export { withLiveReads } from "./live/mod.ts";
 export { releaseSourceRead } from "./release_source.ts";

@@ -5,8 +5,7 @@
  */
 import { listAll } from "./list_all.ts";
 import type { Command } from "commander";
-import { kindDefinitions } from "../../apiserver/convoy/mod.ts";
-import { GROUP, RELEASES, VERSION } from "../../shared/api/mod.ts";
+import { CONVOY_RESOURCES, GROUP, RELEASES, SHORT_NAMES, VERSION } from "../../shared/api/mod.ts";
 import { ignoreForbidden, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "./connect.ts";
 import { UsageError } from "./output.ts";
@@ -65,9 +64,9 @@ export function matchesQualifier(qualifier: string, { group, version }: Pick<Res
 export function findKind(input: string): Resource | undefined {
   const [name, ...qualifier] = input.toLowerCase().split(".");
   if (!matchesQualifier(qualifier.join("."), { group: GROUP, version: VERSION })) return undefined;
-  const found = kindDefinitions().find((k) => [k.singular, k.plural, ...k.shortNames ?? []].includes(name!));
-  return found &&
-    { group: GROUP, version: VERSION, plural: found.plural, kind: found.kind, namespaced: found.namespaced };
+  return CONVOY_RESOURCES.find(({ kind, plural }) =>
+    [kind.toLowerCase(), plural, ...SHORT_NAMES[kind] ?? []].includes(name!)
+  );
 }
 
 /** Parses one `NAME` or `KIND/NAME`. @throws UsageError */

@@ -1,10 +1,6 @@
 /** Downloads the chart dependencies and remotes of a local directory, with the source controllers' code. @module */
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { addCharts } from "../../shared/release/render/charts.ts";
-import { ChartIndexes } from "../../controllers/sources/charts/mod.ts";
-import { findOrigin } from "../../controllers/sources/dependencies/mod.ts";
-import { GitHubApps } from "../../controllers/sources/git/mod.ts";
 import {
   type Dependency,
   getSourceRef,
@@ -84,6 +80,11 @@ export async function addMissingDependencies(
   const subcharts = isChart ? await readMissingDependencies(files, folder, "") : [];
   let missing = await findRemotes(files, folder, settings, "");
   if (subcharts.length + missing.length === 0) return { files, async [Symbol.asyncDispose]() {} };
+  // Most directories lack nothing, and loading these modules takes as long as rendering a chart.
+  const { addCharts } = await import("../../shared/release/render/charts.ts");
+  const { ChartIndexes } = await import("../../controllers/sources/charts/mod.ts");
+  const { findOrigin } = await import("../../controllers/sources/dependencies/mod.ts");
+  const { GitHubApps } = await import("../../controllers/sources/git/mod.ts");
   await using cleanup = new AsyncDisposableStack();
   const workDir = await Deno.makeTempDir({ prefix: "convoy-charts-" });
   const artifacts = new DiskArtifactStore(workDir);

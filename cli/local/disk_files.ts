@@ -1,5 +1,4 @@
-import { readdirSync, type Stats, statSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readdirSync, readFileSync, type Stats, statSync } from "node:fs";
 import { join } from "node:path";
 import type { ManifestFile, SourceFiles } from "../../shared/render/pipeline/mod.ts";
 
@@ -13,7 +12,7 @@ const MAX_DEPTH = 64;
 export class DiskFiles implements SourceFiles {
   file(path: string): ManifestFile | undefined {
     const info = this.#stat(path);
-    return info?.isFile() ? { path, size: info.size, read: () => readFile(`/${path}`) } : undefined;
+    return info?.isFile() ? { path, size: info.size, read: async () => readFileSync(`/${path}`) } : undefined;
   }
 
   isFolder(path: string): boolean {

@@ -1,6 +1,6 @@
 /** Recognizes the objects that are meant for Convoy, also if their apiVersion or kind is misspelled. @module */
-import { findClosest, kindDefinitions } from "../../apiserver/convoy/mod.ts";
-import { API_VERSION, GROUP } from "../../shared/api/mod.ts";
+import { findClosest } from "../../shared/base/format/mod.ts";
+import { API_VERSION, CONVOY_RESOURCES, GROUP } from "../../shared/api/mod.ts";
 import { getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 
@@ -12,11 +12,7 @@ export interface FieldProblem {
   isUnknown?: boolean;
 }
 
-let kinds: string[] | undefined;
-
-function listKinds(): string[] {
-  return kinds ??= kindDefinitions().map(({ kind }) => kind);
-}
+const KINDS = CONVOY_RESOURCES.map(({ kind }) => kind);
 
 function resemblesGroup(apiVersion: string): boolean {
   return /^convoy\b|kumodo/i.test(apiVersion) || findClosest(apiVersion.split("/")[0]!, [GROUP]) !== undefined;
@@ -27,9 +23,9 @@ export function isMeantForConvoy(object: JsonObject): boolean {
   const apiVersion = getString(object, "apiVersion");
   const kind = getString(object, "kind");
   if (apiVersion.split("/")[0] === GROUP) return true;
-  if (resemblesGroup(apiVersion)) return kind === "" || findClosest(kind, listKinds()) !== undefined;
+  if (resemblesGroup(apiVersion)) return kind === "" || findClosest(kind, KINDS) !== undefined;
   if (apiVersion === "" && Object.values(object).includes(API_VERSION)) return true;
-  return !/[./]/.test(apiVersion) && listKinds().includes(kind) && ("spec" in object || "metadata" in object);
+  return !/[./]/.test(apiVersion) && KINDS.includes(kind) && ("spec" in object || "metadata" in object);
 }
 
 /** Reports whether text that cannot be parsed appears to define one of Convoy's objects. */
@@ -47,9 +43,9 @@ export function checkType(object: JsonObject): FieldProblem[] {
   };
   if (object.apiVersion !== API_VERSION) report("apiVersion", `use "${API_VERSION}"`);
   const kind = getString(object, "kind");
-  if (!listKinds().includes(kind)) {
-    const closest = findClosest(kind, listKinds());
-    report("kind", closest ? `did you mean "${closest}"?` : `use one of ${listKinds().join(", ")}`);
+  if (!KINDS.includes(kind)) {
+    const closest = findClosest(kind, KINDS);
+    report("kind", closest ? `did you mean "${closest}"?` : `use one of ${KINDS.join(", ")}`);
   }
   return problems;
 }

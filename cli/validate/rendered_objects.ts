@@ -2,7 +2,7 @@ import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import type { LocatedObject, RenderProblem } from "../../shared/render/pipeline/mod.ts";
 import { describeObject, isMeantForConvoy } from "./object_type.ts";
-import { Validator } from "./validator.ts";
+import type { Validator } from "./validator.ts";
 
 /**
  * Returns the problems of the Convoy objects in a render.
@@ -19,7 +19,9 @@ export async function checkRenderedObjects(
     for (const { file, line, object: rendered } of objects) {
       const object = rendered as unknown as JsonObject;
       if (!isMeantForConvoy(object)) continue;
-      for (const { field, message, isUnknown } of await (validator ??= new Validator(clock)).listProblems(object)) {
+      // The validator loads the API server, which most renders do not need.
+      validator ??= new (await import("./validator.ts")).Validator(clock);
+      for (const { field, message, isUnknown } of await validator.listProblems(object)) {
         const cause = mayHaveSecrets && !isUnknown ? 'pass the output to "convoy validate -" for the cause' : message;
         const parts = [`${describeObject(object)} is invalid`, field, cause];
         problems.push({ file, line, column: 0, message: parts.filter(Boolean).join(": ") });

@@ -34,6 +34,31 @@ export const GRANTS = convoyResource("grants", "Grant");
 export const PLANS = convoyResource("plans", "Plan");
 export const NOTIFICATIONS = convoyResource("notifications", "Notification");
 export const HEALTH_RULES = convoyResource("healthrules", "HealthRule", false);
+/** All of Convoy's kinds, for code that needs only their names. Building their schemas would slow down a command. */
+export const CONVOY_RESOURCES: readonly Resource[] = [
+  RELEASES,
+  RELEASE_SETS,
+  RELEASE_INVENTORIES,
+  CLUSTERS,
+  GIT_REPOSITORIES,
+  HELM_REGISTRIES,
+  OCI_REGISTRIES,
+  GRANTS,
+  NOTIFICATIONS,
+  PLANS,
+  HEALTH_RULES,
+  RENDERS,
+];
+/** By kind. */
+export const SHORT_NAMES: Readonly<Record<string, string[]>> = {
+  Release: ["rel"],
+  ReleaseSet: ["relset"],
+  ReleaseInventory: ["relinv"],
+  GitRepository: ["gitrepo"],
+  HelmRegistry: ["helmreg"],
+  OCIRegistry: ["ocireg"],
+};
+
 export const SECRETS = builtinResource("", "secrets", "Secret");
 export const CONFIG_MAPS = builtinResource("", "configmaps", "ConfigMap");
 export const NAMESPACES = builtinResource("", "namespaces", "Namespace", false);

@@ -3,7 +3,7 @@ import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../
 import { failure, type StatusError } from "../../../shared/kube/client/mod.ts";
 import { type ActionContext, badRequest, type FieldError } from "../../generic/mod.ts";
 import { GROUP } from "../../../shared/api/mod.ts";
-import { findClosest } from "../admission/mod.ts";
+import { findClosest } from "../../../shared/base/format/mod.ts";
 import { parseTime } from "./requested_at.ts";
 
 /** The default maximum string length, which matches the limit on `reason` in the Release schema. */

@@ -6,6 +6,5 @@
  */
 export { openAdmission } from "./admission.ts";
 export { openRecorder } from "./request_events.ts";
-export { findClosest } from "./suggest.ts";
 export { erasePlanFiles } from "./plan_erasure.ts";
 export { createValidator } from "./validate.ts";

@@ -3,7 +3,7 @@ import { isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { KindDefinition, KindVersion } from "../../generic/mod.ts";
 import type { OpenApiSchema } from "../../../shared/kube/ssa/mod.ts";
 import { GROUP } from "../../../shared/api/mod.ts";
-import { findClosest } from "./suggest.ts";
+import { findClosest } from "../../../shared/base/format/mod.ts";
 import { parseKubeMessage } from "../../../shared/kube/client/mod.ts";
 
 /** Limits both the values examined and the hints returned per request. */

@@ -1,5 +1,6 @@
 /** Formats counts, lists and names for messages. The web UI uses this module, so it imports no other. @module */
 export { escapeControls } from "./escape_controls.ts";
+export { findClosest } from "./find_closest.ts";
 export { parseWarnings } from "./warning_header.ts";
 
 /** Returns "1 object" or "2 objects". */
