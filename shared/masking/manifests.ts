@@ -69,9 +69,21 @@ export function listLines(objects: readonly Unstructured[]): string[] {
 }
 
 export function collectLines(data: unknown, lines: Set<string> = new Set()): Set<string> {
-  if (Array.isArray(data)) data.forEach((item) => collectLines(item, lines));
-  else if (isObject(data)) collectLines(Object.entries(data).filter(([, value]) => value !== undefined), lines);
-  else for (const line of splitLines(String(data ?? ""))) lines.add(line);
+  // Most texts repeat, especially in CRDs, so each is split only once.
+  const texts = new Set<string>();
+  const visit = (value: unknown): void => {
+    if (Array.isArray(value)) value.forEach(visit);
+    else if (!isObject(value)) texts.add(String(value ?? ""));
+    else {
+      for (const key of Object.keys(value)) {
+        if (value[key] === undefined) continue;
+        texts.add(key);
+        visit(value[key]);
+      }
+    }
+  };
+  visit(data);
+  for (const text of texts) for (const line of splitLines(text)) lines.add(line);
   return lines;
 }
 

@@ -69,3 +69,15 @@ function findInvalidLine(data: Uint8Array): number {
   }
   return line;
 }
+
+/** Searches undecoded text for a short, non-empty pattern. Deno's `Buffer.includes` is many times slower. */
+export function includesBytes(data: Uint8Array, pattern: Uint8Array): boolean {
+  // A Buffer overrides the native indexOf.
+  const bytes = new Uint8Array(data.buffer, data.byteOffset, data.length);
+  for (let at = bytes.indexOf(pattern[0]!); at >= 0; at = bytes.indexOf(pattern[0]!, at + 1)) {
+    let matched = 1;
+    while (matched < pattern.length && bytes[at + matched] === pattern[matched]) matched++;
+    if (matched === pattern.length) return true;
+  }
+  return false;
+}

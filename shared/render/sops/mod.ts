@@ -1,6 +1,6 @@
 /** Decrypts SOPS files in memory. @module */
 import { Buffer } from "node:buffer";
-import { decodeText, describeReadError } from "../../base/text/mod.ts";
+import { decodeText, describeReadError, includesBytes } from "../../base/text/mod.ts";
 import { findSyntaxHint, YamlError } from "../../base/yaml/mod.ts";
 import { decryptBinary, parseBinaryEnvelope } from "./binary.ts";
 import { decryptDotenv, isDotenv } from "./dotenv.ts";
@@ -33,7 +33,7 @@ export async function decryptFile(
   options: DecryptOptions,
 ): Promise<Decrypted<Uint8Array> | undefined> {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
-  if (!ENCRYPTION_MARKERS.some((marker) => bytes.includes(marker))) return undefined;
+  if (!ENCRYPTION_MARKERS.some((marker) => includesBytes(data, marker))) return undefined;
   if (data.length > MAX_BYTES) {
     throw new SopsError(`the encrypted file exceeds ${MAX_BYTES / 2 ** 20} MiB: split it into smaller files`);
   }

@@ -12,6 +12,7 @@ import { createFileError, createProblem, type RenderProblem } from "../common/er
 import { hasHookAnnotation } from "../annotations/hooks.ts";
 import { rejectLfsPointers } from "../common/lfs_pointers.ts";
 import { cleanPath, type FileDecryptor, readFiles, type SourceFiles } from "../files/source_files.ts";
+import { includesBytes } from "../../../base/text/mod.ts";
 
 const HOOK_ANNOTATION = "helm.sh/hook";
 /** Hooks that `helm test` runs. */
@@ -56,7 +57,7 @@ export async function collectChart(
   const read = await readFiles([...chart.values()]);
   const all = [...chart.keys()].map((path, i) => ({ path, data: read[i]!.data }));
   // Files that Helm itself does not read matter only if a template uses `.Files`.
-  const usesFiles = all.some(({ path, data }) => TEMPLATE.test(path) && Buffer.from(data).includes(".Files"));
+  const usesFiles = all.some(({ path, data }) => TEMPLATE.test(path) && includesBytes(data, Buffer.from(".Files")));
   const decrypted = await decryption.decryptFiles(
     all,
     (path) => READ_BY_HELM.test(path) ? "Decrypt" : usesFiles ? "Try" : "Keep",
