@@ -27,6 +27,42 @@ const MEMORY = join(ENGINES, "gen/memory.bin.br");
 const NOTICES = join(ENGINES, "gen/THIRD_PARTY_NOTICES.txt");
 const LEGAL_FILE = /^(?!.*\.go$)(licen[cs]e|copying|notice|patents)\b/i;
 
+/** A text and its replacement, in which `$&` stands for that text. */
+type Patch = [original: string, replacement: string];
+
+const USE_TEMPLATE_COPY: Patch = ['"text/template"', '"convoy.kumodo.io/engines/template"'];
+const PATCHES: Record<string, Patch[]> = {
+  "template/exec.go": [
+    ['"internal/fmtsort"', '"convoy.kumodo.io/engines/template/fmtsort"'],
+    ["n := len(ident)", "Observe.Select(ident); $&"],
+    ["v, err := safeCall(fun, argv)", "Observe.Call(name, argv); $&"],
+    ["return s.evalCall(dot, method,", "Observe.Method(receiver); $&"],
+    ["val, _ := indirect(s.evalPipeline(dot, r.Pipe))", "$&; Observe.Range(val)"],
+    ["iface, ok := printableValue(v)", "Observe.Print(v); $&"],
+  ],
+  "template/template.go": [["parse.Parse(t.name,", "parseCached(t.name,"]],
+  "vendor/github.com/Masterminds/sprig/v3/functions.go": [USE_TEMPLATE_COPY],
+  "vendor/github.com/santhosh-tekuri/jsonschema/v6/draft.go": [["func init() {", "func CompileDrafts() {"]],
+  "vendor/sigs.k8s.io/kustomize/api/internal/target/kusttarget.go": [[
+    "y, err = yaml.Marshal(c)",
+    "y, err = marshalConfig(c)",
+  ], ['"sigs.k8s.io/yaml"', ""]],
+  "vendor/helm.sh/helm/v4/pkg/chart/v2/loader/load.go": [
+    ["LoadValues(bytes.NewReader(f.Data))", "loadDefaults(c.Name(), f.Data)"],
+  ],
+  "vendor/helm.sh/helm/v4/pkg/engine/funcs.go": [USE_TEMPLATE_COPY],
+  "vendor/helm.sh/helm/v4/pkg/engine/engine.go": [
+    USE_TEMPLATE_COPY,
+    // A custom `tpl` could not call the original.
+    ["return func(tpl string, vals any) (string, error) {", "$& OnTpl(tpl)"],
+    // Text without actions needs no copy of all templates and functions.
+    [
+      "t, err := parent.Clone()",
+      'if !strings.Contains(tpl, "{{") { return strings.ReplaceAll(tpl, "<no value>", ""), nil }; $&',
+    ],
+  ],
+};
+
 const tempDir = await Deno.makeTempDir({ prefix: "convoy-engines-" });
 try {
   const folder = join(tempDir, "engines");
@@ -65,7 +101,8 @@ async function build(folder: string): Promise<Uint8Array> {
   // -e tolerates missing packages that only other platforms import.
   await run("go", ["mod", "vendor", "-e"], folder);
   await stubClients(join(folder, "vendor"));
-  await reportSnippets(join(folder, "vendor/helm.sh/helm/v4/pkg/engine/engine.go"));
+  await copyTemplatePackage(folder);
+  await applyPatches(folder);
   const flags = ["-mod=vendor", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-ldflags=-s -w"];
   await run("go", ["build", ...flags, "-o", file, "."], folder);
   return await Deno.readFile(file);
@@ -121,18 +158,30 @@ async function stubClients(vendor: string): Promise<void> {
     if (patched !== text) await Deno.writeTextFile(path, patched);
   }
   const overlay = join(ENGINES, "overlay");
-  for await (const path of walkFiles(overlay)) {
-    const target = join(vendor, relative(overlay, path));
-    if (await Deno.stat(target).then(() => true, () => false)) await Deno.copyFile(path, target);
-  }
+  for await (const path of walkFiles(overlay)) await Deno.copyFile(path, join(vendor, relative(overlay, path)));
 }
 
-/** Makes Helm's `tpl` call `OnTpl`, which the overlay declares. A custom function could not call the original. */
-async function reportSnippets(path: string): Promise<void> {
-  const start = "return func(tpl string, vals any) (string, error) {";
-  const text = await Deno.readTextFile(path);
-  if (!text.includes(start)) throw new Error(`Cannot patch ${path}: Helm's tpl has changed, so update reportSnippets`);
-  await Deno.writeTextFile(path, text.replace(start, `${start} OnTpl(tpl)`));
+/** Copies Go's text/template, because the files of a downloaded toolchain cannot be patched or overlaid. */
+async function copyTemplatePackage(folder: string): Promise<void> {
+  const source = join(await run("go", ["env", "GOROOT"], folder), "src");
+  const copy = async (from: string, to: string): Promise<void> =>
+    await Deno.writeFile(join(folder, "template", to), await Deno.readFile(join(source, from)));
+  for (const name of ["exec.go", "funcs.go", "option.go", "template.go"]) await copy(`text/template/${name}`, name);
+  await Deno.mkdir(join(folder, "template/fmtsort"));
+  await copy("internal/fmtsort/sort.go", "fmtsort/sort.go");
+}
+
+async function applyPatches(folder: string): Promise<void> {
+  for (const [file, patches] of Object.entries(PATCHES)) {
+    let text = await Deno.readTextFile(join(folder, file));
+    for (const [original, replacement] of patches) {
+      if (text.split(original).length !== 2) {
+        throw new Error(`Cannot patch ${file}: it must contain \`${original}\` exactly once, so update PATCHES`);
+      }
+      text = text.replace(original, replacement);
+    }
+    await Deno.writeTextFile(join(folder, file), text);
+  }
 }
 
 async function* walkFiles(folder: string): AsyncGenerator<string> {

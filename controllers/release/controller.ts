@@ -61,7 +61,7 @@ export const releaseRole: Role = {
       }),
       references,
       referenceOwners: new ReferenceOwners(ctx.client, clock),
-      renderer: new Renderer({ ...ctx, references, sops }),
+      renderer: new Renderer({ ...ctx, references, sops, keepsWorker: true }),
       previews: new PreviewRenderer(ctx),
       setRevisions: new SetRevisions(ctx.client, sets),
       missingDependencies: new MissingDependencyCache(ctx.artifacts),

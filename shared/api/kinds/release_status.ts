@@ -238,6 +238,9 @@ export const releaseStatus = z.object({
       images: imageRevisions,
       inputs: z.object({
         job: z.string().describe("Digest of all inputs."),
+        read: z.string().optional().describe(
+          "Digest of all inputs except the API versions that the chart did not ask for.",
+        ),
         source: z.string().describe("Digest of the chart, its values and the render settings."),
         release: z.string().optional().describe("Namespace and name of the Helm release."),
         offline: z.string().optional().describe("Digest of the chart's output without lookups and generated values."),

@@ -115,6 +115,8 @@ export class Renderer {
       artifacts: ArtifactStore;
       client: KubeClient;
       clock: Clock;
+      /** Whether an engine stays running between renders. */
+      keepsWorker?: boolean;
       metrics?: Metrics;
       references?: ReferenceWatches;
       sops?: SopsProgram;
@@ -125,7 +127,7 @@ export class Renderer {
       "Runs of Helm, Kustomize and Jsonnet. Renders with identical inputs share a run",
       ["engine"],
     );
-    this.#engines = createEngines({ onRun: (engine) => runs?.inc({ engine }) });
+    this.#engines = createEngines({ keepsWorker: deps.keepsWorker, onRun: (engine) => runs?.inc({ engine }) });
     this.#artifacts = deps.artifacts;
     this.#client = deps.client;
     this.loader = new RenderInputLoader(deps.client, deps.clock, deps.references);
@@ -192,7 +194,7 @@ export class Renderer {
    * Returns the Render for the source, from the cache if its inputs are unchanged.
    *
    * A chart that reads `.Release.Revision` is first rendered with the previous number, to see whether anything else has
-   * changed. Otherwise each rollout would change the objects and cause another one.
+   * changed. Otherwise each rollout would change the objects and cause another one. Other charts are rendered once.
    *
    * @returns Blocked with SourceFailed, RenderFailed or EmptyRender
    * @throws NotReadyError if the Release is deleted meanwhile, or the reason of `signal`

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { kindDefinitions } from "../../../apiserver/convoy/mod.ts";
 import { createApiHandler, inProcessTransport } from "../../../apiserver/generic/mod.ts";
 import { MemoryStorage } from "../../../apiserver/storage/mod.ts";
-import { API_VERSION, type Release, RELEASES, RENDERS, SECRETS } from "../../api/mod.ts";
-import { systemClock } from "../../base/runtime/mod.ts";
+import { API_VERSION, clusterKey, type Release, RELEASES, RENDERS, SECRETS } from "../../api/mod.ts";
+import { type Metrics, systemClock } from "../../base/runtime/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import { createKubeClient, failure, type InformerHandler, type Unstructured } from "../../kube/client/mod.ts";
 import type { ArtifactStore } from "../../render/artifact/mod.ts";
@@ -13,7 +13,11 @@ import { type Rendered, Renderer } from "./renderer.ts";
 
 const configMap = (data: string) => `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {${data}}\n`;
 const LOOKUP = '{{ dig "data" "password" "" (lookup "v1" "Secret" "default" "db") | b64dec }}';
-const getData = ({ objects }: Rendered) => objects[0]!.data as Record<string, string>;
+const CRD = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: owns.own.example}
+spec: {group: own.example, scope: Namespaced, names: {kind: Own, plural: owns}, versions: [{name: v2, served: true}]}`;
+const getData = ({ objects }: Rendered) => objects.find(({ data }) => data)!.data as Record<string, string>;
 
 /** One Release of a chart with one template, and a target cluster that serves only Secrets. */
 class Scenario {
@@ -21,6 +25,9 @@ class Scenario {
   template = "";
   password = "first-password";
   apiVersions = ["v1"];
+  kubeVersion = "v1.36.0";
+  files: Record<string, string> = {};
+  runs = 0;
   errorCode: number | undefined;
   readonly #api = createApiHandler({ kinds: kindDefinitions(), storage: new MemoryStorage() });
   readonly client = createKubeClient(inProcessTransport(this.#api, { name: "test", groups: ["system:masters"] }));
@@ -37,7 +44,7 @@ class Scenario {
       raw: async () => ({ resources: [] }),
     },
     resourceFor: async ({ kind }: { kind: string }) => kind === "Secret" ? SECRETS : undefined,
-    capabilities: async () => ({ kubeVersion: "v1.36.0", apiVersions: this.apiVersions }),
+    capabilities: async () => ({ kubeVersion: this.kubeVersion, apiVersions: this.apiVersions }),
     invalidateDiscovery() {},
   } as unknown as Target;
 
@@ -45,17 +52,24 @@ class Scenario {
     const files = async ({ digest }: { digest: string }) =>
       Object.entries<string>(JSON.parse(digest))
         .map(([path, text]) => ({ path, read: async () => new TextEncoder().encode(text) }));
-    return new Renderer({ artifacts: { files } as unknown as ArtifactStore, client: this.client, clock: systemClock });
+    const metrics = { counter: () => ({ inc: () => this.runs++ }) } as unknown as Metrics;
+    return new Renderer({
+      artifacts: { files } as unknown as ArtifactStore,
+      metrics,
+      client: this.client,
+      clock: systemClock,
+    });
   }
 
   async start(template: string): Promise<void> {
-    Object.assign(this, { template, password: "first-password", errorCode: undefined });
+    Object.assign(this, { template, files: {}, apiVersions: ["v1"], password: "first-password", errorCode: undefined });
     this.release = await this.client.create<Release>(RELEASES, {
       apiVersion: API_VERSION,
       kind: "Release",
       metadata: { name: `web-${++this.#count}`, namespace: "team" },
       spec: { cluster: { name: "c1" }, source: { git: { repository: "apps", path: "." } } },
     } as unknown as Release);
+    this.renderer.loader.evictCluster(clusterKey(this.release));
   }
 
   restart(): void {
@@ -66,7 +80,12 @@ class Scenario {
   async tryRender(values = "", isClusterReplaced = false): Promise<Rendered | Blocked> {
     const chart = "{apiVersion: v2, name: web, version: 1.0.0}";
     const target = async () => this.#target;
-    const digest = JSON.stringify({ "Chart.yaml": chart, "templates/a.yaml": this.template, "values.yaml": values });
+    const digest = JSON.stringify({
+      "Chart.yaml": chart,
+      "templates/a.yaml": this.template,
+      "values.yaml": values,
+      ...this.files,
+    });
     const source = { artifact: { digest, revision: "main", lastUpdateTime: "" }, path: ".", content: digest };
     const inputs = await this.renderer.loader.read(this.release, target, { refresh: true });
     assert.ok(!(inputs instanceof Blocked));
@@ -90,6 +109,12 @@ class Scenario {
     const others = this.release.status?.renders?.filter((row) => row.renderRef !== renderRef) ?? [];
     this.release.status = { renderRef, renders: [...others, await this.store(rendered)] };
     return rendered;
+  }
+
+  async countRuns(values = ""): Promise<number> {
+    this.runs = 0;
+    await this.deploy(values);
+    return this.runs;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -194,6 +219,68 @@ Deno.test("Renderer", async (t) => {
     assert.equal((await scenario.deploy()).renderRef, first.renderRef);
     scenario.apiVersions = ["v1", "used.example/v1"];
     assert.equal(getData(await scenario.deploy()).has, "true");
+  });
+
+  await t.step("an install and each update take one engine run, unless the chart reads what differs", async () => {
+    const cases: [string, number[]][] = [
+      ["{{ .Release.Namespace }} {{/* Revision */}} {{ .Capabilities.APIVersions.Has `a/v1` }}", [1, 1, 1]],
+      ["{{ .Release.Namespace }} {{ .Release.IsUpgrade }}", [2, 2, 1]],
+      ["{{ .Release.Revision }}", [2, 2, 2]],
+    ];
+    for (const [template, expected] of cases) {
+      await scenario.start(configMap(`a: "${template}", v: "{{ .Values.v }}"`));
+      scenario.files = { "crds/a.yaml": CRD };
+      const runs = [];
+      for (const version of [1, 2, 3]) runs.push(await scenario.countRuns(`v: ${version}`));
+      assert.deepEqual(runs, expected, template);
+      assert.deepEqual(scenario.release.status!.renders!.map(({ rollout }) => rollout), [1, 2, 3]);
+    }
+  });
+
+  await t.step("a new CRD renders only a chart that asked for it, also after a restart", async () => {
+    for (const key of ["fixed", "{{ uuidv4 }}"]) {
+      await scenario.start(configMap(`key: "${key}", has: "{{ .Capabilities.APIVersions.Has "a.example/v1/A" }}"`));
+      await scenario.deploy();
+      const status = structuredClone(scenario.release.status);
+      scenario.apiVersions = ["v1", "a.example/v1", "a.example/v1/B"];
+      scenario.restart();
+      assert.equal(await scenario.countRuns(), 0);
+      assert.deepEqual(scenario.release.status, status);
+      scenario.apiVersions = ["v1", "a.example/v1/A"];
+      assert.equal(getData(await scenario.deploy()).has, "true");
+      scenario.apiVersions = ["v1"];
+      assert.equal(getData(await scenario.deploy()).has, "false");
+    }
+  });
+
+  await t.step("a chart follows the list of API versions, the Kubernetes version and its own CRD", async () => {
+    const cases: [string, Partial<Scenario>, string[]][] = [
+      ["len .Capabilities.APIVersions", { apiVersions: ["v1", "b/v1"] }, ["3", "4"]],
+      [".Capabilities.KubeVersion.Minor", { kubeVersion: "v1.37.0" }, ["36", "37"]],
+      // An existing CRD is not upgraded, so the version in crds/ will not be served.
+      [".Capabilities.APIVersions.Has `own.example/v2`", { apiVersions: ["own.example/v1/Own"] }, ["true", "false"]],
+    ];
+    for (const [expression, change, expected] of cases) {
+      await scenario.start(configMap(`a: "{{ ${expression} }}"`));
+      scenario.files = { "crds/a.yaml": CRD };
+      const before = await scenario.deploy();
+      Object.assign(scenario, change);
+      assert.deepEqual([before, await scenario.deploy()].map((rendered) => getData(rendered).a), expected);
+    }
+  });
+
+  await t.step("a Render without a record of its reads stays active, and gets one with the next new CRD", async () => {
+    for (const key of ["fixed", "{{ uuidv4 }}"]) {
+      await scenario.start(configMap(`key: "${key}", has: "{{ .Capabilities.APIVersions.Has "a/v1" }}"`));
+      const { renderRef } = await scenario.deploy();
+      delete scenario.release.status!.renders![0]!.inputs!.read;
+      const runs = [];
+      for (const added of [[], ["b/v1"], ["c/v1"]]) {
+        scenario.apiVersions = ["v1", ...added];
+        runs.push(await scenario.countRuns());
+      }
+      assert.deepEqual([runs, scenario.release.status!.renderRef], [[0, 1, 0], renderRef]);
+    }
   });
 
   await t.step("a value that only applies to upgrades starts a rollout after an install", async () => {

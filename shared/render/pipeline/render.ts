@@ -27,7 +27,7 @@ import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample
 import { isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
 import { finishObjects, type RenderResult } from "./manifests/manifests.ts";
 import { RENDERED_OBJECTS, SOURCE_DIR } from "./kustomize/overlay.ts";
-import { type RenderTools, runChart, runChartOffline } from "./run_chart.ts";
+import { type ChartPass, type RenderTools, runChart, runChartOffline } from "./run_chart.ts";
 import { substituteObjects } from "./substitute/mod.ts";
 import { MAX_SOURCE_BYTES } from "./files/source_files.ts";
 import { findEncodingProblems } from "./common/text_encoding.ts";
@@ -122,8 +122,18 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
   };
 }
 
+/** Whether a chart that was rendered with one `.Release.Revision` has the same objects and notes with another. */
+export function holdsForRevision({ outputs, isDeterministic }: RenderedRelease, from: number, to: number): boolean {
+  if (from === to) return true;
+  const { reads, lookups } = outputs[0]!;
+  if (reads.revision) return false;
+  if (from > 1 && to > 1) return true;
+  // With lookups, only an upgrade warns about generated values.
+  return !reads.isUpgrade && (isDeterministic || lookups.length === 0);
+}
+
 /** See {@link runChartOffline}. @throws RenderError if the chart cannot be loaded */
-export function renderOffline(job: ChartJob, tools: RenderTools): Promise<string> {
+export function renderOffline(job: ChartJob, tools: RenderTools): Promise<ChartPass> {
   return withMaskedErrors(job, tools, () => runHelm("Chart.yaml", job, () => runChartOffline(job, tools)));
 }
 

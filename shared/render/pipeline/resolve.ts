@@ -20,7 +20,9 @@ import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
 import { selectManagedObjects } from "./annotations/hooks.ts";
 import { applyOrder } from "./manifests/order.ts";
-import { type RenderedRelease, renderJob, renderOffline } from "./render.ts";
+import { matchesReadInputs, recordReadInputs } from "./job/read_inputs.ts";
+import { type ChartPass, formatPass } from "./run_chart.ts";
+import { holdsForRevision, type RenderedRelease, renderJob, renderOffline } from "./render.ts";
 import { secretData, withLiveValues } from "./secrets/secret_data.ts";
 import { requireRead, type TargetReader } from "./helm/target_reader.ts";
 import { sha256 } from "../artifact/mod.ts";
@@ -91,7 +93,8 @@ class Resolver {
   #state: InstallState;
   #isRenamed = false;
   readonly #renders = new Map<number, Promise<RenderedRelease>>();
-  readonly #offline = new Map<number, Promise<string>>();
+  readonly #offline = new Map<number, ChartPass>();
+  readonly #jobs = new Map<number, RenderJob>();
 
   constructor(readonly job: RenderJob, readonly context: ResolveContext, readonly active: ActiveRender | undefined) {
     this.#status = context.release.status ?? {};
@@ -168,7 +171,7 @@ class Resolver {
   async #reuseActive(): Promise<ResolvedRender | undefined> {
     const { active } = this;
     if (!active || await this.#wouldUndoRotation(active)) return undefined;
-    const job = atRevision(this.job, active.rollout);
+    const job = this.#atRevision(active.rollout);
     const recorded = active.row.inputs;
     if (this.#isSameJob(active) || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
       const result = await this.#toResult(active, active.rollout, { recorded });
@@ -176,13 +179,13 @@ class Resolver {
       const repeated = isNeeded ? await this.#tryRender(active.rollout) : undefined;
       return { ...result, notes: await this.#findNotes(active), chartOutput: repeated?.outputs[0] };
     }
-    // The render below repeats the install, so it would miss a change that only applies if `.Release.IsUpgrade`.
-    if (job.type === "Helm" && recorded?.upgrade && recorded.source !== shorten(job.sourceDigest)) {
-      if (recorded.upgrade !== hash(await this.#renderOffline(job, 2))) return undefined;
-    }
     // Rendered with the same revision, because a higher revision alone is not a change.
     const rendered = await this.#tryRender(active.rollout);
     if (!rendered || !haveSameObjects(rendered, active)) return undefined;
+    // That render repeated the install, so it missed a change that only applies if `.Release.IsUpgrade`.
+    if (job.type === "Helm" && recorded?.upgrade && recorded.source !== shorten(job.sourceDigest)) {
+      if (recorded.upgrade !== hash(await this.#renderOffline(job, 2))) return undefined;
+    }
     return await this.#toResult(active, active.rollout, { rendered });
   }
 
@@ -213,8 +216,9 @@ class Resolver {
   }
 
   #isSameJob({ row, rollout, inputs }: ActiveRender): boolean {
-    const { digest } = atRevision(this.job, rollout);
-    return row.inputs ? row.inputs.job === shorten(digest) : inputs === digest;
+    const job = this.#atRevision(rollout);
+    if (!row.inputs) return inputs === job.digest;
+    return row.inputs.job === shorten(job.digest) || (job.type === "Helm" && matchesReadInputs(job, row.inputs.read));
   }
 
   /** Whether applying the active Render would overwrite live Secret data that the chart would preserve in a new Render. */
@@ -236,7 +240,7 @@ class Resolver {
     const recorded = active.row.inputs;
     if (recorded) {
       if (recorded.source !== shorten(job.sourceDigest)) return false;
-      // Only the chart's location or the cluster's capabilities differ, for example after an unrelated CRD was installed.
+      // Only the chart's location or the cluster's capabilities differ, for example after an upgrade of Kubernetes.
       if (!job.job.apiVersions) return true;
       return recorded.offline !== undefined && recorded.offline === hash(await this.#renderOffline(job));
     }
@@ -273,7 +277,7 @@ class Resolver {
     for (const candidate of candidates) {
       const stored = candidate && await this.context.load(candidate.renderRef);
       if (!candidate || !stored) continue;
-      const isSameJob = stored.inputs === atRevision(this.job, candidate.rollout).digest;
+      const isSameJob = stored.inputs === this.#atRevision(candidate.rollout).digest;
       const isUsable = isSameJob && !rendered.dependsOnTarget;
       if (isUsable || (!this.#isPerRollout && haveSameObjects(rendered, stored))) {
         return await this.#toResult(stored, candidate.rollout, { rendered });
@@ -288,7 +292,7 @@ class Resolver {
     rollout: number,
     { recorded, rendered }: { recorded?: RenderRow["inputs"]; rendered?: RenderedRelease },
   ): Promise<ResolvedRender> {
-    const job = atRevision(this.job, rollout);
+    const job = this.#atRevision(rollout);
     const notes = rendered?.notes.map(describeProblem);
     const result = { objects, lookedUpSecrets, rollout, inputs: job.digest, notes };
     if (job.type !== "Helm") return result;
@@ -298,12 +302,24 @@ class Resolver {
       source: shorten(job.sourceDigest),
       release: formatHelmRelease(job),
     };
-    if (recorded) return { ...result, digests };
+    if (recorded?.job === digests.job) return { ...result, digests };
+    // The record still holds, so an unrelated CustomResourceDefinition does not change the status either.
+    if (matchesReadInputs(job, recorded?.read)) return { ...result, digests: recorded };
+    if (recorded) {
+      return { ...result, digests: { ...digests, ...this.#recordReads(job, this.#offline.get(1)?.output) } };
+    }
     if (rendered && isPure(rendered) && haveSameObjects(rendered, { objects })) digests.pure = true;
     // A pure chart can simply be rendered again when the capabilities change.
     if (job.job.apiVersions && !(rendered && isPure(rendered))) digests.offline = hash(await this.#renderOffline(job));
     if (job.isPerRollout && rollout === 1) digests.upgrade = hash(await this.#renderOffline(job, 2));
-    return { ...result, digests, chartOutput: rendered?.outputs[0] };
+    const reads = this.#recordReads(job, (await this.#findRendered(rollout))?.outputs[0]);
+    return { ...result, digests: { ...digests, ...reads }, chartOutput: rendered?.outputs[0] };
+  }
+
+  /** Includes the reads of the offline renders, whose digests are recorded too. */
+  #recordReads(job: ChartJob, output: HelmOutput | undefined): { read?: string } {
+    const read = output && recordReadInputs(job, [output, ...this.#offline.values().map((pass) => pass.output)]);
+    return read ? { read } : {};
   }
 
   async #findLookedUpSecrets(rendered: RenderedRelease): Promise<string[] | undefined> {
@@ -320,24 +336,42 @@ class Resolver {
     return copied.length > 0 || rendered.looksUpSecrets && this.context.reader.secrets.size > 0 ? copied : undefined;
   }
 
-  #render(rollout: number): Promise<RenderedRelease> {
-    const key = this.#isPerRollout ? rollout : 1;
+  #atRevision(revision: number): RenderJob {
+    return this.#jobs.getOrInsertComputed(revision, () => atRevision(this.job, revision));
+  }
+
+  async #render(rollout: number): Promise<RenderedRelease> {
+    const known = await this.#findRendered(rollout);
+    if (known) return known;
     const { engines, reader } = this.context;
-    if (!this.#renders.has(key)) {
-      this.#renders.set(
-        key,
-        renderJob(atRevision(this.job, key), { engines, reader, earlier: this.#selectEarlierSource() }),
-      );
+    return await this.#renders.getOrInsertComputed(
+      this.#isPerRollout ? rollout : 1,
+      (revision) => renderJob(this.#atRevision(revision), { engines, reader, earlier: this.#selectEarlierSource() }),
+    );
+  }
+
+  /** Finds a successful render that is also the one for this revision. */
+  async #findRendered(rollout: number): Promise<RenderedRelease | undefined> {
+    for (const [revision, result] of this.#renders) {
+      const rendered = await result.catch(() => undefined);
+      if (rendered && holdsForRevision(rendered, revision, this.#isPerRollout ? rollout : 1)) return rendered;
     }
-    return this.#renders.get(key)!;
+    return undefined;
   }
 
   #tryRender(rollout: number): Promise<RenderedRelease | undefined> {
     return this.#render(rollout).catch(ignoreRenderError);
   }
 
-  #renderOffline(job: ChartJob, revision = 1): Promise<string> {
-    return this.#offline.getOrInsertComputed(revision, () => renderOffline(atRevision(job, revision), this.context));
+  async #renderOffline(job: ChartJob, revision = 1): Promise<string> {
+    if (!this.#offline.has(revision)) {
+      const output = (await this.#findRendered(revision))?.outputs[0];
+      this.#offline.set(
+        revision,
+        output && isSameOffline(output) ? { output } : await renderOffline(atRevision(job, revision), this.context),
+      );
+    }
+    return formatPass(this.#offline.get(revision)!);
   }
 
   /** Selects where generated values come from. A repeated install always preserves them, because volumes may have survived. */
@@ -364,6 +398,11 @@ function formatHelmRelease({ namespace, job }: ChartJob): string {
 
 function hasHelmHooks(objects: readonly Unstructured[]): boolean {
   return objects.some(({ metadata }) => metadata.annotations?.["helm.sh/hook"]);
+}
+
+/** A plan's engine reports no generated values, but `hookSamples` shows that tests were renamed. */
+function isSameOffline({ lookups, generated, hookSamples }: HelmOutput): boolean {
+  return lookups.length + generated.length + Object.keys(hookSamples).length === 0;
 }
 
 function isPure({ isDeterministic, dependsOnTarget }: RenderedRelease): boolean {

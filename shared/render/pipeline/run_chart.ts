@@ -41,7 +41,7 @@ export async function runChart(chart: ChartJob, tools: RenderTools): Promise<Hel
     kinds ??= kindsToInstall(chart, output);
     const next = withKinds(job, kinds);
     const pending = output.lookups.filter((request) => !responses.has(canonicalJson(request)));
-    if (pending.length === 0 && next === job) {
+    if (pending.length === 0 && !readsAddedKinds(output, job, next)) {
       if (error) throw error;
       return output;
     }
@@ -65,19 +65,32 @@ export async function runChart(chart: ChartJob, tools: RenderTools): Promise<Hel
   );
 }
 
-/**
- * Renders a chart deterministically: with placeholders for generated values and with lookups that find
- * nothing. Returns the manifests, the lookup requests and any template error as one text.
- */
-export async function runChartOffline(chart: ChartJob, tools: RenderTools): Promise<string> {
+export interface ChartPass {
+  output: HelmOutput;
+  error?: TemplateError;
+}
+
+/** Renders a chart deterministically: with placeholders for generated values and with lookups that find nothing. */
+export async function runChartOffline(chart: ChartJob, tools: RenderTools): Promise<ChartPass> {
   const job: HelmJob = { ...chart.job, placeholders: true };
   const first = await runPass(job, tools);
   const next = withKinds(job, kindsToInstall(chart, first.output));
-  const { output, error } = next === job ? first : await runPass(next, tools);
+  return readsAddedKinds(first.output, job, next) ? await runPass(next, tools) : first;
+}
+
+/** Returns the manifests, the lookup requests and any template error as one text. Its digest is stored. */
+export function formatPass({ output, error }: ChartPass): string {
   return [...output.manifests.map(({ text }) => text), canonicalJson(output.lookups), error?.message].join("\n");
 }
 
-async function runPass(job: HelmJob, tools: RenderTools): Promise<{ output: HelmOutput; error?: TemplateError }> {
+/** Whether the output of `job` depends on an API version that only `next` has. */
+function readsAddedKinds({ reads }: HelmOutput, job: HelmJob, next: HelmJob): boolean {
+  if (next === job) return false;
+  const isAdded = (name: string): boolean => next.apiVersions?.includes(name) !== job.apiVersions?.includes(name);
+  return reads.allApiVersions || Object.keys(reads.apiVersions).some(isAdded);
+}
+
+async function runPass(job: HelmJob, tools: RenderTools): Promise<ChartPass> {
   try {
     return { output: await tools.engines.helm(job, tools.limits) };
   } catch (error) {
@@ -88,7 +101,9 @@ async function runPass(job: HelmJob, tools: RenderTools): Promise<{ output: Helm
 
 /** Helm installs `crds/` before it renders. Convoy installs them afterwards, so it predicts the kinds that they add. */
 function kindsToInstall({ job, settings: { helm } }: ChartJob, output: HelmOutput): DefinedKind[] {
-  if (helm?.includeCRDs === false || (!job.apiVersions && output.lookups.length === 0)) return [];
+  const { allApiVersions, apiVersions } = output.reads;
+  const readsKinds = job.apiVersions !== undefined && (allApiVersions || Object.keys(apiVersions).length > 0);
+  if (helm?.includeCRDs === false || (!readsKinds && output.lookups.length === 0)) return [];
   const exists = ({ group, kind }: DefinedKind) =>
     job.apiVersions?.some((known) => known.startsWith(`${group}/`) && known.endsWith(`/${kind}`));
   return readCrds(output, [], []).flatMap(({ object }) => definedKind(object) ?? [])

@@ -11,6 +11,8 @@ import (
 	"strings"
 	_ "time/tzdata" // The sandbox has no system time zone database.
 
+	"convoy.kumodo.io/engines/parsed"
+	"convoy.kumodo.io/engines/template"
 	"convoy.kumodo.io/engines/wire"
 	charts "helm.sh/helm/v4/pkg/chart"
 	"helm.sh/helm/v4/pkg/chart/common"
@@ -53,6 +55,7 @@ type result struct {
 	Generated []generatedValue  `json:"generated"`
 	Checksums map[string]string `json:"checksums"`
 	Snippets  []string          `json:"snippets"`
+	Reads     *reads            `json:"reads"`
 	// If set, the host must run the job again and replay an RSA key for each of these calls.
 	MissingKeys []string `json:"missingKeys"`
 	// A template's error. It is part of the result because a missing lookup response or CRD may have caused it.
@@ -91,6 +94,9 @@ func Template(body json.RawMessage, files []wire.File) (any, []wire.File, error)
 			snippets[text] = true
 		}
 	}
+	read := &reads{APIVersions: map[string]bool{}}
+	template.Observe = read
+	parsed.Select(identify(files))
 	ch, texts, err := j.render(files, functions, cluster)
 	if invalid, ok := errors.AsType[*invalidValues](err); ok {
 		return result{InvalidValues: invalid}, []wire.File{invalid.file}, nil
@@ -98,7 +104,7 @@ func Template(body json.RawMessage, files []wire.File) (any, []wire.File, error)
 	if ch == nil {
 		return nil, nil, err
 	}
-	out := result{Lookups: cluster.requests, Generated: recorder.generated, Checksums: recorder.checksums}
+	out := result{Lookups: cluster.requests, Generated: recorder.generated, Checksums: recorder.checksums, Reads: read}
 	out.Values, out.Notes = string(ch.valuesJSON), texts[ch.Name()+"/templates/NOTES.txt"]
 	out.Snippets = slices.Sorted(maps.Keys(snippets))
 	willRunAgain := j.Lookups != nil && cluster.incomplete
@@ -108,6 +114,8 @@ func Template(body json.RawMessage, files []wire.File) (any, []wire.File, error)
 	}
 	if err != nil {
 		out.Error = err.Error()
+		// An error can quote any value.
+		read.addAll()
 	} else if len(recorder.generated) > 0 && !willRunAgain && out.MissingKeys == nil {
 		out.Random = j.findRandomTemplates(files, texts)
 	}
@@ -120,6 +128,18 @@ func Template(body json.RawMessage, files []wire.File) (any, []wire.File, error)
 	}
 	out.CRDs = len(crds)
 	return out, append(manifests(texts), sortByPath(crds)...), nil
+}
+
+// identify returns a text that tells charts apart well enough to decide when to empty a cache.
+func identify(files []wire.File) string {
+	var id strings.Builder
+	for _, file := range files {
+		id.WriteString(file.Path)
+		if file.Path == "Chart.yaml" {
+			id.Write(file.Data)
+		}
+	}
+	return id.String()
 }
 
 // render loads the chart, validates the values and executes the templates. It returns the chart even if a template

@@ -66,6 +66,20 @@ interface RenderedFile {
   text: string;
 }
 
+/**
+ * What the templates have read. A job that differs only in something that was not read has the same output. In case of
+ * doubt, and after a template error, an input counts as read.
+ */
+export interface HelmReads {
+  revision: boolean;
+  /** Also true for `.Release.IsInstall`. */
+  isUpgrade: boolean;
+  /** The keys are the arguments of `.Capabilities.APIVersions.Has`. */
+  apiVersions: Readonly<Record<string, true>>;
+  /** Whether the list of API versions was used in any other way. */
+  allApiVersions: boolean;
+}
+
 export interface HelmOutput {
   /**
    * The rendered templates sorted by path, including hooks and tests. NOTES.txt, partials and empty files are omitted.
@@ -73,6 +87,7 @@ export interface HelmOutput {
   manifests: readonly RenderedFile[];
   /** The files in `crds/` of the chart and its subcharts. They are not templated. */
   crds: readonly RenderedFile[];
+  reads: HelmReads;
   /** The distinct calls of `lookup`. */
   lookups: readonly LookupRequest[];
   generated: readonly GeneratedValue[];

@@ -34,12 +34,16 @@ export interface EngineOptions {
   workers?: number;
   /** The maximum size of one result, in bytes. @default 64 MiB */
   outputBytes?: number;
+  /** Whether one worker stays running after the first job, so that a later one need not wait for its start. @default false */
+  keepsWorker?: boolean | undefined;
   /** Called for each job that an engine runs, and not for one that receives the result of an identical job. */
   onRun?: (engine: string) => void;
 }
 
 /** Creates the engines. Workers start on demand, and identical jobs share a result unless it has generated values. */
-export function createEngines({ workers = 2, outputBytes = 64 * MIB, onRun }: EngineOptions = {}): Engines {
+export function createEngines(
+  { workers = 2, outputBytes = 64 * MIB, keepsWorker = false, onRun }: EngineOptions = {},
+): Engines {
   const options = {
     program: getWorkerUrl(),
     module: compileEngines,
@@ -47,6 +51,7 @@ export function createEngines({ workers = 2, outputBytes = 64 * MIB, onRun }: En
     workers,
     maxReuseBytes: MAX_REUSE_BYTES,
     outputBytes,
+    keepsWorker,
     // The main thread and the first worker each use a core.
     hasSpareCores: navigator.hardwareConcurrency > 2,
     clock: systemClock,
@@ -89,6 +94,7 @@ class WasmEngines implements Engines {
     type Reported = "random" | "lookups" | "generated" | "checksums" | "snippets" | "values" | "notes" | "hookSamples";
     type Result =
       & { crds: number; error?: string; missingKeys: string[] | null; invalidValues?: InvalidValues }
+      & Pick<HelmOutput, "reads">
       & { [K in Reported]: HelmOutput[K] | null };
     const body = { revision: 1, ...job };
     // Passwords, keys and certificates must differ between Releases.
@@ -111,6 +117,7 @@ class WasmEngines implements Engines {
     const output: HelmOutput = {
       manifests: texts.slice(0, texts.length - result.crds),
       crds: texts.slice(texts.length - result.crds),
+      reads: result.reads,
       lookups: result.lookups ?? [],
       random: result.random ?? [],
       generated: result.generated ?? [],

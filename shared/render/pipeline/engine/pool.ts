@@ -1,5 +1,5 @@
 /**
- * A pool of reusable engine workers. A worker that hangs, crashes or grows too large is replaced, and an idle one ends.
+ * A pool of reusable engine workers. A worker that hangs, crashes or grows too large is replaced, and surplus ones end.
  * @module
  */
 import { Worker } from "node:worker_threads";
@@ -33,12 +33,16 @@ interface PoolOptions {
   outputBytes: number;
   /** Whether another worker shortens a queue of small jobs. If not, it only keeps a long job from blocking the others. */
   hasSpareCores: boolean;
+  /** Whether the last worker stays when it is idle, and is replaced if it has ended. */
+  keepsWorker?: boolean;
   /** Times idle workers, waiting jobs and the checks of CPU time. */
   clock: Clock;
 }
 
 /** A worker ends after this long without a job. It holds at least 35 MiB. */
 export const IDLE_MS = 30_000;
+/** The worker that is kept is replaced with a new one if it holds more memory than this. */
+export const MAX_KEPT_BYTES = 64 * 2 ** 20;
 /** A job waits this long for a busy worker before it starts another. One worker suffices for a burst of small jobs. */
 export const EXTRA_WORKER_MS = 2_000;
 
@@ -51,7 +55,7 @@ const MIN_CHECK_MS = 100;
  * Go cannot preempt a goroutine in WebAssembly, so a concurrent collection can stay unfinished while a job allocates
  * hundreds of MiB. Each collection therefore stops the job. The soft limit makes Go collect before it reaches 512 MiB.
  */
-const LARGE_JOB_GC = { GODEBUG: "gcstoptheworld=1", GOGC: "200", GOMEMLIMIT: "480MiB" };
+const LARGE_JOB_GC = { GODEBUG: "gcstoptheworld=1", GOGC: "160", GOMEMLIMIT: "480MiB" };
 /** Used until the pool gets a job above {@link SMALL_JOB_BYTES}. Small jobs are as fast with it, and need 15 MiB less. */
 const SMALL_JOB_GC = { ...LARGE_JOB_GC, GOGC: "100" };
 const SMALL_JOB_BYTES = 16 * 1024;
@@ -83,6 +87,7 @@ export class EnginePool {
   #startedAt = -Infinity;
   #environment = SMALL_JOB_GC;
   #closed = false;
+  #cancelReplacement = (): void => {};
 
   constructor(private readonly options: PoolOptions) {
     this.#slots = new Semaphore(options.workers, { hasSpare: true });
@@ -121,12 +126,12 @@ export class EnginePool {
       let isReusable = false;
       try {
         const result = await worker.run(run, this.options.outputBytes, maxMemoryBytes);
-        isReusable = result !== undefined && result.memoryBytes <= this.options.maxReuseBytes && !this.#closed &&
+        isReusable = result !== undefined && worker.memoryBytes <= this.options.maxReuseBytes && !this.#closed &&
           worker.environment === this.#environment;
-        return result?.output;
+        return result;
       } finally {
         if (isReusable) this.#putBack(worker);
-        else this.#terminate(worker);
+        else this.#discard(worker);
       }
     } finally {
       release();
@@ -136,6 +141,7 @@ export class EnginePool {
   /** Terminates all workers. Running and queued jobs fail. */
   close(): void {
     this.#closed = true;
+    this.#cancelReplacement();
     this.#slots.rejectWaiting(closedError());
     for (const worker of this.#all) this.#terminate(worker);
     for (const { cancelTimer } of this.#idle.splice(0)) cancelTimer();
@@ -178,10 +184,26 @@ export class EnginePool {
     const [resume] = this.#waiting;
     if (resume) return resume(worker);
     const cancelTimer = this.options.clock.after(IDLE_MS, () => {
+      if (this.options.keepsWorker && this.#all.size === 1 && worker.memoryBytes <= MAX_KEPT_BYTES) return;
       this.#idle.splice(this.#idle.findIndex((idle) => idle.worker === worker), 1);
-      this.#terminate(worker);
+      this.#discard(worker);
     });
     this.#idle.push({ worker, cancelTimer });
+  }
+
+  /** Ends a worker. Its replacement is delayed, so that the two never hold memory at the same time. */
+  #discard(worker: EngineWorker): void {
+    this.#terminate(worker);
+    if (!this.options.keepsWorker || this.#closed) return;
+    this.#cancelReplacement();
+    this.#cancelReplacement = this.options.clock.after(IDLE_MS, () => void this.#replace());
+  }
+
+  async #replace(): Promise<void> {
+    if (this.#all.size > 0 || this.#starting) return;
+    // If the start fails, the next job tries again and reports the error.
+    const worker = await this.#take(this.options.clock.monotonic()).catch(() => undefined);
+    if (worker && !this.#closed) this.#putBack(worker);
   }
 
   async #start(): Promise<EngineWorker> {
@@ -232,6 +254,8 @@ function closedError(): EngineFailure {
 type MeteredWorker = Worker & { cpuUsage(): Promise<NodeJS.CpuUsage> };
 
 class EngineWorker {
+  /** The size of its memory after its latest job. */
+  memoryBytes = 0;
   readonly #worker: MeteredWorker;
   #fail: (error: Error) => void = () => {};
   #resolve: (response: FromWorker) => void = () => {};
@@ -254,7 +278,7 @@ class EngineWorker {
     { job, timeoutMs, signal }: PoolJob,
     maxOutputBytes: number,
     maxMemoryBytes: number,
-  ): Promise<{ output: Uint8Array; memoryBytes: number } | undefined> {
+  ): Promise<Uint8Array | undefined> {
     signal?.throwIfAborted();
     const cancelLimit = this.#limitCpuTime(timeoutMs);
     const stop = () => this.#fail(signal!.reason);
@@ -263,7 +287,10 @@ class EngineWorker {
       const { buffer } = new Uint8Array(job);
       const response = await this.#send({ job: buffer, maxOutputBytes, maxMemoryBytes }, [buffer]);
       if ("needsMemory" in response) return undefined;
-      if ("output" in response) return { ...response, output: new Uint8Array(response.output) };
+      if ("output" in response) {
+        this.memoryBytes = response.memoryBytes;
+        return new Uint8Array(response.output);
+      }
       throw new EngineFailure("TooLarge", `the render output exceeds ${maxOutputBytes / 2 ** 20} MiB`);
     } finally {
       cancelLimit();

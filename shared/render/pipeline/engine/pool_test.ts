@@ -1,27 +1,31 @@
 import assert from "node:assert/strict";
 import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
-import { EnginePool, EXTRA_WORKER_MS, IDLE_MS } from "./pool.ts";
+import { EnginePool, EXTRA_WORKER_MS, IDLE_MS, MAX_KEPT_BYTES } from "./pool.ts";
 
-/** Stands in for the engines. It returns each job, except that it never finishes an empty one. */
+/** A fake engine that returns each job, but never finishes an empty one. The first byte is its MiB. */
 const PROGRAM = `import { parentPort } from "node:worker_threads";
 parentPort.on("message", ({ module, memory, job }) => {
   if (ArrayBuffer.isView(memory ?? job)) throw new Error("a typed array takes seconds to receive");
   if (module) parentPort.postMessage({ ready: true });
-  else if (job.byteLength > 0) parentPort.postMessage({ output: job, memoryBytes: 0 });
+  else if (job.byteLength > 0) parentPort.postMessage({ output: job, memoryBytes: new Uint8Array(job)[0] * 2 ** 20 });
 });`;
 
-function createPool(hasSpareCores = false) {
+function createPool(hasSpareCores = false, keepsWorker = false) {
   const clock = new FakeClock();
-  const counts = { compiled: 0 };
+  const counts = { compiled: 0, started: 0 };
   const pool = new EnginePool({
     program: new URL(`data:text/javascript,${encodeURIComponent(PROGRAM)}`),
     module() {
       counts.compiled++;
       return WebAssembly.compile(new Uint8Array([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0]));
     },
-    memory: async () => new Uint8Array(),
+    async memory() {
+      counts.started++;
+      return new Uint8Array();
+    },
     workers: 2,
-    maxReuseBytes: 1,
+    maxReuseBytes: 2 * MAX_KEPT_BYTES,
+    keepsWorker,
     outputBytes: 1,
     hasSpareCores,
     clock,
@@ -46,6 +50,22 @@ Deno.test("a burst of small jobs uses one worker, which ends when it is idle and
   assert.deepEqual([pool.size, counts.compiled], [1, 1]);
   pool.close();
   assert.equal(clock.pending, 0);
+});
+
+Deno.test("a pool that keeps a worker starts none for a job after five idle minutes", async () => {
+  using context = createPool(false, true);
+  const { pool, clock, counts, run } = context;
+  // A worker that is too large to keep, or to reuse, is replaced in the meantime.
+  for (const [mebibytes, started] of [[30, 1], [100, 2], [200, 3]] as const) {
+    await run([mebibytes]);
+    await clock.advance(300_000);
+    assert.equal(counts.started, started);
+    await run([30]);
+    assert.deepEqual([pool.size, counts.started], [1, started]);
+  }
+  await run([200]);
+  pool.close();
+  assert.deepEqual([pool.size, clock.pending], [0, 0]);
 });
 
 Deno.test("a job behind a long one gets its own worker, and only that one ends when it is idle", async () => {

@@ -96,7 +96,9 @@ export type RenderJob =
     | {
       type: "Helm";
       job: HelmJob;
-      /** Whether the chart may read `.Release.Revision`, `IsInstall` or `IsUpgrade`. */
+      /** Whether the digest covers the revision. A search of the text decides this, because no engine has run yet. */
+      mentionsRevision: boolean;
+      /** Whether the chart may read `.Release.Revision`, `IsInstall` or `IsUpgrade`. Its output shows whether it did. */
       isPerRollout: boolean;
       /** Like `digest`, but independent of the revision, the capabilities and the chart's location. */
       sourceDigest: string;
@@ -184,10 +186,11 @@ async function createJob(
       components: postRender?.files.slice(1).map(({ data }) => sha256(data)).sort(),
     },
   );
+  const mentionsRevision = searchTemplates(job.files, job.values, /\b(IsInstall|IsUpgrade|Revision)\b/);
   // `tpl` can run any file, and a template can pass `.Release` on as a whole.
-  const isPerRollout = usesRevision(job) ||
+  const isPerRollout = mentionsRevision ||
     job.files.some(({ data }) => /\.Release\b(?!\.(Name|Service))/.test(new TextDecoder().decode(data)));
-  const chart = { type, digest: "", ...base, job, isPerRollout, sourceDigest, postRender };
+  const chart = { type, digest: "", ...base, job, mentionsRevision, isPerRollout, sourceDigest, postRender };
   return atRevision(chart, context.rollout ?? 1, context.isUpgrade);
 }
 
@@ -196,7 +199,7 @@ export function atRevision<T extends RenderJob>(job: T, revision: number, isUpgr
   if (job.type !== "Helm") return job;
   const { folder, settings, namespace, variables, images, postRender } = job;
   const { files, revision: _revision, isUpgrade: _isUpgrade, ...rest } = job.job;
-  const head = usesRevision(job.job) ? { ...rest, revision, isUpgrade } : rest;
+  const head = job.mentionsRevision ? { ...rest, revision, isUpgrade } : rest;
   const digest = computeDigest(
     "Helm",
     { folder, settings, namespace, variables, images },
@@ -204,10 +207,6 @@ export function atRevision<T extends RenderJob>(job: T, revision: number, isUpgr
     head,
   );
   return { ...job, digest, job: { ...job.job, revision, isUpgrade } };
-}
-
-function usesRevision({ files, values }: HelmJob): boolean {
-  return collectTemplates(files, values).some((text) => /\b(IsInstall|IsUpgrade|Revision)\b/.test(text));
 }
 
 function resolveVariables(
@@ -241,9 +240,8 @@ async function createHelmJob(
   for (const { name, value } of listAssignments(context.images, "value")) {
     values.push(overrideValue(values, name, value, "spec.images"));
   }
-  const texts = collectTemplates(files, values);
   const usesCapabilities = context.capabilities !== undefined &&
-    texts.some((t) => /\bCapabilities\b|^kubeVersion:/m.test(t));
+    searchTemplates(files, values, /\bCapabilities\b|^kubeVersion:/m);
   return {
     files,
     releaseName,
@@ -253,15 +251,11 @@ async function createHelmJob(
   };
 }
 
-/**
- * Returns all text that Helm may execute as a template, including values. A packaged subchart is assumed to use both
- * the capabilities and the revision.
- */
-function collectTemplates(files: readonly EngineFile[], values: readonly ChartValues[]): string[] {
-  const texts = files.filter(({ path }) => /(^|\/)(templates\/.*|values\.yaml|Chart\.yaml)$/.test(path))
-    .map(({ data }) => new TextDecoder().decode(data));
-  const packed = files.some(({ path }) => path.endsWith(".tgz")) ? ["Capabilities Revision"] : [];
-  return [...texts, ...packed, ...values.map((v) => v.text)];
+/** Searches the templates and the values, which `tpl` can execute. A packaged subchart is assumed to match. */
+function searchTemplates(files: readonly EngineFile[], values: readonly ChartValues[], pattern: RegExp): boolean {
+  if (files.some(({ path }) => path.endsWith(".tgz")) || values.some(({ text }) => pattern.test(text))) return true;
+  return files.filter(({ path }) => /(^|\/)(templates\/.*|values\.yaml|Chart\.yaml)$/.test(path))
+    .some(({ data }) => pattern.test(new TextDecoder().decode(data)));
 }
 
 /** Part of the digests in stored Renders. Changing it, or what a digest covers, renders every Release again. */
