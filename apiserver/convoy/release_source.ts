@@ -19,12 +19,14 @@ import {
 import { createKubeClient, failure, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { type ApiHandler, inProcessTransport, notFound, type ReadHandler } from "../generic/mod.ts";
 import { LOOPBACK_USER } from "../serving/mod.ts";
+import { readCarried } from "../../shared/hub/unaffected/mod.ts";
 
 const KIND = "ReleaseSource";
 
 /**
  * Responds with the fields of the source that describe the Release's own artifact. `part=values` selects its values
- * repository, and `part=images&registry=NAME` a registry of its images.
+ * repository, and `part=images&registry=NAME` a registry of its images. `part=carried` adds the status fields of the
+ * Release that advance with commits that do not affect it, because the paths that a commit changes are not shown.
  */
 export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
   return {
@@ -56,12 +58,14 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
       const requested = images?.map(requestedImage) ?? [requestedArtifact(release.spec)];
       const ready = status?.conditions?.find(({ type }) => type === "Ready");
       const original = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+      const carried = part === "carried" ? await readCarried(client, own) : own;
       const body = {
         apiVersion: API_VERSION,
         kind: KIND,
         metadata: { namespace, name, generation, annotations: { [ORIGINAL_REPOSITORY_ANNOTATION]: original } },
         // The name of an image contains the URL, and the Release's own status reports its failure.
         spec: { suspend, ...images && { url } },
+        ...carried !== own && { carried: describeCarried(carried) },
         status: {
           observedGeneration: status?.observedGeneration,
           conditions: ready &&
@@ -81,5 +85,13 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
       };
       return { status: 200, headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
     },
+  };
+}
+
+function describeCarried({ metadata: { resourceVersion }, status }: Release): object {
+  const { source, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators } = status!;
+  return {
+    resourceVersion,
+    status: { source, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators },
   };
 }

@@ -20,7 +20,7 @@ import { releasePath } from "../commands/shared.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import { evaluateRollout } from "../wait/evaluate.ts";
-import { readSources } from "../wait/sources.ts";
+import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
 import { planObserveOnly } from "./observe_only.ts";
 import type { Member } from "./units.ts";
@@ -170,7 +170,8 @@ function awaitRollout(api: ApiConnection, release: Release, reason: string | und
         const revision = current.spec.syncPolicy === "Manual" && !isObserving(current)
           ? current.status?.history?.at(-1)?.renderRef
           : undefined;
-        const progress = evaluateRollout(current, source, { revision, isSynced: true });
+        const carried = await addUnrecordedCommits(api.client, current, source, { signal });
+        const progress = evaluateRollout(carried, source, { revision, isSynced: true });
         return "done" in progress ? { done: true } : progress;
       }
       const difference = await findDifference(api, current);

@@ -30,7 +30,7 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import { evaluateRollout, type Expectation } from "./evaluate.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
-import { areTwins, readSources, type Sources } from "./sources.ts";
+import { addUnrecordedCommits, areTwins, readSources, type Sources } from "./sources.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
 import { isIgnored } from "../../shared/cluster/health/mod.ts";
@@ -65,6 +65,7 @@ export function waitForRollout(
     reportWaves?.(release);
     if (release.metadata.generation !== generation) return { pending: "the Release's spec has changed" };
     const { revision } = options;
+    release = await addUnrecordedCommits(client, release, sources, { signal, revision });
     const isAttempted = revision !== undefined &&
       listInputs(release, sources.generators).some(({ image, selected }) =>
         !image && matchesRevision(selected, revision)
@@ -138,11 +139,12 @@ async function checkChildren(
       const twins = [...sources.states.values()].filter((own) => areTwins(own, shared) && !own.object.spec.suspend);
       const refs = listInputs(child, sources.generators).map(({ use }) => getSourceRef(use));
       if (twins.length === 0 && !refs.some((ref) => equalJson(ref, getSourceRef(root)))) continue;
-      family.set(keyOf(child), child);
+      const carried = await addUnrecordedCommits(client, child, sources, { signal, revision, releases: family });
+      family.set(keyOf(child), carried);
       const behind = twins.find((twin) => parseCommit(twin.revision) !== parseCommit(shared!.revision));
       const progress = behind && revision === undefined
         ? { pending: `${behind.title} is at another commit than ${shared!.title}` }
-        : evaluateRollout(child, sources, { revision });
+        : evaluateRollout(carried, sources, { revision });
       if ("failed" in progress) return progress;
       if ("pending" in progress) pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
     }

@@ -1,21 +1,26 @@
 /** Reads what the sources of a Release's inputs have fetched. @module */
 import {
+  API_VERSION,
   followsSameRef,
   getSourceRef,
   type GitRepository,
   listGeneratorNames,
+  matchesRevision,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   RELEASE_SET,
   RELEASE_SETS,
+  type ReleaseLookup,
   RELEASES,
   type ReleaseSet,
+  type ReleaseStatus,
   requestedArtifact,
   type SourceRef,
 } from "../../shared/api/mod.ts";
 import { activePin, type Fetch, listInputs, readFetch } from "../../shared/api/state/mod.ts";
 import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { readSource } from "../common/read_source.ts";
+import { readCarried } from "../../shared/hub/unaffected/mod.ts";
 
 export interface SourceState extends Fetch {
   /** Kind and name, for messages. */
@@ -64,6 +69,40 @@ export async function readSources(
     sources.pauseWarning ??= `${title} is paused, so no new revision is fetched until "${unpause}"`;
   }
   return sources;
+}
+
+/**
+ * Returns the Release with the fetched commits that do not affect it, which its status records only later.
+ * @param options `revision` is the awaited one, which no later commit replaces. `releases` are its managers, if they were read before it
+ */
+export async function addUnrecordedCommits(
+  client: KubeClient,
+  release: Release,
+  { states, generators }: Sources,
+  { signal, revision, releases = new Map() }: {
+    signal: AbortSignal;
+    revision?: string | undefined;
+    releases?: ReleaseLookup;
+  },
+): Promise<Release> {
+  const inputs = listInputs(release, generators);
+  const isOvertaken = inputs.some(({ label, selected }) =>
+    matchesRevision(selected, revision ?? "") && states.get(label)?.revision !== selected
+  );
+  const isRecorded = inputs.every(({ label, selected }) => (states.get(label)?.revision ?? selected) === selected);
+  if (isRecorded || isOvertaken) return release;
+  const readable = [...states.values()].map(({ object }) => object).filter(({ kind }) => kind === "GitRepository");
+  const repositories = new Map(readable.map((object) => [keyOf(object), object]));
+  const decided = await ifReadable(readCarried(client, release, { repositories, releases }, signal));
+  if (decided) return decided;
+  // The API server decides for a user who may not read a shared source or a parent.
+  const { namespace, name, resourceVersion } = release.metadata;
+  const path = `/apis/${API_VERSION}/namespaces/${namespace}/releases/${name}/source?part=carried`;
+  const { carried } = await ifReadable(
+    client.raw<{ carried?: { resourceVersion: string; status: ReleaseStatus } }>({ method: "GET", path, signal }),
+  ) ?? {};
+  if (!carried || carried.resourceVersion !== resourceVersion) return release;
+  return { ...release, status: { ...release.status, ...carried.status } };
 }
 
 /** Whether the sources are two GitRepositories that get the same commits. */

@@ -39,6 +39,7 @@ import { NotificationFailure } from "./failure.ts";
 import { SET_GRACE_MINUTES } from "./missing_sets.ts";
 import { isSelected } from "./selection.ts";
 import { isFailedResult, readSignals, type Staleness } from "./signals.ts";
+import { carryRevisions } from "../../shared/hub/unaffected/mod.ts";
 
 export type Commit = NonNullable<NotificationStatus["commit"]>;
 
@@ -104,7 +105,7 @@ export async function planCommitStatus(
   const isUser = (release: Release): boolean => listRead(release).length > 0;
   const selected = all.filter((release) =>
     isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release)
-  );
+  ).map((release) => carryRevisions(inputs, release));
   const releases = selected.filter((release) => isUser(release) && !isLeftBehind(release, inputs.findSet(release)));
   const absence = describeMissingSet(inputs, selected, repository, missingSets);
   if (releases.length === 0) {
@@ -114,8 +115,10 @@ export async function planCommitStatus(
   }
   const findUnfinished = async (commit: string): Promise<CommitSummary | undefined> => {
     if (absence) return { state: "Pending", description: absence.description };
+    const keys = new Set(releases.map(keyOf));
     const parents = inputs.listParents(notification.metadata.namespace!)
-      .filter((parent) => deploysCommits(parent) && isUser(parent) && !releases.includes(parent));
+      .filter((parent) => deploysCommits(parent) && isUser(parent) && !keys.has(keyOf(parent)))
+      .map((parent) => carryRevisions(inputs, parent));
     if (!parents.every((parent) => hasApplied(parent, listRead(parent), commit))) {
       return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
     }

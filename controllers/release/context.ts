@@ -7,6 +7,7 @@ import type { WriterDeps } from "../../shared/status/release/mod.ts";
 import type { ReleaseCaches } from "./caches/cache_store.ts";
 import type { ReferenceOwners } from "./render/reference_owners.ts";
 import type { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
+import type { DeferredCommits } from "./common/deferred_commits.ts";
 import type { StatusWriter } from "./common/status_writer.ts";
 import type { ReleaseContext, ReleaseDeps, RenderContext } from "../../shared/release/context.ts";
 import type { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
@@ -17,6 +18,7 @@ export interface ReconcilerDeps extends ReleaseDeps {
   events: EventRecorder;
   metrics: Metrics;
   writer: WriterDeps;
+  commits: DeferredCommits;
   previews: PreviewRenderer;
   setRevisions: SetRevisions;
   references: ReferenceWatches;

@@ -27,6 +27,7 @@ import { exportReleaseConditions, pruneDownloads, runRoleController } from "../c
 import { SetOrder } from "../../shared/releaseset/order/mod.ts";
 import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
 import { SetRevisions } from "./render/set_revisions.ts";
+import { DeferredCommits } from "./common/deferred_commits.ts";
 
 // Workers mostly wait for targets. With few workers, a few hanging clusters would block all others.
 const DEFAULT_WORKERS = 64;
@@ -47,18 +48,20 @@ export const releaseRole: Role = {
     const { clock, logger } = ctx;
     const references = new ReferenceWatches({ clock, logger });
     const sops = new SopsProgram({ allowlist: ctx.options.credentialPlugins, clock, logger });
+    const peers = new PeerReleases({
+      ...informers,
+      writeCache: writer.writeCache,
+      sources: informers,
+      sets: new SetOrder({ ...ctx, ...informers, sets }),
+    });
     const deps: ReconcilerDeps = {
       ...ctx,
       ...informers,
       writer,
       healthRules,
       foreign: ctx.shard && new ForeignReleases(ctx, informers.releases, ctx.shard),
-      peers: new PeerReleases({
-        ...informers,
-        writeCache: writer.writeCache,
-        sources: informers,
-        sets: new SetOrder({ ...ctx, ...informers, sets }),
-      }),
+      peers,
+      commits: new DeferredCommits({ ...ctx, ...informers, peers, writeCache: writer.writeCache }),
       references,
       referenceOwners: new ReferenceOwners(ctx.client, clock),
       renderer: new Renderer({ ...ctx, references, sops, keepsWorker: true }),

@@ -36,6 +36,7 @@ export class ReleaseReconciler {
 
   /** Reconciles one Release. */
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
+    using _ = this.deps.commits.track(key);
     const after = await this.#runSteps(key, signal);
     if (after === undefined) return { await: "change" };
     // A delay of 1 ms means that work remains, as when a rollout has yielded its worker. Such a Release, and one with a

@@ -36,6 +36,8 @@ export interface RoleOptions {
   workersPerCluster?: number | undefined;
   /** Identity of the process in Leases and Events, in the form `HOST_RANDOM_PID`. */
   identity: string;
+  /** Up to this many Releases of a repository record a commit at once, even if it does not affect them. @default 10 */
+  maxUndeferredReleases?: number | undefined;
   /** Minimum interval between two health status writes for one Release. */
   healthWriteMs: number;
   /** Time in which the periodic drift sweep checks every object once. */

@@ -44,6 +44,8 @@ export class FullInstallation extends Installation implements AsyncDisposable {
   readonly links: Record<string, Link>;
   /** The value of `--workers` for processes that start from now on. */
   workers: number | undefined;
+  /** With 0, even the few Releases of a test defer the commits that do not affect them. */
+  maxUndeferredReleases: number | undefined;
 
   private constructor(
     private readonly platform: ConvoyPlatform,
@@ -55,7 +57,11 @@ export class FullInstallation extends Installation implements AsyncDisposable {
     /** A test can replace its methods to change the limits. */
     readonly namespaceLimits: NamespaceLimits,
   ) {
-    super(platform, (process) => connectAs(server, process === "manager" ? "controller-manager" : "observer"), logs);
+    super(
+      platform,
+      (process) => connectAs(server, process.startsWith("manager") ? "controller-manager" : "observer"),
+      logs,
+    );
     const { clock, clusters, noteActivity } = platform;
     this.client = createKubeClient(connectAs(server, "admin"), { clock });
     const connectUser = (name: string): Transport =>
@@ -102,12 +108,14 @@ export class FullInstallation extends Installation implements AsyncDisposable {
     await this.storage.watch("/", await this.storage.currentRevision(), onEvent);
   }
 
-  /** Does nothing if the process is running. */
-  startProcess(name: ProcessName, roleOptions: Partial<RoleOptions> = {}): void {
-    if (this.processes.get(name)?.dead === false) return;
+  /** Does nothing if the process is running. With `shard`, it is one of several sharded replicas. */
+  startProcess(name: ProcessName, roleOptions: Partial<RoleOptions> = {}, shard?: number): void {
+    const id = shard === undefined ? name : `${name}-${shard}`;
+    if (this.processes.get(id)?.dead === false) return;
     const { clock, sources, receiver, dir } = this.platform;
     const dataDir = join(dir, name);
-    this.launch(name, {
+    this.launch(id, {
+      ...shard !== undefined && { election: { namespace: SYSTEM_NAMESPACE, isSharded: true } },
       roles: name === "manager"
         ? [clusterRole, ...sources.roles, releaseRole, releaseSetRole, notifierRole]
         : [driftRole, healthRole, createInspectRole()],
@@ -116,6 +124,7 @@ export class FullInstallation extends Installation implements AsyncDisposable {
       roleOptions: {
         dataDir,
         workers: this.workers,
+        maxUndeferredReleases: this.maxUndeferredReleases,
         notificationHosts: new HostAllowlist([receiver.url]),
         allowFileProtocol: true,
         localInspector: this.localInspector,

@@ -3,6 +3,7 @@ import {
   type Cluster,
   CLUSTERS,
   getValuesUse,
+  type GitRepository,
   parseCommit,
   type Release,
   RELEASES,
@@ -24,6 +25,7 @@ import { digestSourcePath } from "../../../shared/release/render/source.ts";
 import { listProvided } from "../predict/missing_objects.ts";
 import { unlessRejected } from "../../../shared/base/errors/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
+import { carryRevisions, type CommitLookup } from "../../../shared/hub/unaffected/mod.ts";
 
 export interface Candidate {
   subject: Subject;
@@ -56,8 +58,14 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
   const { lifted = [] } = subject;
   const isAffected = !before || !after || lifted.length > 0 || subject.consequence !== undefined ||
     (await ctx.predictor.hasChangedInputs(before, after) ?? await mayEditSource(ctx, subject));
-  const { revision, valuesRevision } = live?.status?.source ?? {};
-  const hasBase = [revision, valuesRevision].map(parseCommit).includes(ctx.change.baseCommit);
+  const hub: CommitLookup = {
+    releases: view.objects<Release>("live", "Release"),
+    repositories: view.objects<GitRepository>("live", "GitRepository"),
+  };
+  const hasBase = (live ? [live, carryRevisions(hub, live)] : [])
+    .flatMap(({ status }) => [status?.source?.revision, status?.source?.valuesRevision]).map(parseCommit).includes(
+      ctx.change.baseCommit,
+    );
   return {
     ...candidate,
     // A Release that the base commit has yet to create is still an installation.

@@ -10,6 +10,7 @@ import { currentArtifact, type FoundSource, getRevisions } from "../../../shared
 import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
 import { type Candidate, findPinnedRender } from "../../../shared/release/desired/mod.ts";
 import { loadSource, type SourceContext } from "../../../shared/release/render/render_release.ts";
+import { describeReads } from "./source_reads.ts";
 
 export type CandidateContext =
   & SourceContext
@@ -48,9 +49,10 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (outdated) return outdated;
   if (inputs instanceof Blocked) return inputs;
   const { revision, digest } = source.artifact;
+  const reads = await describeReads(ctx, source);
   return {
     inputs: renderInputs(release, source, inputs),
-    source: { ...getRevisions(source), digest },
+    source: { ...getRevisions(source), digest, ...reads && { reads } },
     async load(cluster) {
       const options = { inputs, target, isClusterReplaced: cluster === "Replaced", isReapplied: refresh };
       const rendered = await renderer.render({ ...release, status }, source, options);
@@ -115,7 +117,7 @@ export function appliedCandidate(
   if (!haveSameRevisions({ ...status.source, revision }, revisions)) return undefined;
   return {
     inputs: `applied ${row.renderRef}`,
-    source: { ...revisions, digest },
+    source: { ...status.source, ...revisions },
     load: () => renderer.load(release, { ...row, revision, images: revisions.images }, { digest }),
   };
 }

@@ -24,6 +24,7 @@ import { storeRender, updateChartRecord } from "../retention.ts";
 import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/release/gates/gates.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { pickRevisions } from "../../../shared/api/state/mod.ts";
 
 type Subject = DesiredState | SettledState;
 
@@ -112,8 +113,8 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
  * Returns the value for `status.sourceRender`. Returns undefined for a pinned Render, which has no artifact digest and
  * does not show what the source renders now.
  */
-function describeSourceRender({ digest, ...revisions }: Subject["source"], renderRef: string): Outcome["sourceRender"] {
-  return digest === undefined ? undefined : { ...revisions, renderRef };
+function describeSourceRender(source: Subject["source"], renderRef: string): Outcome["sourceRender"] {
+  return source.digest === undefined ? undefined : { ...pickRevisions(source), renderRef };
 }
 
 /**

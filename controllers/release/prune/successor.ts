@@ -62,7 +62,7 @@ function isUnrendered({ release: { status }, entries }: Peer): boolean {
 export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | "peers" | "wallTime">): string[] {
   if (release.spec.pruneHandover !== "Wait") return [];
   const requestedAt = release.metadata.deletionTimestamp ?? release.status?.lifecycle?.requestedAt;
-  return peers.list(release).filter((peer) => {
+  const pending = peers.list(release).filter((peer) => {
     const other = peer.release;
     const { spec, status } = other;
     if (activePin(other, wallTime) || !peers.sourceOverlap(release, other) || peers.isUpToDate(peer)) return false;
@@ -75,4 +75,6 @@ export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | 
       time && Math.abs(wallTime - Date.parse(time)) < HANDOVER_TIMEOUT_MS
     );
   }).map((peer) => keyOf(peer.release));
+  for (const key of pending) peers.onAwaited(key);
+  return pending;
 }

@@ -94,11 +94,14 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   const pruning = pruned ?? { pending: stale.entries.map(formatObjectRef), held: [] };
   const corrections = correction?.corrections ?? status.corrections;
   const untilDue = ctx.driftCache.untilDue({ release, status: { corrections }, now }, managedEntries(ctx.inventory()));
+  // No commit counts as harmless while objects await pruning: they may be children, or move to another Release.
+  const { reads: _, ...withoutReads } = source;
+  const isPruned = pruning.pending.length + pruning.held.length === 0;
   const result = toRolloutResult(ctx, {
     applied: correction?.blocked ?? describeApplied(summary, execution, pruning),
     corrections,
     entries: rolloutEntries(ctx, items, execution.inventory, renderRef),
-    completed: summary.complete ? { renderRef, source } : undefined,
+    completed: summary.complete ? { renderRef, source: isPruned ? source : withoutReads } : undefined,
     hooks: evaluateHooks(next, hooks.all),
     pruning,
     isTransient: summary.onlyTransient === true && cache.retry.attempts < MAX_TRANSIENT_ATTEMPTS,

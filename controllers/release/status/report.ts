@@ -10,11 +10,12 @@ import { emitStatusEvents } from "./events.ts";
  * In that case, returns the ms until the write is due.
  */
 export async function report(
-  ctx: Uses<"release" | "statusWriter" | "clock" | "startedAt" | "events" | "metrics">,
+  ctx: Uses<"release" | "statusWriter" | "clock" | "startedAt" | "events" | "metrics" | "commits">,
   throttle: WriteThrottle,
   status: ReleaseStatus,
 ): Promise<number | undefined> {
   const { release, statusWriter, clock, startedAt } = ctx;
+  if (ctx.commits.canWait(statusWriter.written, status)) return void throttle.forget(keyOf(release));
   const delay = throttle.delay(
     keyOf(release),
     selectControllerDelay(statusWriter.written.status ?? {}, status),

@@ -20,7 +20,10 @@ Deno.test("a status write enqueues the dependents, but never its own Release, al
   addIndexes(releases);
   try {
     await releases.whenSynced();
-    onDependencyChange({ releases } as never, { add: (key: string) => enqueued.push(key) } as never);
+    onDependencyChange(
+      { releases, commits: { wake: (key: string) => enqueued.push(key) } } as never,
+      { add: (key: string) => enqueued.push(key) } as never,
+    );
     const status = { source: { revision: "main@sha1:0002" } };
     const options = { subresource: "status" };
     enqueued.length = 0;

@@ -12,7 +12,7 @@ import { relatedReleases } from "../../../shared/release/peers/foreign_releases.
 import { appliedOrHealthyChanged, applyChanged, readinessChanged, restoreChanged, type Trigger } from "./predicates.ts";
 
 /** Enqueues the Releases that wait for the changed one: other cluster waves, its children, and peers in a handover. */
-export const onReleaseProgress: Trigger = ({ releases, inventories, peers }, enqueue) => {
+export const onReleaseProgress: Trigger = ({ releases, inventories, peers, commits }, enqueue) => {
   peers.enqueue = (key) => enqueue.add(key);
   const enqueueHigherWaves = (lower: Release): void => {
     for (const other of releasesInLaterWaves(releases, lower)) {
@@ -29,7 +29,7 @@ export const onReleaseProgress: Trigger = ({ releases, inventories, peers }, enq
     for (const entry of managedEntries(inventories.get(keyOf(parent)))) {
       const key = keyOf({ metadata: entry });
       const isChild = entry.group === GROUP && entry.kind === "Release" && key !== keyOf(parent);
-      if (isChild && releases.get(key)) enqueue.add(key);
+      if (isChild && releases.get(key)) commits.wake(key);
     }
   };
   return [releases.addHandler({
@@ -53,7 +53,12 @@ export const onDependencyChange: Trigger = (deps, enqueue) => {
   const enqueueDependents = (release: Release, old?: Release): void => {
     const dependents = releasesDependingOn(releases, release);
     if (dependents.length === 0 || (old && !readinessChanged(old, release))) return;
-    for (const dependent of dependents) enqueue.add(keyOf(dependent));
+    // A new spec can close a cycle, which even a Release that is rolled out reports.
+    const hasNewSpec = old?.metadata.generation !== release.metadata.generation;
+    for (const key of dependents.map(keyOf)) {
+      if (hasNewSpec) enqueue.add(key);
+      else deps.commits.wake(key);
+    }
   };
   return [releases.addHandler({
     onAdd: (release) => enqueueDependents(release),
@@ -65,8 +70,14 @@ export const onDependencyChange: Trigger = (deps, enqueue) => {
   })];
 };
 
-export const onSetProgress: Trigger = ({ peers: { sets } }, enqueue) =>
-  sets ? [sets.follow((key) => enqueue.add(key))] : [];
+export const onSetProgress: Trigger = ({ peers: { sets }, releases, commits }, enqueue) => {
+  const notify = (key: string): void => {
+    // The preview of the next revision depends on the set, even if the Release is rolled out.
+    if (releases.get(key)?.metadata.annotations?.[SET_NEXT]) enqueue.add(key);
+    else commits.wake(key);
+  };
+  return sets ? [sets.follow(notify)] : [];
+};
 
 export const onRestore: Trigger = ({ releases }, enqueue) => [releases.addHandler({
   onUpdate(old, release) {

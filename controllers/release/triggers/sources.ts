@@ -8,7 +8,6 @@ import {
 } from "../../../shared/api/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { releasesReadingFrom, releasesUsingSource } from "../../../shared/release/common/mod.ts";
-import { enqueueChangedFirst } from "./new_revision.ts";
 import { dependenciesChanged, entryChanged, sourceChanged, type Trigger } from "./predicates.ts";
 
 type Source = GitRepository | HelmRegistry | OCIRegistry;
@@ -35,8 +34,9 @@ export const onSourceChange: Trigger = (deps, enqueue) => {
     });
   }
   return [
+    deps.commits.start(enqueue),
     follow(deps.repositories, (old, source, users) => {
-      if (sourceChanged(old, source)) void enqueueChangedFirst(deps, enqueue, users, old, source);
+      if (sourceChanged(old, source)) deps.commits.schedule(users, old, source);
     }),
     ...Object.values(deps.registries).map((registries) =>
       follow(registries, (old, source, users) => add(users.filter(entryChanged(old, source))))

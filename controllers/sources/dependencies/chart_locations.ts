@@ -18,6 +18,7 @@ import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { getRemoteSettings, type RemoteSettings } from "../../../shared/render/pipeline/mod.ts";
 import type { ArtifactRequest, MayUseSource } from "../common/mod.ts";
+import { isUntouched } from "../../../shared/hub/unaffected/mod.ts";
 
 const BY_SOURCE = "release-by-chart-source";
 
@@ -85,7 +86,9 @@ export class ChartLocations {
     const locations = new Map<string, ChartLocation>();
     const sourceKey = keyOf(source);
     const refs = this.#users.flatMap(({ informer, listRefs }) =>
-      informer.byIndex(BY_SOURCE, `${this.kind} ${sourceKey}`).filter((user) => this.mayUse(user, sourceKey))
+      informer.byIndex(BY_SOURCE, `${this.kind} ${sourceKey}`).filter((user) =>
+        !needsNothing(user, source) && this.mayUse(user, sourceKey)
+      )
         .flatMap(listRefs)
     );
     for (const { kind, key, request, path, settings } of refs) {
@@ -114,6 +117,13 @@ export class ChartLocations {
     });
     return () => removers.forEach((remove) => remove());
   }
+}
+
+/** Whether a Release has rendered the same files without dependencies, so that they need not be searched again. */
+function needsNothing(user: SourceUser, source: Source): boolean {
+  const release = user as Release;
+  if (source.kind !== "GitRepository" || release.status?.source?.reads?.hasDependencies) return false;
+  return isUntouched({ get: (key) => key === keyOf(source) ? source as GitRepository : undefined }, release);
 }
 
 /** Returns the fetched artifact that satisfies a request, or the only artifact of a GitRepository. */

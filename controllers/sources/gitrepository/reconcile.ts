@@ -40,6 +40,7 @@ import {
   type Secrets,
 } from "../git/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
+import { addChanges } from "../../../shared/hub/unaffected/mod.ts";
 
 interface GitSourceDeps extends SourceDeps {
   artifacts: ArtifactStore;
@@ -200,7 +201,7 @@ export class GitSourceReconciler {
     requests: string[],
     signal: AbortSignal,
   ): Promise<void> {
-    const { events, clock, artifactUrl } = this.deps;
+    const { events, clock, artifacts, artifactUrl } = this.deps;
     const { digest, revision, commit, message, pointers, rewrite } = fetched;
     const old = repository.status?.artifact;
     const same = old !== undefined && old.digest === digest && old.revision === revision;
@@ -214,6 +215,13 @@ export class GitSourceReconciler {
       },
       ...(same ? {} : { lastFetchTime: now }),
     };
+    if (old && !same) {
+      // Without the list, every Release is reconciled, and reports an artifact that cannot be read.
+      const paths = await artifacts.changedPaths(old, status.artifact!).catch(() => undefined);
+      const replaced = { revision: old.revision, digest: old.digest, replacedAt: now };
+      if (paths) status.changes = addChanges(status.changes ?? [], { ...replaced, paths });
+      else delete status.changes;
+    }
     if (fetched.ref) status.observedRef = fetched.ref;
     else delete status.observedRef;
     const written = await this.#status.write(

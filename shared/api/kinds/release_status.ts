@@ -77,6 +77,17 @@ export const releaseStatus = z.object({
     valuesRevision,
     images: imageRevisions,
     digest: z.string().optional().describe("Digest of the source files. Omitted while the Release is pinned."),
+    reads: z.object({
+      paths: atomicList(z.string()).optional().describe(
+        "The files and directories that the render reads in a Git source.",
+      ),
+      valuesPaths: atomicList(z.string()).optional().describe("The files that it reads in the values repository."),
+      valuesDigest: z.string().optional().describe("Digest of the files of the values repository."),
+      releases: atomicList(z.string()).optional().describe(
+        "The Releases that manage its referenced values or its ReleaseSet, as NAMESPACE/NAME.",
+      ),
+      hasDependencies: z.boolean().optional().describe("Whether it needs fetched chart dependencies or remote bases."),
+    }).optional().describe("What a commit must change to affect the Release. If omitted, every commit is reconciled."),
   }).optional().describe("The source revision that the Release was last rendered from."),
   renderRef: z.string().optional().describe("Name of the Render that is applied."),
   versions: z.object({

@@ -136,6 +136,14 @@ export const sourceStatusFields = {
     url: z.string().optional().describe("URL from which other Convoy processes download the artifact."),
     lastUpdateTime: time().describe("Time when the artifact was fetched."),
   }).optional().describe("The most recently fetched artifact."),
+  changes: atomicList(z.object({
+    revision: z.string().describe("Revision of the replaced artifact."),
+    digest: z.string().describe("Digest of its files."),
+    replacedAt: time().describe("Time when the next artifact was fetched."),
+    paths: atomicList(z.string()).describe(
+      "The files that differ in the next artifact, or directories that contain them.",
+    ),
+  })).optional().describe("The artifacts that were replaced in the minute up to the current one, newest first."),
   lastFetchTime: time().optional().describe("Time when the source was last checked for changes."),
   observedRef: z.string().optional().describe("The ref that the artifact came from, such as refs/heads/main."),
   handledSyncRequests: handledSyncRequests(),

@@ -9,6 +9,7 @@ import { getSourceArtifact, isSameRevision, sharesRevisions, sourceOverlap } fro
 import type { Child, ParentDeps } from "./types.ts";
 import { describeUnapplied, isListed } from "./unapplied.ts";
 import { findGeneratedObject, listGeneratedReferences, ValuesPendingError } from "../../render/inputs/mod.ts";
+import { withCarriedRevisions } from "../unaffected/mod.ts";
 
 /** Limits the search for Releases that manage each other. */
 const MAX_DEPTH = 10;
@@ -28,7 +29,8 @@ export async function findParentWait(deps: ParentDeps, child: Child): Promise<Pa
 }
 
 /** Like {@link findParentWait}, for a parent that is already known. */
-export async function describeWait(deps: ParentDeps, child: Child, parent: Release): Promise<ParentWait | undefined> {
+export async function describeWait(deps: ParentDeps, child: Child, stored: Release): Promise<ParentWait | undefined> {
+  const parent = await withCarriedRevisions(deps, stored);
   const { sourceRender, conditions, pin } = parent.status ?? {};
   const shared = child.reads.filter(({ revision }) => revision !== undefined).flatMap((read) =>
     listFileInputs(parent).filter(({ use }) => sharesRevisions(read.use, use, deps)).map((input) => ({

@@ -31,6 +31,8 @@ interface ReconcileContext {
 export interface Enqueue {
   /** Enqueues a key, optionally with priority. See {@link WorkQueue.add}. */
   add(key: string, priority?: boolean): void;
+  /** Enqueues a key with the lowest priority. See {@link WorkQueue.addLast}. */
+  addLast?(key: string): void;
   /** Enqueues a key after a delay. If the key is scheduled more than once, the earliest time applies. */
   addAfter(key: string, ms: number): void;
   /** Sets the function that reports a key that waits behind slow reconciles. It never overlaps a reconcile of that key. */
@@ -91,6 +93,7 @@ export async function runController<T extends KubeObject>(options: ControllerOpt
   };
   const removeSources = options.sources?.({
     add: (key, priority) => queue.add(key, priority),
+    addLast: (key) => queue.addLast(key),
     addAfter: (key, ms) => queue.addAfter(key, ms),
     onStalled: (report) => stalls.onStalled = report,
   });

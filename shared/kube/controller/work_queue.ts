@@ -49,6 +49,8 @@ interface Partition {
   waiting: Set<string>;
   /** Keys with high priority, in arrival order. */
   priority: Set<string>;
+  /** Keys with the lowest priority, in arrival order. */
+  last: Set<string>;
   /** Number of priority keys taken consecutively. */
   priorityStreak: number;
   running: number;
@@ -120,6 +122,7 @@ export class WorkQueue {
     const waiting = this.#waiting.get(key);
     if (waiting) {
       const { partition } = waiting;
+      if (partition.last.delete(key)) partition.waiting.add(key);
       if (priority && partition.waiting.delete(key)) partition.priority.add(key);
       return;
     }
@@ -130,7 +133,15 @@ export class WorkQueue {
       return;
     }
     if (this.#dropIfFull()) return;
-    this.#enqueue(key, priority);
+    this.#enqueue(key, priority ? "priority" : "waiting");
+    this.#dispatch();
+  }
+
+  /** Enqueues a key that is served only while its partition has no other queued keys, unless {@link add} follows. */
+  addLast(key: string): void {
+    if (this.#running.has(key)) return this.add(key);
+    if (this.#closed || this.#waiting.has(key) || this.#dropIfFull()) return;
+    this.#enqueue(key, "last");
     this.#dispatch();
   }
 
@@ -201,7 +212,7 @@ export class WorkQueue {
     partition.movedAt = this.#options.clock.monotonic();
     tenant.running--;
     this.#adjustBudget(partition, key, running.since);
-    if (running.again && !this.#closed) this.#enqueue(key, running.priority);
+    if (running.again && !this.#closed) this.#enqueue(key, running.priority ? "priority" : "waiting");
     this.#turns.delete(tenant);
     this.#schedulePartition(partition);
     this.#dispatch();
@@ -215,6 +226,7 @@ export class WorkQueue {
     for (const [key, waiting] of this.#waiting) {
       const { partition, since, isStalled } = waiting;
       const movedAt = partition.running >= partition.budget ? partition.movedAt : this.#takenAt;
+      if (partition.last.has(key)) continue;
       if (isStalled || this.#options.clock.monotonic() - Math.max(since, movedAt) < SLOW_KEY_MS) continue;
       waiting.isStalled = true;
       yield key;
@@ -247,9 +259,9 @@ export class WorkQueue {
     return true;
   }
 
-  #enqueue(key: string, priority: boolean): void {
+  #enqueue(key: string, lane: "priority" | "waiting" | "last"): void {
     const partition = this.#getPartition(key);
-    partition[priority ? "priority" : "waiting"].add(key);
+    partition[lane].add(key);
     this.#waiting.set(key, { partition, since: this.#options.clock.monotonic() });
     this.#adds?.inc({ queue: this.#options.name });
     this.#depth?.set(this.#waiting.size, { queue: this.#options.name });
@@ -269,6 +281,7 @@ export class WorkQueue {
       tenant,
       waiting: new Set(),
       priority: new Set(),
+      last: new Set(),
       priorityStreak: 0,
       running: 0,
       budget: this.#options.partitionBudget ?? Infinity,
@@ -279,7 +292,7 @@ export class WorkQueue {
   /** Gives the partition and its tenant a turn if it has queued keys and spare budget, or deletes them if they are idle. */
   #schedulePartition(partition: Partition): void {
     const { tenant } = partition;
-    if (partition.waiting.size + partition.priority.size === 0) {
+    if (partition.waiting.size + partition.priority.size + partition.last.size === 0) {
       if (partition.running === 0) tenant.partitions.delete(partition.name);
       if (tenant.partitions.size === 0) this.#tenants.delete(tenant.namespace);
     } else if (partition.running < partition.budget) tenant.rotation.add(partition);
@@ -331,10 +344,10 @@ export class WorkQueue {
 
 /** Removes and returns the partition's next key, preferring priority keys. */
 function takeFirst(partition: Partition): string | undefined {
-  const { waiting, priority } = partition;
+  const { waiting, priority, last } = partition;
   const usePriority = priority.size > 0 && (waiting.size === 0 || partition.priorityStreak < MAX_PRIORITY_STREAK);
   partition.priorityStreak = usePriority ? partition.priorityStreak + 1 : 0;
-  const keys = usePriority ? priority : waiting;
+  const keys = usePriority ? priority : waiting.size > 0 ? waiting : last;
   for (const key of keys) {
     keys.delete(key);
     return key;

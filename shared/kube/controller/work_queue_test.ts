@@ -237,3 +237,11 @@ Deno.test("WorkQueue reports no stalled key while a partition with a shrinking b
   await clock.advance(5_000);
   assert.deepEqual([...queue.listStalled()], ["d"]);
 });
+
+Deno.test("a key that was added last is served after all others, unless it is added again", () => {
+  const queue = new WorkQueue({ name: "test", clock: new FakeClock() });
+  for (const key of ["idle", "changed"]) queue.addLast(key);
+  for (const key of ["new", "changed"]) queue.add(key);
+  queue.addLast("new");
+  assert.deepEqual([1, 2, 3, 4].map(() => queue.tryTake()), ["new", "changed", "idle", undefined]);
+});

@@ -12,6 +12,7 @@ import { relatedReleases } from "../peers/foreign_releases.ts";
 import { checkLowerWaves, type DescribeUnready, listLowerWaves } from "./cluster_wave.ts";
 import { checkCycle, checkDependencies, listHealthDependencies } from "./dependencies.ts";
 import type { GateContext } from "../context.ts";
+import { withCarriedRevisions } from "../../hub/unaffected/mod.ts";
 
 const HEARTBEAT_POLL_MS = 1_000;
 
@@ -39,9 +40,10 @@ export async function checkPredecessors(ctx: GateContext, desired: PendingRollou
   if (!isOrdered || (plan.rollout === "Start" && isPinnedInPlace(ctx, desired))) return undefined;
   const releases = relatedReleases(ctx);
   const behind = new Map<string, string | undefined>();
+  const carried = new Map<Release, Release>();
   const describeUnready: DescribeUnready = (other, until) =>
     describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ??
-      (!other.spec.observeOnly && peers.isBehind(other, release, rendered, wallTime)
+      (!other.spec.observeOnly && peers.isBehind(carried.get(other) ?? other, release, rendered, wallTime)
         ? "it has not applied this revision yet"
         : undefined);
   const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
@@ -52,6 +54,10 @@ export async function checkPredecessors(ctx: GateContext, desired: PendingRollou
   const compared = new Set([...lower, ...dependencyKeys(release).flatMap((key) => releases.get(key) ?? [])]);
   for (const other of compared) {
     if (other.spec.observeOnly || activePin(other, wallTime)) continue;
+    if (peers.isBehind(other, release, rendered, wallTime)) {
+      carried.set(other, await withCarriedRevisions({ ...ctx, ...peers.hub }, other));
+      if (carried.get(other) === other) peers.onAwaited(keyOf(other));
+    }
     behind.set(keyOf(other), await peers.sets?.describeBehind(other, release));
   }
   return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, lower, describeUnready) ??

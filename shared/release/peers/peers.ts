@@ -43,6 +43,7 @@ import {
   readFetch,
   type Revisions,
 } from "../../api/state/mod.ts";
+import { carryRevisions, type CommitLookup } from "../../hub/unaffected/mod.ts";
 
 /** The reason why a peer has not rolled out a revision. Only `NotReadYet` is expected to resolve within moments. */
 export type PeerDelayReason =
@@ -92,6 +93,8 @@ interface PeerDeps {
 export class PeerReleases {
   /** Enqueues a Release. Set by the controller. */
   enqueue: (key: string) => void = () => {};
+  /** Reports that a Release waits for this one to read a revision. Set by the controller. */
+  onAwaited: (key: string) => void = () => {};
   readonly #lastRendered = new Map<string, RenderedRevision>();
   readonly #retries = new Set<string>();
   /** The wait graph, indexed in both directions. */
@@ -99,6 +102,10 @@ export class PeerReleases {
   readonly #awaitedBy = new Map<string, Set<string>>();
 
   constructor(protected readonly deps: PeerDeps) {}
+
+  get hub(): CommitLookup {
+    return { releases: this.deps.releases, repositories: this.deps.sources.repositories };
+  }
 
   get sets(): SetOrder | undefined {
     return this.deps.sets;
@@ -117,12 +124,24 @@ export class PeerReleases {
         const key = keyOf(other);
         const last = this.#lastRendered.get(key);
         const isOld = (last?.generation ?? 0) < (other.metadata.generation ?? 0);
+        const read = () => last && !isOld ? this.#carry(other, last) : undefined;
         return {
           release: other,
-          lastRendered: isOld ? undefined : last,
+          get lastRendered() {
+            return read();
+          },
           entries: () => this.#activeEntries(key, other, last),
         };
       });
+  }
+
+  /** Counts the commits that do not affect a Release as rendered. */
+  #carry(release: Release, last: RenderedRevision): RenderedRevision {
+    if (last.next || last.renderRef !== release.status?.renderRef) return last;
+    const carried = carryRevisions(this.hub, release);
+    if (carried === release) return last;
+    const { digest, revision } = carried.status!.source!;
+    return { ...last, digest, revision };
   }
 
   /** Returns every Release of the namespace on the same cluster, including this one. */
@@ -159,7 +178,7 @@ export class PeerReleases {
   /** Whether the controller has not yet tried to render the newest revision of the Release's source. */
   hasUnattemptedRevision(release: Release): boolean {
     const revision = getSourceArtifact(release, this.deps.sources)?.revision;
-    return revision !== undefined && revision !== release.status?.attemptedRevision;
+    return revision !== undefined && revision !== carryRevisions(this.hub, release).status?.attemptedRevision;
   }
 
   /** Whether a Release that has not rendered its source waits only for Convoy's own work: a reconcile or a fetch, also of its parent or a generator. */
@@ -258,6 +277,7 @@ export class PeerReleases {
   wait(key: string, others: readonly string[], any = false): void {
     for (const other of this.#waitsFor.get(key)?.pending ?? []) this.#awaitedBy.get(other)?.delete(key);
     if (others.length === 0) return void this.#waitsFor.delete(key);
+    for (const other of others) this.onAwaited(other);
     const tracked = any ? others : others.filter((_, i) => i % Math.ceil(others.length / MAX_TRACKED_PEERS) === 0);
     this.#waitsFor.set(key, { pending: new Set(tracked), any });
     for (const other of tracked) {

@@ -19,6 +19,7 @@ import { findCondition } from "../../kube/controller/mod.ts";
 import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
 import type { ObservedMember } from "../members/members.ts";
+import { carryRevisions } from "../../hub/unaffected/mod.ts";
 
 /**
  * Returns why an uninstall could not hand objects over to the Release, or undefined if it could. That requires the
@@ -37,7 +38,7 @@ export function checkSuccessor(
   // `current` is also true for a write that the cache does not show yet.
   if (!current || metadata.annotations?.[SET_REVISION] !== content?.digest) return "has not been updated yet";
   if (!applied || !isCurrent(applied, live)) return "has not been reconciled yet";
-  const attempted = status?.attemptedRevision;
+  const attempted = carryRevisions({ repositories, releases: new Map() }, live).status?.attemptedRevision;
   const newest = spec.source.git && repositories.get(sourceObjectKey(live))?.status?.artifact?.revision;
   if (attempted && newest && attempted !== newest) return `has not read ${newest} yet`;
   return hasRendered(live) ? undefined : `reports ${applied.reason}`;

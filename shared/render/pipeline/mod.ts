@@ -50,7 +50,13 @@ export {
 } from "./annotations/hooks.ts";
 export { cleanPath, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./files/source_files.ts";
 export { decodeVariable, Substitution, SubstitutionLimitError, type Variable } from "./substitute/mod.ts";
-export { digestSourceInputs, digestValuesInputs, type InputStore, recordSourceReads } from "./job/input_digest.ts";
+export {
+  digestSourceInputs,
+  digestValuesInputs,
+  type InputStore,
+  recordSourceReads,
+  recordValuesReads,
+} from "./job/input_digest.ts";
 export { selectFileSettings } from "./job/file_settings.ts";
 export { ignoresOverlay, overlayIgnoredGeneration } from "./kustomize/ignored_overlay.ts";
 export { listArtifact } from "./files/read_cache.ts";

@@ -99,6 +99,12 @@ export async function probeRelease(world: World, release: ReleaseModel): Promise
   const args = ["wait", ...target, ...timeout, ...revision ? ["--revision", revision] : []];
   commands.push(start(args, (result) => readWait("wait", release, result, revision)));
   await (world.platform.lagMs > 0 ? Promise.all(commands) : world.platform.settle());
+  const recorded = world.readRelease(release)?.status?.source?.revision;
+  if (
+    claims.some(({ reporter, revision }) => reporter === "wait" && revision?.includes("@") && revision !== recorded)
+  ) {
+    world.count("waits that preceded the status");
+  }
   // A wait that is still running fails when time passes.
   return [...claims];
 }

@@ -77,6 +77,7 @@ async function run(
   await using platform = await (options.startPlatform?.() ??
     startSimulatedPlatform(clusters, apps.some((app) => !app.isInGit || app.has("tagged"))));
   await using convoy = await FullInstallation.start(platform, options.tamper);
+  convoy.maxUndeferredReleases = 0;
   using stack = new DisposableStack();
   const { signal } = stack.adopt(new AbortController(), (abort) => abort.abort());
   const startedAt = platform.clock.monotonic();

@@ -4,7 +4,7 @@ import { LRUCache } from "lru-cache";
 import { cacheClock, type Clock, limitEntries, systemClock } from "../../../base/runtime/mod.ts";
 import { type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
 import type { ManifestFile } from "../common/documents.ts";
-import { ListedFiles, type SourceFiles } from "./source_files.ts";
+import { cleanPath, ListedFiles, type SourceFiles } from "./source_files.ts";
 
 type FileStore = Pick<ArtifactStore, "files" | "index">;
 
@@ -15,6 +15,8 @@ export interface ReadResult<T> {
   value: T;
   /** Covers the reads and their results, including the paths that do not exist. */
   digest: string;
+  /** The digest stays the same while nothing changes at or below these paths. */
+  paths: readonly string[];
 }
 
 /** Limits the memory of the recorded reads, in paths. */
@@ -89,7 +91,7 @@ export class ReadCache<T> {
     if (latest && await digestReads(files, latest.reads) === latest.result.digest) return latest.result;
     const reads: Reads = { file: new Set(), isFolder: new Set(), listFiles: new Set() };
     const value = await compute(recordReads(files, reads));
-    const result = { value, digest: await digestReads(files, reads) };
+    const result = { value, digest: await digestReads(files, reads), paths: listReadPaths(files, reads) };
     this.#latest.set(key, { reads, result }, { size: 10 + reads.file.size + reads.isFolder.size });
     return result;
   }
@@ -101,6 +103,17 @@ function recordReads(files: SourceFiles, reads: Reads): SourceFiles {
     isFolder: (path) => (reads.isFolder.add(path), files.isFolder(path)),
     listFiles: (path) => (reads.listFiles.add(path), files.listFiles(path)),
   };
+}
+
+/** Omits a directory that was only looked for, if a file that was read shows that it exists. */
+function listReadPaths(files: SourceFiles, reads: Reads): string[] {
+  const listed = [...reads.listFiles].map(cleanPath);
+  const probed = [...reads.file.union(reads.isFolder)].map(cleanPath)
+    .filter((path) => !listed.some((folder) => path.startsWith(`${folder}/`)));
+  const existing = [...listed, ...probed].filter((path) => files.file(path) || files.isFolder(path));
+  const isImplied = (path: string): boolean =>
+    path === "" || (files.isFolder(path) && existing.some((inner) => inner.startsWith(`${path}/`)));
+  return [...new Set([...listed, ...probed.filter((path) => !isImplied(path))])];
 }
 
 /** Repeats the reads on the files. A file counts with its content as soon as it is found or listed. */

@@ -26,6 +26,8 @@ interface Recording {
   digest: string;
   /** The digest of the reads that were made, even if they ended with an error. */
   reads: string;
+  /** The files and directories that `digest` depends on. */
+  paths: readonly string[];
 }
 
 /** No path is taken from decrypted content, so the inputs can be found without keys. */
@@ -77,18 +79,22 @@ export function recordSourceReads(
 }
 
 /** Returns a digest of the files that a render reads from the values repository. @throws ArtifactError */
-export async function digestValuesInputs(
+export async function digestValuesInputs(...input: Parameters<typeof recordValuesReads>): Promise<string> {
+  return (await recordValuesReads(...input)).digest;
+}
+
+/** Reads the values files in the values repository. @throws ArtifactError */
+export function recordValuesReads(
   artifacts: InputStore,
   artifact: ArtifactRef,
   { valuesFiles = [] }: FileSettings["helm"] = {},
   tenant?: string,
-): Promise<string> {
+): Promise<Recording> {
   const helm = { valuesFiles: valuesFiles.filter(isInValuesRepository), ignoreMissingValuesFiles: true };
-  const { digest } = await record(artifacts, artifact, helm, tenant, async (files) => {
+  return record(artifacts, artifact, helm, tenant, async (files) => {
     await readValuesFiles(NO_FILES, "", helm, files);
     return "Local";
   });
-  return digest;
 }
 
 async function record(
@@ -112,7 +118,8 @@ async function record(
       throw error;
     }
   });
-  return { ...result, reads: result.digest, digest: result.value === "Unknown" ? artifact.digest : result.digest };
+  const recording = { ...result, reads: result.digest };
+  return result.value === "Unknown" ? { ...recording, digest: artifact.digest, paths: [""] } : recording;
 }
 
 /** Replaces remotes, which may not be fetched yet, with placeholders. Their own digests cover their content. */

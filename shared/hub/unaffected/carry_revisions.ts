@@ -1,0 +1,151 @@
+/** Carries the results of a Release over to the commits that do not affect it. @module */
+import {
+  getRestoreState,
+  getValuesUse,
+  type GitRepository,
+  listGeneratorNames,
+  listGenerators,
+  type Release,
+  type ReleaseLookup,
+  SET_REVISION,
+  sourceObjectKey,
+  SYNC_REQUESTED_AT,
+} from "../../api/mod.ts";
+import { hasUnappliedAttempt, isCurrent, pickRevisions, selectMode } from "../../api/state/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { keyOf } from "../../kube/client/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+import { sharesRevisions } from "../source_use/mod.ts";
+import { arePathsUnchanged } from "./changed_paths.ts";
+
+type Repositories = Pick<ReadonlyMap<string, GitRepository>, "get">;
+
+export interface CommitLookup {
+  repositories: Repositories;
+  /** A Release must be no older than its parent, which may have just changed its spec. One informer ensures that. */
+  releases: ReleaseLookup;
+}
+
+/** A Git input, as the last complete apply recorded it. */
+interface GitInput {
+  use: Release;
+  revision: string | undefined;
+  digest?: string | undefined;
+  paths?: string[] | undefined;
+}
+
+const NO_REGISTRIES = { HelmRegistry: new Map(), OCIRegistry: new Map() };
+
+/**
+ * Returns the Release with the revisions that its next reconcile is going to record, if the fetched commits are known
+ * to change nothing else. Otherwise, or if it has them already, returns the same object. The result is never stored.
+ */
+export function carryRevisions(hub: CommitLookup, release: Release): Release {
+  const { repositories, releases } = hub;
+  if (!isUntouched(repositories, release)) return release;
+  const generated = listGenerators(releases, release).filter(({ spec }) => spec.source.git)
+    .map((use) => ({ use, revision: release.status!.attemptedGenerators?.[use.metadata.name] }));
+  const outdated = [...listGitInputs(release), ...generated].filter((input) => !isNewest(repositories, input));
+  if (outdated.length === 0 || !areManagersDone(hub, release, outdated)) return release;
+
+  const status = { ...release.status };
+  const source = status.source = { ...status.source! };
+  const valuesUse = getValuesUse(release);
+  if (release.spec.source.git) {
+    const { revision, digest } = getArtifact(repositories, release)!;
+    status.attemptedRevision = source.revision = revision;
+    source.digest = digest;
+  }
+  if (valuesUse) {
+    const { revision, digest } = getArtifact(repositories, valuesUse)!;
+    status.attemptedValuesRevision = source.valuesRevision = revision;
+    source.reads = { ...source.reads, valuesDigest: digest };
+  }
+  for (const { use } of generated) {
+    const revision = getArtifact(repositories, use)?.revision;
+    if (revision) status.attemptedGenerators = { ...status.attemptedGenerators, [use.metadata.name]: revision };
+  }
+  if (status.sourceRender) status.sourceRender = { ...status.sourceRender, ...pickRevisions(source) };
+  return { ...release, status };
+}
+
+/** Whether the Release is rolled out, and no later commit has changed its own files. It may still affect a parent. */
+export function isUntouched(repositories: Repositories, release: Release): boolean {
+  return isTrue(release, "RolloutSucceeded") && hasAppliedFiles(repositories, release);
+}
+
+/** Whether the status names the fetched commits of the Release's source and values repository. */
+export function hasRecordedCommits(repositories: Repositories, release: Release): boolean {
+  return listGitInputs(release).every((input) => isNewest(repositories, input));
+}
+
+function hasAppliedFiles(repositories: Repositories, release: Release): boolean {
+  const { metadata, spec, status } = release;
+  if (!status?.source?.reads || status.appliedGeneration !== metadata.generation) return false;
+  if (!isTrue(release, "Applied") || hasUnappliedAttempt(status) || selectMode(release) !== "Manage") return false;
+  // A commit can end or replace each of these, even if it changes no file.
+  if (spec.pin || status.next || status.approval || status.remediation || status.freeze?.override) return false;
+  const request = metadata.annotations?.[SYNC_REQUESTED_AT];
+  if (getRestoreState(release) || (request && request !== status.handledSyncRequest)) return false;
+  return listGitInputs(release).every((input) =>
+    arePathsUnchanged(repositories.get(sourceObjectKey(input.use)), input.paths, input)
+  );
+}
+
+/**
+ * Whether the commits bring nothing more through other Releases. A parent need only have applied them, because a new
+ * spec shows in the generation. New values do not show, so the files of a Release that supplies them must be unchanged.
+ */
+function areManagersDone({ releases, repositories }: CommitLookup, release: Release, outdated: GitInput[]): boolean {
+  const sources = { repositories, registries: NO_REGISTRIES };
+  const queue = listManagers(release, false);
+  const seen = new Set<string>();
+  for (const { key, suppliesValues } of queue) {
+    if (key === keyOf(release) || seen.has(`${key} ${suppliesValues}`)) continue;
+    seen.add(`${key} ${suppliesValues}`);
+    const manager = releases.get(key);
+    if (!manager) return false;
+    for (const { use, paths } of listGitInputs(manager)) {
+      const repository = repositories.get(sourceObjectKey(use));
+      if (!repository) return false;
+      for (const own of outdated.filter((own) => sharesRevisions(own.use, use, sources))) {
+        if (repository.status?.artifact?.revision !== getArtifact(repositories, own.use)?.revision) return false;
+        if (!hasAppliedFiles(repositories, manager)) return false;
+        if (suppliesValues && !arePathsUnchanged(repository, paths, { revision: own.revision })) return false;
+        queue.push(...listManagers(manager, suppliesValues));
+      }
+    }
+  }
+  return true;
+}
+
+function listManagers(release: Release, suppliesValues: boolean): { key: string; suppliesValues: boolean }[] {
+  const { metadata, status } = release;
+  const generators = listGeneratorNames(release).map((name) => `${metadata.namespace}/${name}`);
+  const suppliers = [...generators, ...status!.source!.reads!.releases ?? []]
+    .map((key) => ({ key, suppliesValues: true }));
+  // A set that has adopted the Release writes its spec, even while its former parent still owns it.
+  const parent = metadata.annotations?.[SET_REVISION] ? undefined : getOwner(release);
+  return parent ? [{ key: parent.release, suppliesValues }, ...suppliers] : suppliers;
+}
+
+function listGitInputs(release: Release): GitInput[] {
+  const { revision, digest, valuesRevision, reads } = release.status?.source ?? {};
+  const inputs = release.spec.source.git ? [{ use: release, revision, digest, paths: reads?.paths }] : [];
+  const use = getValuesUse(release);
+  if (use) inputs.push({ use, revision: valuesRevision, digest: reads?.valuesDigest, paths: reads?.valuesPaths });
+  return inputs;
+}
+
+function getArtifact(repositories: Repositories, use: Release): { revision: string; digest: string } | undefined {
+  return repositories.get(sourceObjectKey(use))?.status?.artifact;
+}
+
+function isNewest(repositories: Repositories, { use, revision }: GitInput): boolean {
+  return getArtifact(repositories, use)?.revision === revision;
+}
+
+function isTrue(release: Release, type: string): boolean {
+  const condition = findCondition(release.status?.conditions, type);
+  return condition?.status === "True" && isCurrent(condition, release);
+}
