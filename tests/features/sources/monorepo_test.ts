@@ -1,28 +1,34 @@
 /** In a shared repository, a commit renders only the Release that it changes. CONVOY_LONG=1 uses 1,000 Releases. */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
-import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { type ArtifactFile, DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { RESTART_MODE } from "../../harness/restarts.ts";
-import { NS, startSystem } from "../../harness/system.ts";
+import { NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const COUNT = Deno.env.get("CONVOY_LONG") ? 1000 : 25;
 
 /** Counts the files that renders read, in this process. */
 function countReads(): { paths: Set<string>; stop(): void } {
   const paths = new Set<string>();
-  const { files } = DiskArtifactStore.prototype;
-  DiskArtifactStore.prototype.files = async function (...args) {
-    const found = await files.apply(this, args);
-    return found.map((file) => ({ ...file, read: () => (paths.add(file.path), file.read()) }));
+  const count = (file: ArtifactFile): ArtifactFile => ({ ...file, read: () => (paths.add(file.path), file.read()) });
+  const { index } = DiskArtifactStore.prototype;
+  DiskArtifactStore.prototype.index = async function (ref) {
+    const found = (await index.call(this, ref))!;
+    return {
+      ...found,
+      file: (path) => found.file(path) && count(found.file(path)!),
+      listFiles: (path) => found.listFiles(path).map(count),
+    };
   };
-  return { paths, stop: () => void (DiskArtifactStore.prototype.files = files) };
+  return { paths, stop: () => void (DiskArtifactStore.prototype.index = index) };
 }
 
 Deno.test(`changing one path renders only one of ${COUNT} Releases in a repository`, async () => {
+  await using system = await startVirtualSystem();
   const reads = countReads();
   try {
-    await using system = await startSystem();
     const { client, repository } = system;
     const manifest = (i: number, value: string) =>
       `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a${i}}\ndata: {value: "${value}"}\n`;
@@ -39,7 +45,7 @@ Deno.test(`changing one path renders only one of ${COUNT} Releases in a reposito
         );
         if (applied.length < COUNT) return undefined;
         return new Map(applied.map(({ metadata, status }) => [metadata.name!, status!.renderRef!]));
-      }, { timeout: 20_000 + COUNT * 1000, every: 50 + 2 * COUNT, on: `all Releases at ${commit}` });
+      }, { timeout: 20_000 + COUNT * 1000, every: 1_000 + 2 * COUNT, on: `all Releases at ${commit}` });
     const before = await waitForCommit(await repository.head());
     assert.equal(reads.paths.size, COUNT);
     reads.paths.clear();
