@@ -137,6 +137,8 @@ function buildFolder(app: App, content: Content, chartVersion: string, cluster: 
       [`${path}templates/all.yaml`]: defect === "template"
         ? '{{ fail (printf "bad %s" (toJson .Values)) }}'
         : documents,
+      // Only the engine can tell that this depends neither on the revision nor on other API versions.
+      [`${path}templates/NOTES.txt`]: '{{ .Release.Namespace }} {{ .Capabilities.APIVersions.Has "apps/v1" }}',
       [`${shared}/values.yaml`]: json({ lib }),
       ...override && { [`${shared}/override.yaml`]: json({ lib: override }) },
     };
