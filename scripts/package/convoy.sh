@@ -22,6 +22,11 @@ if [ -z "$root" ] || [ ! -x "$deno" ]; then
   root=${paths%"$newline"*} deno=${paths#*"$newline"}
 fi
 
+# One render ends before most of the engine's optimized code would be ready. Deno cannot change this flag once it runs.
+if [ "$1" = render ]; then
+  export DENO_V8_FLAGS="${DENO_V8_FLAGS:---wasm-tiering-budget=2000000000}"
+fi
+
 # An installation from Git runs the sources. A script that built the bundle would break `npm install -g` of a Git URL.
 if [ -f "$root/mod.ts" ]; then
   set -- --config "$root/deno.json" "$root/mod.ts" "$@"
