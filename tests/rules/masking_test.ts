@@ -64,7 +64,7 @@ type PlainOrigin =
   | "commonAnnotations" | "commonLabels" | "exclude" | "helm" | "ignoreMissingValuesFiles" | "include" | "includeCRDs"
   | "jsonnet" | "kustomize" | "overrideNamespace" | "recurse" | "releaseName" | "strict" | "substitute" | "targetNamespace"
   | "type" | "upgradeCRDs" | "values" | "valuesRepository" | "variables" | "checksums" | "crds" | "random" | "snippets"
-  | "warnings" | "runTests" | "hookSamples" | "notes";
+  | "warnings" | "runTests" | "hookSamples" | "notes" | "reads";
 
 const INPUTS: Record<Exclude<Origin, PlainOrigin> | "clusterNamespace", Input> = {
   valuesFrom: inChart(".Values.p", { helm: { valuesFrom: [VALUE] } }),
