@@ -1,4 +1,5 @@
 /** Lists all values under a prefix and skips the unreadable ones. @module */
+import { setImmediate } from "node:timers/promises";
 import { type ListOptions, type Storage, type StoragePage, StorageUnreadable, type StoredValue } from "./contract.ts";
 
 const PAGE_SIZE = 500;
@@ -38,5 +39,7 @@ export async function scan(
     const last = page.items.at(-1);
     if (!page.more || !last) return revision;
     after = last.key;
+    // A cache returns pages without I/O, so a large scan would block the liveness probe.
+    await setImmediate();
   }
 }

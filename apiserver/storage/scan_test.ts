@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { StorageUnreadable } from "./contract.ts";
 import { WatchCache } from "./cache/mod.ts";
 import { MemoryStorage } from "./memory.ts";
@@ -42,4 +43,13 @@ Deno.test("WatchCache returns a page even if the value after it is unreadable", 
   assert.throws(() => cache.list("/", { after: "/a" }), StorageUnreadable);
   cache.apply(3, [{ key: "/c", value: "3" }]);
   assert.throws(() => cache.list("/", { revision: 2 }), StorageUnreadable);
+});
+
+Deno.test("a scan of cached values lets other work run between its pages", async () => {
+  const storage = new MemoryStorage();
+  for (let i = 0; i < 600; i++) await storage.create(key(i), String(i));
+  let seen = 0;
+  const seenByProbe = setImmediate().then(() => seen);
+  await scan(storage, "/g/", () => seen++, assert.ifError);
+  assert.deepEqual([await seenByProbe, seen], [500, 600]);
 });

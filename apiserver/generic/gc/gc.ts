@@ -40,6 +40,8 @@ export class GarbageCollector {
   #waiting = new Map<string, string>();
   /** The UID of each cached owner that is not terminating, so that it is parsed once for all its dependents. */
   #liveUids = new WeakMap<StoredValue, string | undefined>();
+  /** The tasks that wait for the index to be complete. Before that, they would release an owner that has dependents. */
+  #postponed: Map<string, () => Promise<void>> | undefined = new Map();
 
   constructor(private readonly host: GcHost, private readonly queue: KeyQueue) {}
 
@@ -47,6 +49,13 @@ export class GarbageCollector {
     this.#dependents.clear();
     this.#owners.clear();
     this.#waiting.clear();
+    this.#postponed = new Map();
+  }
+
+  /** Reports that every stored object has been indexed. */
+  markComplete(): void {
+    for (const [name, task] of this.#postponed ?? []) this.queue.add(name, task);
+    this.#postponed = undefined;
   }
 
   /** Indexes an object that has owners or is terminating. If `check` is true, also enqueues a check of its owners. */
@@ -151,6 +160,7 @@ export class GarbageCollector {
       await editStored(this.host.storage, key, (o) => dropOwners(o, uids));
       return;
     }
+    if (this.#postponed) return void this.#postponed.set(`gc ${key}`, () => this.#checkOwners(key));
     const uid = getMetaString(object, "uid");
     const finalizers = ensureMetadata(object).finalizers;
     const orphan = asArray(finalizers).includes(ORPHAN);
@@ -187,6 +197,7 @@ export class GarbageCollector {
   async #finalizeForeground(key: string): Promise<void> {
     const stored = await this.host.storage.get(key);
     if (!stored) return;
+    if (this.#postponed) return void this.#postponed.set(`foreground ${key}`, () => this.#finalizeForeground(key));
     const uid = getMetaString(parseJson(stored.value) as JsonObject, "uid");
     for (const dependent of this.#dependents.get(uid) ?? []) {
       if (this.#owners.get(dependent)?.some((o) => o.uid === uid && o.blocksDeletion)) return;
@@ -199,6 +210,7 @@ export class GarbageCollector {
   async #orphanDependents(key: string): Promise<void> {
     const stored = await this.host.storage.get(key);
     if (!stored) return;
+    if (this.#postponed) return void this.#postponed.set(`orphan ${key}`, () => this.#orphanDependents(key));
     const uid = getMetaString(parseJson(stored.value) as JsonObject, "uid");
     for (const dependent of [...this.#dependents.get(uid) ?? []]) {
       await editStored(this.host.storage, dependent, (o) => dropOwners(o, new Set([uid])));

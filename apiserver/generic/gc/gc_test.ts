@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
+import { MemoryStorage } from "../../storage/memory.ts";
 import { GarbageCollector, type GcHost } from "./gc.ts";
 import { KeyQueue } from "./key_queue.ts";
 import { type TestResponse, WIDGET, widget, WIDGETS, withServer } from "../../../tests/support/generic/server.ts";
@@ -150,3 +151,25 @@ Deno.test("gc: an owner in the store's cache needs no read, and its deletion sti
     assert.deepEqual(names(await server.get(WIDGETS)), []);
   });
 });
+
+for (const propagationPolicy of ["Orphan", "Foreground"]) {
+  Deno.test(`gc: resumes a deletion with ${propagationPolicy} only after it has found all dependents`, async () => {
+    const storage = new MemoryStorage();
+    await withServer(async (server) => {
+      const a = await server.create(WIDGETS, widget("a"));
+      const ownerReferences = [owner(a, { blockOwnerDeletion: true })];
+      await server.create(WIDGETS, widget("z", {}, { ownerReferences, finalizers: ["demo.example/hold"] }));
+      await server.send("DELETE", `${WIDGETS}/a?propagationPolicy=${propagationPolicy}`);
+      for (const { key, value } of (await server.storage.list("/")).items) await storage.create(key, value);
+    }, { collectGarbage: false });
+    const list = storage.list.bind(storage);
+    storage.list = (prefix, options) => list(prefix, prefix === "/" ? { ...options, limit: 1 } : options);
+    await withServer(async (server) => {
+      await server.api.settled();
+      const isOrphaned = propagationPolicy === "Orphan";
+      assert.deepEqual(names(await server.get(WIDGETS)), isOrphaned ? ["z"] : ["a", "z"]);
+      const { deletionTimestamp, ownerReferences } = meta(await server.get(`${WIDGETS}/z`));
+      assert.deepEqual([!deletionTimestamp, !ownerReferences], [isOrphaned, isOrphaned]);
+    }, { storage });
+  });
+}

@@ -81,6 +81,7 @@ export class Workers {
       (error) => this.#options.logger.error("Skipping garbage collection for an unreadable stored object", error),
       { needsValue: () => false },
     );
+    this.#gc.markComplete();
     const stop = await storage.watch("/", revision, (event) => this.#onEvent(event), (error) => this.#onLost(error));
     if (this.#closed) stop();
     else this.#stop = stop;
