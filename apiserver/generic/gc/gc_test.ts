@@ -161,7 +161,7 @@ for (const propagationPolicy of ["Orphan", "Foreground"]) {
       await server.create(WIDGETS, widget("z", {}, { ownerReferences, finalizers: ["demo.example/hold"] }));
       await server.send("DELETE", `${WIDGETS}/a?propagationPolicy=${propagationPolicy}`);
       for (const { key, value } of (await server.storage.list("/")).items) await storage.create(key, value);
-    }, { collectGarbage: false });
+    }, { workers: false });
     const list = storage.list.bind(storage);
     storage.list = (prefix, options) => list(prefix, prefix === "/" ? { ...options, limit: 1 } : options);
     await withServer(async (server) => {
