@@ -5,7 +5,7 @@ import { ParseBudget } from "../../../base/yaml/mod.ts";
 import type { EngineFile } from "../engine/contract.ts";
 import type { ManifestFile } from "../common/documents.ts";
 import { createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "../common/error.ts";
-import { findKustomization, parseText, PLUGIN_FIELDS } from "./kustomization_file.ts";
+import { findKustomization, listKustomizations, parseText, PLUGIN_FIELDS } from "./kustomization_file.ts";
 import { prepareChartFile } from "./kustomize_charts.ts";
 import { rejectLfsPointers } from "../common/lfs_pointers.ts";
 import { Localizer, MissingRemoteError } from "./localizer.ts";
@@ -60,8 +60,9 @@ class Collector {
   async collectDirectory(folder: string, from: string): Promise<void> {
     if (this.#visited.has(folder)) return;
     this.#visited.add(folder);
-    const file = findKustomization(this.files, folder);
+    const [file, second] = listKustomizations(this.files, folder);
     if (!file) return this.#addProblem(from, `there is no kustomization.yaml in "${folder || "."}"`);
+    if (second) return this.#addProblem(second.path, `its directory also has ${file.path}; keep only one of them`);
     this.#addFile(file);
     const kustomization = await this.#parseFile(file);
     if (!isObject(kustomization)) return;

@@ -11,7 +11,11 @@ export const KUSTOMIZATION_NAMES: readonly string[] = ["kustomization.yaml", "ku
 export const PLUGIN_FIELDS: readonly string[] = ["generators", "transformers", "validators"];
 
 export function findKustomization(files: Pick<SourceFiles, "file">, folder: string): ManifestFile | undefined {
-  return KUSTOMIZATION_NAMES.map((name) => files.file(folder ? `${folder}/${name}` : name)).find(Boolean);
+  return listKustomizations(files, folder)[0];
+}
+
+export function listKustomizations(files: Pick<SourceFiles, "file">, folder: string): ManifestFile[] {
+  return KUSTOMIZATION_NAMES.flatMap((name) => files.file(folder ? `${folder}/${name}` : name) ?? []);
 }
 
 /** Returns no documents for invalid YAML, which Kustomize reports later. */
