@@ -1,5 +1,5 @@
 /** Selects the Render to apply and prepares its objects. @module */
-import type { Release, ReleaseInventory } from "../../../shared/api/mod.ts";
+import { activeRender, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { activePin, type AppliedReason, isCurrent, type Revisions } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
@@ -146,7 +146,11 @@ async function prepare(
   const kind = decideRolloutKind(status, ctx.inventory(), { ...rendered, ...origin });
   // A mutation's message can quote map keys of a manifest, which may come from a Secret.
   const mutations = overridden.mutations.map((m) => m.message ? { ...m, message: rendered.mask(m.message) } : m);
-  return { ...overridden, mutations, inputs, source, cluster, isFallback, rendered, items: owned, plan, ...kind };
+  const previous = activeRender(status)?.inputs?.source;
+  const isChanged = plan.rollout === "Start" || (previous !== undefined && previous !== rendered.digests?.source);
+  const isProvisional = isChanged && !isFallback && !origin.isPinned && ctx.renderer.loader.usesCapabilities(release);
+  const selected = { inputs, source, cluster, isFallback, isProvisional };
+  return { ...overridden, mutations, ...selected, rendered, items: owned, plan, ...kind };
 }
 
 /** Drops objects that were handed over during a cluster wave wait, so that the active Render cannot reclaim them. */

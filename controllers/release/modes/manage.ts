@@ -25,6 +25,7 @@ import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/rele
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { pickRevisions } from "../../../shared/api/state/mod.ts";
+import { NotReadyError } from "../../../shared/kube/controller/mod.ts";
 
 type Subject = DesiredState | SettledState;
 
@@ -44,7 +45,12 @@ export const manageMode: Mode<Subject> = {
       objects: subject.objects,
       target: subject.cluster.target,
     });
-    return invalid ?? await findFirstHold(ctx, ROLLOUT_GATES, subject) ?? await checkRollout(ctx, subject);
+    const hold = invalid ?? await findFirstHold(ctx, ROLLOUT_GATES, subject);
+    if (hold) return hold;
+    if (subject.isProvisional && await ctx.renderer.loader.hasNewCapabilities(ctx.release, subject.cluster.target)) {
+      throw new NotReadyError("The cluster's capabilities have changed since the chart was rendered", 0);
+    }
+    return await checkRollout(ctx, subject);
   },
 
   async act(ctx, { subject, blocked }) {

@@ -25,6 +25,11 @@ interface SelectedRender extends Pick<Candidate, "source"> {
 
 /** A Render that is ready to be applied. */
 export interface DesiredState extends SelectedRender, RolloutKind, Pick<Candidate, "inputs"> {
+  /**
+   * Set for a changed chart that uses capabilities. Its objects are final only once the Releases before it have installed
+   * their CRDs, even if they equal the active ones now.
+   */
+  isProvisional?: boolean;
   rendered: Rendered;
   /** The rendered objects, including hooks, with overrides applied. */
   objects: readonly Unstructured[];
@@ -35,7 +40,7 @@ export interface DesiredState extends SelectedRender, RolloutKind, Pick<Candidat
 }
 
 /** The part of the desired state that a gate reads. A preview can build it without the target cluster. */
-export interface PendingRollout extends Pick<DesiredState, "plan" | "objects" | "isFallback"> {
+export interface PendingRollout extends Pick<DesiredState, "plan" | "objects" | "isFallback" | "isProvisional"> {
   rendered: Revisions & Pick<Rendered, "renderRef" | "digest" | "isFallback">;
   cluster: Pick<ConnectedCluster, "change">;
 }

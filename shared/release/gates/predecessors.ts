@@ -30,14 +30,15 @@ export function checkOrderIsPossible(
 }
 
 /**
- * Returns `Blocked` while a Release that comes before this one is not ready. Only a new or resumed rollout waits. A running
- * rollout, a sync, a mutation, a pin and a rollback do not.
+ * Returns `Blocked` while a Release that comes before this one is not ready. Only what may start or resume a rollout
+ * waits. A running rollout, a sync, a mutation, a pin and a rollback do not.
  */
 export async function checkPredecessors(ctx: GateContext, desired: PendingRollout): Promise<Blocked | undefined> {
   const { release, status, peers, wallTime } = ctx;
   const { plan, rendered } = desired;
-  const isOrdered = plan.rollout === "Resume" || (plan.rollout === "Start" && !isRollbackTarget(status, rendered));
-  if (!isOrdered || (plan.rollout === "Start" && isPinnedInPlace(ctx, desired))) return undefined;
+  const mayStart = plan.rollout === "Start" || (!plan.rollout && desired.isProvisional);
+  const isOrdered = plan.rollout === "Resume" || (mayStart && !isRollbackTarget(status, rendered));
+  if (!isOrdered || (mayStart && isPinnedInPlace(ctx, desired))) return undefined;
   const releases = relatedReleases(ctx);
   const behind = new Map<string, string | undefined>();
   const carried = new Map<Release, Release>();

@@ -18,7 +18,7 @@ import { sha256 } from "../../hub/mod.ts";
 
 /**
  * How long a cluster's capabilities are cached. They rarely change, and many Releases share a cluster. No watch reports
- * a change, so a reconcile reads them again after this time. A sync request bypasses the cache.
+ * a change, so a reconcile reads them again after this time. A sync request and a change of a chart bypass the cache.
  */
 const CACHE_MS = 60_000;
 
@@ -55,10 +55,23 @@ export class RenderInputLoader {
       return new Blocked("RenderFailed", error.message, POLL_MS);
     });
     if (referenced instanceof Blocked) return referenced;
-    if (this.#capabilityDigests.has(release.metadata.uid ?? "")) {
+    if (this.usesCapabilities(release)) {
       await catchTargetErrors(release, () => this.capabilities(release, target, refresh));
     }
     return { ...referenced, target: this.#capabilityDigests.get(release.metadata.uid ?? "") ?? "" };
+  }
+
+  /** Whether the Release's last render may depend on the target's capabilities. */
+  usesCapabilities({ metadata: { uid = "" } }: Release): boolean {
+    return this.#capabilityDigests.has(uid);
+  }
+
+  /** Whether the target has other capabilities than the Release last read. @throws TargetError if it is unreachable */
+  async hasNewCapabilities(release: Release, target: Target): Promise<boolean> {
+    const { uid = "" } = release.metadata;
+    const known = this.#capabilityDigests.get(uid);
+    await this.capabilities(release, () => Promise.resolve(target), true);
+    return this.#capabilityDigests.get(uid) !== known;
   }
 
   evictRelease(uid: string): void {
@@ -75,8 +88,9 @@ export class RenderInputLoader {
     const at = this.clock.monotonic();
     let entry = this.#capabilities.get(key);
     if (!entry || refresh || at - entry.at >= CACHE_MS) {
+      const isOutdated = refresh || entry !== undefined;
       const read = target().then(async (cluster) => {
-        if (refresh) cluster.invalidateDiscovery();
+        if (isOutdated) cluster.invalidateDiscovery();
         return await cluster.capabilities();
       });
       this.#capabilities.set(key, entry = { at, read });

@@ -145,3 +145,53 @@ Deno.test("a kustomization is rendered with components and a name suffix, and er
   );
   assert.equal((await system.inventory("web")).inventory?.length, 2, "nothing is pruned");
 });
+
+Deno.test("a chart sees a new CRD of its dependency at once, and any other at its interval", async () => {
+  await using system = await startVirtualSystem();
+  const target = await system.cluster().client();
+  const config = (name: string) => `---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: ${name}}}\n`;
+  const guarded = (name: string) =>
+    `{{ if .Capabilities.APIVersions.Has "${name}.example/v1" }}\n${config(name)}{{ end }}\n`;
+  const crd = (name: string) => CRD.replaceAll("demo", name);
+  const exists = async (name: string) =>
+    (await target.list(CONFIG_MAPS, { namespace: "default" })).items.some(({ metadata }) => metadata.name === name);
+  await system.repository.commit({
+    "crds/config.yaml": config("operator"),
+    "chart/Chart.yaml": CHART["chart/Chart.yaml"],
+    "chart/templates/a.yaml": config("web") + guarded("manual"),
+  });
+  await system.addRepository();
+  await system.addRelease("crds", { path: "crds" });
+  await system.addRelease("web", { path: "chart", spec: { dependsOn: [{ name: "crds" }], interval: "30s" } });
+  await system.untilRolledOut("web");
+
+  // Without its CRD, the second commit changes no object of the chart.
+  for (const [name, other] of [["first", config("other")], ["second", ""]]) {
+    const commit = await system.repository.commit({
+      [`crds/${name}.yaml`]: crd(name!),
+      [`chart/templates/${name}.yaml`]: guarded(name!) + other,
+    });
+    const { status } = await system.until("web", (r) => !!r.status?.source?.revision.endsWith(commit), "the commit");
+    assert.ok(await exists(name!), name);
+    assert.equal(status!.history!.length, other ? 2 : 3);
+    await system.untilRolledOut("web");
+  }
+
+  await target.apply(CRDS, parseYaml(crd("manual")).value as never, { fieldManager: "test" });
+  await eventually(() => exists("manual"), { timeout: 120_000, every: 5_000, on: "the chart to detect the new kind" });
+  target.close();
+});
+
+Deno.test("a directory with two kustomization files is rejected, as by Kustomize", async () => {
+  await using system = await startVirtualSystem();
+  await system.repository.commit({
+    "web/kustomization.yaml": "resources: [../base]",
+    "base/kustomization.yaml": "configMapGenerator: [{name: a}]",
+  });
+  await system.addRepository();
+  await system.addRelease("web", { path: "web" });
+  await system.untilRolledOut("web");
+  await system.repository.commit({ "base/kustomization.yml": "configMapGenerator: [{name: b}]" });
+  const failed = await system.until("web", (r) => hasCondition(r, "Applied", "False", "RenderFailed"), "the failure");
+  assert.match(condition(failed, "Applied")!.message, /kustomization\.yml/);
+});
