@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/repository.ts";
 import { freePort } from "../../support/base/ports.ts";
+import { readCompressedValues } from "../../support/storage/compressed_values.ts";
+import { withTempDir } from "../../../scripts/build/run.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { Application } from "./application.ts";
 import { COMPONENTS, Installation, waitFor } from "./installation.ts";
@@ -57,10 +59,23 @@ export async function testDefaultLayout(t: Deno.TestContext, tools: Tools): Prom
   await convoy.step("the volume contains no readable Render and no private key", async () => {
     const search = (text: string) =>
       tools.shell(`find /volume -type f | xargs strings -f | grep -F '${text}' | cut -d: -f1`);
-    assert.match(await search('"kind":"ReleaseInventory"'), /convoy\.db/);
+    assert.match(await search("/releaseinventories/"), /convoy\.db/);
+    const compressed = await withTempDir(async (dir) => {
+      const encoded = await tools.shell(`
+        file=$(find /volume -name convoy.db)
+        base64 "$file-wal"; echo ,; base64 "$file"`);
+      const [wal, db] = encoded.split(",").map((text) => Uint8Array.fromBase64(text));
+      await Deno.writeFile(join(dir, "db-wal"), wal!);
+      await Deno.writeFile(join(dir, "db"), db!);
+      return readCompressedValues(join(dir, "db"));
+    });
+    assert.ok(compressed.includes('"kind":"ReleaseInventory"'));
     const { spec } = JSON.parse(await convoy.kubectl("get renders -o json")).items[0];
     const [content] = JSON.stringify(spec).match(/[\w+/]{100}/)!;
-    for (const text of [content, "PRIVATE KEY", "client-key-data"]) assert.equal(await search(text), "", text);
+    for (const text of [content, "PRIVATE KEY", "client-key-data"]) {
+      assert.equal(await search(text), "", text);
+      assert.ok(!compressed.includes(text), text);
+    }
   });
 
   await convoy.step("the host's roles apply, and do not grant Convoy's own permissions", () => testUserRoles(tools));

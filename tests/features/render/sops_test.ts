@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import { condition, hasCondition, NS, startSystem } from "../../harness/system.ts";
+import { readCompressedValues } from "../../support/storage/compressed_values.ts";
 
 const fixture = (name: string) =>
   Deno.readTextFile(new URL(`../../../shared/render/sops/testdata/${name}`, import.meta.url));
@@ -13,6 +14,7 @@ const PASSWORD = "correct horse";
 async function isOnDisk(path: string, text: string): Promise<boolean> {
   try {
     const { isFile, isDirectory } = await Deno.lstat(path);
+    if (path.endsWith(".db") && readCompressedValues(path).includes(text)) return true;
     if (!isDirectory) return isFile && (await Deno.readTextFile(path)).includes(text);
     for await (const { name } of Deno.readDir(path)) if (await isOnDisk(join(path, name), text)) return true;
   } catch (error) {
