@@ -34,10 +34,11 @@ ownControlPlane.test("who can do what", async (t) => {
   }
   // On a busy machine a leader can miss its renewal, which would stop the loops.
   await host.startLoops(false);
-  const standalone = stack.use(await startSystem({ clusters: [] }));
-  const hubs = { standalone: standalone.ready.kubeconfig!, aggregated: host.plane.kubeconfig };
 
-  for (const [mode, kubeconfig] of Object.entries(hubs)) {
+  for (const mode of ["standalone", "aggregated"]) {
+    // Every team's source polls each second, so the standalone hub must stop before the next mode starts.
+    await using standalone = mode === "standalone" ? await startSystem({ clusters: [] }) : undefined;
+    const kubeconfig = standalone?.ready.kubeconfig ?? host.plane.kubeconfig;
     const world = await World.connect(stack, mode, kubeconfig, host.plane);
     await t.step(`${mode}: roles`, async () => {
       const team = await world.addTeam();
