@@ -49,6 +49,7 @@ export class DiskArtifactStore implements ArtifactStore {
   readonly #fetching = new Map<string, Promise<Tree>>();
   /** The number of running prunes, which may delete the files of any unreferenced tree. */
   #prunes = 0;
+  #removals = 0;
   #ready: Promise<void> | undefined;
 
   constructor(dataDir: string, options: DiskArtifactStoreOptions = {}) {
@@ -233,10 +234,7 @@ export class DiskArtifactStore implements ArtifactStore {
       // Caching every recent tree would evict those that are in use.
       const tree = isNeeded ? this.#trees.peek(digest) ?? await this.#readTree(digest) : undefined;
       if (tree) { for (const entry of tree.entries) blobs.add(entry.sha256); }
-      else {
-        this.#trees.delete(digest);
-        await rm(path, { force: true });
-      }
+      else await this.#removeTree(digest, path);
     }
     await this.#blobs.sweep(blobs, before);
   }
@@ -272,9 +270,7 @@ export class DiskArtifactStore implements ArtifactStore {
     } catch (error) {
       if (!(error instanceof ArtifactError)) throw error;
       for (const [digest, tree] of [...this.#trees]) {
-        if (!tree.entries.some((entry) => entry.sha256 === hash)) continue;
-        await rm(this.#treePath(digest), { force: true });
-        this.#trees.delete(digest);
+        if (tree.entries.some((entry) => entry.sha256 === hash)) await this.#removeTree(digest);
       }
       throw error;
     }
@@ -309,9 +305,18 @@ export class DiskArtifactStore implements ArtifactStore {
   async #loadTree(digest: string): Promise<Tree | undefined> {
     const cached = this.#trees.get(digest);
     if (cached) return cached;
+    const removals = this.#removals;
     const tree = await this.#readTree(digest);
+    // The file may have been removed after it was opened.
+    if (removals !== this.#removals) return await this.#loadTree(digest);
     if (tree) this.#trees.set(digest, tree);
     return tree;
+  }
+
+  async #removeTree(digest: string, path = this.#treePath(digest)): Promise<void> {
+    await rm(path, { force: true });
+    this.#trees.delete(digest);
+    this.#removals++;
   }
 
   async #readTree(digest: string): Promise<Tree | undefined> {

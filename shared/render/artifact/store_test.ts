@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { putDirectory } from "../../../tests/support/render/directory.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { ListedFiles } from "../pipeline/files/source_files.ts";
@@ -170,6 +171,22 @@ Deno.test("DiskArtifactStore.prune() retains referenced and recent artifacts wit
     for (const file of await store.files(ref(three), "")) await file.read();
     const blobs = await readdir(join(dir, "artifacts/blobs"), { recursive: true, withFileTypes: true });
     assert.equal(blobs.filter((b) => b.isFile()).length, 3);
+  }));
+
+Deno.test("DiskArtifactStore forgets an artifact that is pruned while it is being read", () =>
+  withFolder(async (dir) => {
+    const clock = new FakeClock(Date.now());
+    const store = new DiskArtifactStore(dir, { clock, graceMs: 1000 });
+    const source = await write(join(dir, "src"), { a: "1" });
+    for (let round = 0; round < 20; round++) {
+      const digest = await putDirectory(store, source);
+      await clock.advance(5000);
+      const pruned = store.prune(new Set()).then(() => true);
+      const reads = [];
+      do reads.push(store.has(digest)); while (!await Promise.race([pruned, setImmediate(false)]));
+      await Promise.all(reads);
+      assert.equal(await store.has(digest), false);
+    }
   }));
 
 Deno.test("DiskArtifactStore reports NotFound for a missing artifact without a URL", () =>
