@@ -1,4 +1,4 @@
-/** Part of check 2: a set starts no update while `maxUnavailable` of its clusters have an unfinished one. @module */
+/** A set starts no update while `maxUnavailable` of its clusters have an unfinished one. @module */
 import type { App } from "../model/app.ts";
 import type { SetUpdate } from "../model/release.ts";
 import { wasDisturbed } from "../model/steps.ts";

@@ -1,4 +1,4 @@
-/** Check 1: whatever reports a success is true of the cluster. @module */
+/** Whatever reports a success is true of the cluster. @module */
 import type { Commit } from "../model/commit.ts";
 import { formatObjects, type Version } from "../model/expected.ts";
 import { isMutated, PATCH_NAMES, type ReleaseModel, type Snapshot } from "../model/release.ts";

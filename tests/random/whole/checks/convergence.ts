@@ -1,4 +1,4 @@
-/** Check 5: when the faults and holds end, everything converges. @module */
+/** When the faults and holds end, everything converges. @module */
 import { ACTIONS } from "../actions/mod.ts";
 import { formatObjects } from "../model/expected.ts";
 import { isMutated, type ReleaseModel } from "../model/release.ts";

@@ -1,4 +1,4 @@
-/** Check 3: a command that exited with 0 did what its help says. Each action states its own expectation. @module */
+/** A command that exited with 0 did what its help says. Each action states its own expectation. @module */
 import { formatObjects } from "../model/expected.ts";
 import type { World } from "../world.ts";
 

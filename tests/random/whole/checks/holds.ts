@@ -1,4 +1,4 @@
-/** Check 2: nothing is deployed past a hold, and nothing is deleted without a rule that allows it. @module */
+/** Nothing is deployed past a hold, and nothing is deleted without a rule that allows it. @module */
 import type { Change } from "../model/cluster_reader.ts";
 import { formatObjects, type Version } from "../model/expected.ts";
 import { PATCH_NAMES, PATCHES, type ReleaseModel, type Snapshot } from "../model/release.ts";

@@ -1,4 +1,4 @@
-/** Part of check 1: the images and the chart in a Release's status are those of the revision that they name. @module */
+/** The images and the chart in a Release's status are those of the revision that they name. @module */
 import type { ReleaseVersion } from "../../../../shared/api/mod.ts";
 import type { ReleaseModel, Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";

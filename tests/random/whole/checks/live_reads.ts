@@ -1,4 +1,4 @@
-/** Check 6: the live objects, diffs and logs that the hub serves are true of the cluster, and only the Release's. @module */
+/** The live objects, diffs and logs that the hub serves are true of the cluster, and only the Release's. @module */
 import { isDeepStrictEqual } from "node:util";
 import type { LiveKey, LiveObject, LiveTree } from "../../../../shared/api/live/mod.ts";
 import { API_VERSION, CONFIG_MAPS, SECRETS } from "../../../../shared/api/mod.ts";

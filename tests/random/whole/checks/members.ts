@@ -1,4 +1,4 @@
-/** Part of check 2: a set has only the Releases that it selects, labels them, and deletes none early. @module */
+/** A set has only the Releases that it selects, labels them, and deletes none early. @module */
 import type { Release } from "../../../../shared/api/mod.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { wasDisturbed } from "../model/steps.ts";

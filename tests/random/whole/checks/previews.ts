@@ -1,4 +1,4 @@
-/** Part of check 3: a preview changes nothing, and shows what is then applied. @module */
+/** A preview changes nothing, and shows what is then applied. @module */
 import { CONFIG_MAPS } from "../../../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { DEPLOYMENTS } from "../model/cluster_reader.ts";

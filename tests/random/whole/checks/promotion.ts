@@ -1,5 +1,5 @@
 /**
- * Part of check 2: a cluster gets a version only after it has passed every earlier step and the gates of its own. The
+ * A cluster gets a version only after it has passed every earlier step and the gates of its own. The
  * gates are evaluated whenever a set updates a Release. Those that can close again also apply when the rollout starts.
  * @module
  */

@@ -1,4 +1,4 @@
-/** Check 4: no form of a Secret input is readable with the role `view`. @module */
+/** No form of a Secret input is readable with the role `view`. @module */
 import { Buffer } from "node:buffer";
 import type { StorageEvent } from "../../../../apiserver/storage/mod.ts";
 import { API_VERSION } from "../../../../shared/api/mod.ts";

@@ -1,4 +1,4 @@
-/** Part of check 1: what a ReleaseSet reports about its steps and its history is true of the clusters. @module */
+/** What a ReleaseSet reports about its steps and its history is true of the clusters. @module */
 import type { SetTree } from "../../../../cli/explain/set_tree.ts";
 import type { ReleaseSet, StepStatus } from "../../../../shared/api/mod.ts";
 import type { App } from "../model/app.ts";
