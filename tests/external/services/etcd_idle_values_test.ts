@@ -9,8 +9,10 @@ import {
   StorageCompacted,
   type StorageEvent,
   type StoragePage,
+  StorageUnavailable,
   StorageUnreadable,
 } from "../../../apiserver/storage/mod.ts";
+import { TcpProxy } from "../../support/base/tcp_proxy.ts";
 import { ETCD_VERSIONS, startEtcd } from "../../support/storage/etcd.ts";
 
 const RENDERS = "/convoy.kumodo.io/renders/a/";
@@ -75,6 +77,37 @@ for (const version of ETCD_VERSIONS) {
       await writer.compact(await reader.currentRevision());
       await assert.rejects(complete, StorageCompacted);
       assert.deepEqual((await reader.list(RENDERS, { revision })).items, renders);
+    });
+
+    await t.step("are loaded again if etcd compacts one before the event that replaces it arrives", async () => {
+      await using local = new AsyncDisposableStack();
+      const proxy = local.adopt(await TcpProxy.start(Number(new URL(etcd.url).port)), (proxy) => proxy.close());
+      const options = { codec: createCodec(1), compactEveryMs: 0 };
+      const behind = local.adopt(new EtcdStorage([`http://127.0.0.1:${proxy.port}`], options), (s) => s.close());
+      const ended = Promise.withResolvers();
+      await behind.watch(RENDERS, await behind.currentRevision(), ended.resolve, ended.resolve);
+      proxy.mode = "refuse";
+      proxy.drop();
+      const updated = await writer.update(renders[6]!.key, json("new"), renders[6]!.revision);
+      await writer.compact(updated.revision);
+      proxy.mode = "pass";
+      assert.ok(await ended.promise instanceof StorageCompacted);
+      assert.deepEqual(await behind.get(updated.key), updated);
+    });
+
+    await t.step("are loaded in smaller pages if large ones time out", async () => {
+      const { call } = EtcdConnection.prototype;
+      using local = new DisposableStack();
+      local.defer(() => EtcdConnection.prototype.call = call);
+      let timeouts = 0;
+      EtcdConnection.prototype.call = function (this: EtcdConnection, method, request, ...rest) {
+        const { limit = 0n } = request as { limit?: bigint };
+        if (limit <= 200n) return Reflect.apply(call, this, [method, request, ...rest]);
+        timeouts++;
+        return Promise.reject(new StorageUnavailable("timed out"));
+      };
+      assert.deepEqual(await open().get(renders.at(-1)!.key), renders.at(-1));
+      assert.ok(timeouts > 0);
     });
 
     await t.step("are rewritten once in a key rotation, and fail to be read without their key", async () => {
