@@ -65,7 +65,10 @@ async function runPlans(
     predictor: new Predictor(ctx),
     limits: { ...LIMITS, ...limits },
   };
-  const reconciler = new PlanReconciler(ctx, plans, (plan, signal) => computePlan(deps, sources, plan, signal));
+  const reconciler = new PlanReconciler(ctx, plans, (plan, signal) => {
+    deps.predictor.expireCapabilities();
+    return computePlan(deps, sources, plan, signal);
+  });
   // A strict limit, because the pool would otherwise add workers for slow reconciles.
   const workers = Math.min(options.workers ?? Infinity, MAX_CONCURRENT_PLANS);
   const computing = runRoleController({ ...ctx, options: { ...options, workers } }, {

@@ -1,5 +1,5 @@
 /** Predicts changes for the plan role, with the code of the Release controller but without its workers and engines. @module */
-import { RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { clusterKey, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { createBackgroundTargets, createTargets } from "../../../shared/cluster/target/mod.ts";
 import {
@@ -30,6 +30,8 @@ const PLANNED_UID = "00000000-0000-0000-0000-000000000000";
 /** Predicts the effect of a change on one Release. It writes nothing, and limits its own use of the processor. */
 export class Predictor {
   readonly #cleanup = new DisposableStack();
+  /** The keys of the clusters whose capabilities have been read since the latest plan started. */
+  readonly #refreshed = new Set<string>();
   #started: Promise<PlanContext> | undefined;
 
   constructor(private readonly role: RoleContext) {}
@@ -68,17 +70,26 @@ export class Predictor {
     return await checkReader({ ...await this.#start(), signal }, normalize(base), edits);
   }
 
+  /** Call it when a plan starts, so that its charts see every CRD that was installed before. */
+  expireCapabilities(): void {
+    this.#refreshed.clear();
+  }
+
   close(): void {
     this.#cleanup.dispose();
   }
 
   /** A shard caches only its own inventories until the first plan. */
   #start(): Promise<PlanContext> {
-    return this.#started ??= createContext(this.role, this.#cleanup);
+    return this.#started ??= createContext(this.role, this.#cleanup, this.#refreshed);
   }
 }
 
-async function createContext(role: RoleContext, cleanup: DisposableStack): Promise<PlanContext> {
+async function createContext(
+  role: RoleContext,
+  cleanup: DisposableStack,
+  refreshed: Set<string>,
+): Promise<PlanContext> {
   const { client, clock, logger, artifacts, informers, options, signal } = role;
   const own = <T extends { close(): void }>(resource: T): T => cleanup.adopt(resource, () => resource.close());
   const caches = getReleaseInformers(role);
@@ -90,6 +101,7 @@ async function createContext(role: RoleContext, cleanup: DisposableStack): Promi
     : role.targets;
   const sets = informers.for<ReleaseSet>(RELEASE_SETS);
   await sets.whenSynced(signal);
+  const loader = new RenderInputLoader(client, clock);
   return {
     ...caches,
     client,
@@ -102,7 +114,14 @@ async function createContext(role: RoleContext, cleanup: DisposableStack): Promi
     engines: own(createEngines({ workers: 1 })),
     pacer: own(new Pacer({ ...caches, clock })),
     gate: new RenderGate(),
-    loader: new RenderInputLoader(client, clock),
+    loader: {
+      capabilities(release, target) {
+        const key = clusterKey(release);
+        const refresh = !refreshed.has(key);
+        refreshed.add(key);
+        return loader.capabilities(release, target, refresh);
+      },
+    },
     sops: own(new SopsProgram({ allowlist: credentialPlugins, clock, logger })),
   };
 }
