@@ -85,6 +85,7 @@ export class FullInstallation extends Installation implements AsyncDisposable {
     const localInspector: LocalInspector = {};
     const server = await startApiServer({
       clock: platform.clock,
+      storage: platform.storage ?? "memory",
       logger: logs.logger,
       monitorObserver: true,
       localInspector,

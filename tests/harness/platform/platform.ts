@@ -26,6 +26,8 @@ export interface Sources {
   specs: Record<"git" | "chart" | "oci", object>;
   /** Replaces all files of the repository, and returns the commit. */
   commit(files: Files): Promise<string>;
+  /** Makes the next `commit` replace the newest one, as a force push does. */
+  amendNext?(): void;
   /** Like `commit`, on a branch that starts at the newest commit of `main`. */
   commitToBranch(branch: string, files: Files): Promise<string>;
   publishChart(name: string, version: string, files: Files): Promise<void>;
@@ -47,6 +49,8 @@ export interface Platform extends AsyncDisposable {
   lagMs: number;
   /** An empty directory. */
   dir: string;
+  /** The store of the hub, as for `--storage`. @default "memory" */
+  storage?: string;
   clusters: Record<string, TargetCluster>;
   sources: Sources;
   /** Receives the requests of the notifier. In a simulation, `serveCheck` serves the checks of ReleaseSets. */

@@ -29,6 +29,7 @@ export async function startRealPlatform(real: { client: KubeClient; kubeconfigTe
   const charts = stack.use(await ChartRepository.start());
   const registry = stack.use(await FakeRegistry.start());
   let paths: string[] = [];
+  const commitFlags: string[] = [];
   const withRemovals = (files: Files): Record<string, string | null> => ({
     ...Object.fromEntries(paths.map((path) => [path, null])),
     ...files,
@@ -56,8 +57,9 @@ export async function startRealPlatform(real: { client: KubeClient; kubeconfigTe
       commit(files) {
         const changes = withRemovals(files);
         paths = Object.keys(files);
-        return repository.commit(changes);
+        return repository.commit(changes, "change", commitFlags.splice(0));
       },
+      amendNext: () => void commitFlags.push("--amend"),
       commitToBranch: (branch, files) => repository.commitToBranch(branch, withRemovals(files)),
       publishChart: async (name, version, files) => void await charts.add(name, version, files),
       pushArtifact: async (name, files) => (await registry.pushFiles(name, "latest", files)).split(":")[1]!,

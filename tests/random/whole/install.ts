@@ -21,6 +21,7 @@ import { STAGES } from "./model/cluster.ts";
 import {
   ANNEX_SIDES,
   buildOwner,
+  DEFINITIONS,
   SOURCE,
   TARGET_NAMESPACE,
   TWIN,
@@ -30,14 +31,6 @@ import {
 import { listSteps } from "./model/steps.ts";
 import { EDITOR, OUTSIDER, PROCESSES } from "../../harness/full_installation.ts";
 import type { World } from "./world.ts";
-
-const DEFINITIONS: Resource = {
-  group: "apiextensions.k8s.io",
-  version: "v1",
-  plural: "customresourcedefinitions",
-  kind: "CustomResourceDefinition",
-  namespaced: false,
-};
 
 const RBAC = "rbac.authorization.k8s.io";
 const ROLE_BINDINGS: Resource = {

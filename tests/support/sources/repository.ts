@@ -28,7 +28,7 @@ export class TestRepository {
   }
 
   /** Commits files and returns the commit hash. A null content deletes the path. */
-  async commit(files: Record<string, string | null>, message = "change"): Promise<string> {
+  async commit(files: Record<string, string | null>, message = "change", flags: string[] = []): Promise<string> {
     for (const [path, text] of Object.entries(files)) {
       const file = join(this.folder, path);
       if (text === null) await Deno.remove(file, { recursive: true });
@@ -40,7 +40,7 @@ export class TestRepository {
     await this.git("add", "--all");
     await this.git(
       ...["-c", "user.name=test", "-c", "user.email=test@convoy.invalid", "-c", "commit.gpgsign=false"],
-      ...["commit", "--quiet", "--allow-empty", "-m", message],
+      ...["commit", "--quiet", "--allow-empty", "-m", message, ...flags],
     );
     return await this.head();
   }

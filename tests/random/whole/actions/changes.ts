@@ -191,6 +191,16 @@ export const CHANGES: Record<string, Action> = {
     },
   },
 
+  /** `forcepush APP:EDIT...` works like `commit`, but replaces the newest commit. Only real Git has a history to rewrite. */
+  forcepush: {
+    weight: 0,
+    choose: () => undefined,
+    async run(world, words) {
+      world.platform.sources.amendNext?.();
+      await CHANGES["commit"]!.run(world, words);
+    },
+  },
+
   values: onApp({
     weight: 4,
     suits: (app) => app.has("values"),

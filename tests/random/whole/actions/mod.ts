@@ -1,6 +1,7 @@
 /** Every action, by its first word in a script. @module */
 import type { Action } from "./action.ts";
 import { BACKUP } from "./backup.ts";
+import { CAPABILITIES } from "./capabilities.ts";
 import { CHANGES } from "./changes.ts";
 import { CLUSTER_ACTIONS } from "./clusters.ts";
 import { PLANS } from "./plans.ts";
@@ -26,6 +27,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...MEMBERS,
   ...PROGRESS,
   ...CHANGES,
+  ...CAPABILITIES,
   ...REQUESTS,
   ...MUTATIONS,
   ...REVIEWS,

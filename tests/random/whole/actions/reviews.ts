@@ -62,6 +62,18 @@ export const REVIEWS: Record<string, Action> = {
     },
   }),
 
+  /** Compacts the store, after which only etcd holds the Renders. It then previews a rollback with `convoy diff`. */
+  compact: onRelease({
+    weight: 0,
+    async run(world, { name, app }) {
+      const { storage } = world.convoy;
+      await storage.compact(await storage.currentRevision());
+      const { out } = await world.run(["diff", name, "--namespace", app.namespace, "--revision", "previous"]);
+      const own = /^\+ +own: (\w+)$/m.exec(out)?.[1];
+      if (own && own === app.revisions.at(-2)?.value.own) world.count("diffs verified after a compaction");
+    },
+  }),
+
   /** `preview RELEASE [config|image|env [SECONDS]]` runs `convoy mutate` with `--dry-run`, and then without. */
   preview: onRelease({
     weight: 3,

@@ -42,7 +42,8 @@ export const SHARING: Record<string, Action> = {
   neighbor: {
     weight: 1,
     followers: ["commit", "sync"],
-    choose: (world) => world.has("crowded") ? undefined : [],
+    // Only the sources in memory can hang.
+    choose: (world) => world.has("crowded") || world.platform.lagMs > 0 ? undefined : [],
     async run(world) {
       if (world.has("crowded")) return;
       // Admission would reject the repositories.

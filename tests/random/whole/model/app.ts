@@ -208,6 +208,10 @@ export class App {
   readonly values: Entry<string>[] = [{ value: "v0", step: 0 }];
   /** The tags of the followed image, each with its digest. */
   readonly tags: Entry<string>[] = [];
+  /** The tokens that its chart renders only if the cluster has their CRD, each with the token that it renders otherwise. */
+  readonly fallbacks = new Map<string, string>();
+  /** The tokens whose CRDs are among its manifests. */
+  readonly definitions: string[] = [];
   readonly dependency: App | undefined;
   readonly #traits: Set<Trait>;
 

@@ -22,6 +22,13 @@ export const WIDGETS: Resource = {
   kind: "Widget",
   namespaced: true,
 };
+export const DEFINITIONS: Resource = {
+  group: "apiextensions.k8s.io",
+  version: "v1",
+  plural: "customresourcedefinitions",
+  kind: "CustomResourceDefinition",
+  namespaced: false,
+};
 export const WIDGET_DEFINITION = {
   apiVersion: "apiextensions.k8s.io/v1",
   kind: "CustomResourceDefinition",
@@ -41,6 +48,22 @@ export const WIDGET_DEFINITION = {
 };
 
 const json = JSON.stringify;
+
+/** Returns a CRD with an API group of its own. It is never pruned, so a chart that has seen it keeps its objects. */
+export function buildDefinition(token: string): KubeObject {
+  const group = `${token}.example`;
+  const metadata = { name: `gadgets.${group}`, annotations: { "convoy.kumodo.io/prune": "Disabled" } };
+  const spec = { ...WIDGET_DEFINITION.spec, group, names: { kind: "Gadget", plural: "gadgets" } };
+  return { ...WIDGET_DEFINITION, metadata, spec } as KubeObject;
+}
+
+/** Returns the token, or the template that makes it depend on its CRD. */
+function guardToken({ fallbacks }: App, token: string): string {
+  if (!fallbacks.has(token)) return token;
+  return `{{ if .Capabilities.APIVersions.Has \`${token}.example/v1\` }}${token}{{ else }}${
+    fallbacks.get(token)
+  }{{ end }}`;
+}
 
 /** Returns a pod template. With the tag `broken`, a simulated cluster cannot pull it and a real one cannot schedule it. */
 function buildPod(app: App, name: string, own: string, tag: string, labels: object, spec: object = {}): object {
@@ -112,7 +135,7 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
       object("demo.example/v1", "Widget", "widget", { spec }, defect === "label" ? { labels: { encoded } } : {}),
     );
   }
-  return manifests;
+  return [...manifests, ...app.definitions.map(buildDefinition)];
 }
 
 function getPath(app: App, { directory }: Content, cluster: string): string {
@@ -127,7 +150,7 @@ export function buildFiles(app: App, content: Content, chartVersion = "1.0.0"): 
 
 function buildFolder(app: App, content: Content, chartVersion: string, cluster: string): Files {
   const { lib, override, defect } = content;
-  const manifests = buildManifests(app, content, cluster);
+  const manifests = buildManifests(app, { ...content, own: guardToken(app, content.own) }, cluster);
   const documents = defect === "syntax" ? "a: [" : manifests.map((manifest) => json(manifest)).join("\n---\n");
   const path = app.has("chart") ? "" : `${getPath(app, content, cluster)}/`;
   const shared = `lib/${app.name}`;
