@@ -10,6 +10,7 @@ export { redactText } from "./redact.ts";
 export { runAsTenant, Semaphore } from "./semaphore.ts";
 export { parseListenAddress, serveHealth } from "./serve_health.ts";
 export { stopOnSignals } from "./stop_signals.ts";
+export { ExpiringCache } from "./expiring_cache.ts";
 export { limitEntries } from "./limit_entries.ts";
 export { trimSurrounding, trimTrailing } from "./trim.ts";
 export { guardHttp2Sessions } from "./http2_guard.ts";

@@ -1,9 +1,8 @@
 /** Sends core/v1 Events in the background, with aggregation, rate limiting and a bounded queue. @module */
-import { LRUCache } from "lru-cache";
 import {
   backoffDelay,
-  cacheClock,
   type Clock,
+  ExpiringCache,
   type Logger,
   type Metrics,
   rfc3339,
@@ -53,8 +52,11 @@ const BATCH = 32;
 /** Creates a recorder. Events with the same object, type, reason and message are merged into one Event with a count. */
 export function createEventRecorder(options: EventRecorderOptions): StoppableRecorder {
   const abort = new AbortController();
-  const recent = new LRUCache<string, Entry>({ max: 4096, ttl: 3_600_000, perf: cacheClock(options.clock) });
-  const limiters = new LRUCache<string, RateLimiter>({ max: 4096 });
+  const { qps = 1 / 60, burst = 25, clock } = options;
+  const recent = new ExpiringCache<Entry>({ max: 4096, ttl: 3_600_000 }, clock);
+  // A limiter that has refilled equals a new one.
+  const refillMs = Math.ceil(1000 * burst / qps);
+  const limiters = new ExpiringCache<RateLimiter>({ max: 4096, ttl: refillMs, updateAgeOnGet: true }, clock);
   const queue: Entry[] = [];
   const counter = options.metrics?.counter(
     "convoy_events_total",
@@ -68,9 +70,7 @@ export function createEventRecorder(options: EventRecorderOptions): StoppableRec
     const { namespace, name, uid } = involved.metadata;
     const objectKey = [involved.apiVersion, involved.kind, namespace ?? "", name, uid ?? ""].join("\n");
     let limiter = limiters.get(objectKey);
-    if (!limiter) {
-      limiters.set(objectKey, limiter = new RateLimiter(options.qps ?? 1 / 60, options.burst ?? 25, options.clock));
-    }
+    if (!limiter) limiters.set(objectKey, limiter = new RateLimiter(qps, burst, clock));
     if (!limiter.tryAcquire()) return void counter?.inc({ result: "limited" });
     const id = [objectKey, type, reason, text].join("\n");
     let entry = recent.get(id);

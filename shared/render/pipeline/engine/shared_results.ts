@@ -1,7 +1,7 @@
 /** Runs identical engine jobs only once. @module */
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
-import { limitEntries } from "../../../base/runtime/mod.ts";
+import { ExpiringCache, limitEntries } from "../../../base/runtime/mod.ts";
 import type { EngineLimits } from "./contract.ts";
 import { EngineFailure } from "./failure.ts";
 
@@ -33,7 +33,7 @@ interface SharedRun {
  * therefore only receives what it could compute itself.
  */
 export class SharedResults {
-  readonly #results = new LRUCache<string, Uint8Array>({ maxSize: MAX_BYTES, ttl: TTL_MS });
+  readonly #results = new ExpiringCache<Uint8Array>({ maxSize: MAX_BYTES, ttl: TTL_MS });
   /** By job, tenant and time limit. A job that joined another tenant's would wait in that tenant's queue. */
   readonly #running = new Map<string, SharedRun>();
   readonly #timeouts = new LRUCache<string, EngineFailure>({ ...limitEntries(MAX_ENTRIES), ttl: TIMEOUT_TTL_MS });

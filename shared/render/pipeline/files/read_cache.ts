@@ -1,7 +1,7 @@
 /** Reuses a result for every artifact in which the files that it read, listed or looked for are the same. @module */
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
-import { cacheClock, type Clock, limitEntries, systemClock } from "../../../base/runtime/mod.ts";
+import { type Clock, ExpiringCache, limitEntries, systemClock } from "../../../base/runtime/mod.ts";
 import { type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
 import type { ManifestFile } from "../common/documents.ts";
 import { cleanPath, ListedFiles, type SourceFiles } from "./source_files.ts";
@@ -23,7 +23,6 @@ export interface ReadResult<T> {
 const MAX_PATHS = 1_000_000;
 /** Every commit adds a result for each path. This is longer than the default resync, so only unused results expire. */
 const UNUSED_MS = 900_000;
-const PURGE_INTERVAL_MS = 60_000;
 
 const listings = new WeakMap<FileStore, LRUCache<string, Promise<SourceFiles>>>();
 
@@ -51,11 +50,9 @@ export class ReadCache<T> {
   readonly #results: LRUCache<string, Promise<ReadResult<T>>>;
   /** The latest computation of each key. */
   readonly #latest = new LRUCache<string, { reads: Reads; result: ReadResult<T> }>({ maxSize: MAX_PATHS });
-  #purgedAt = 0;
 
-  constructor(private readonly artifacts: FileStore, private readonly clock: Clock = systemClock) {
-    const expiry = { ttl: UNUSED_MS, updateAgeOnGet: true, ttlResolution: 0, perf: cacheClock(clock) };
-    this.#results = new LRUCache({ ...limitEntries(100_000), ...expiry });
+  constructor(private readonly artifacts: FileStore, clock: Clock = systemClock) {
+    this.#results = new ExpiringCache({ ...limitEntries(100_000), ttl: UNUSED_MS, updateAgeOnGet: true }, clock);
   }
 
   get size(): number {
@@ -71,18 +68,11 @@ export class ReadCache<T> {
     const id = `${artifact.digest} ${key}`;
     let result = this.#results.get(id);
     if (!result) {
-      this.#purge();
       result = this.#load(artifact, key, compute);
       this.#results.set(id, result);
       result.catch(() => this.#results.delete(id));
     }
     return result;
-  }
-
-  #purge(): void {
-    if (this.clock.monotonic() - this.#purgedAt < PURGE_INTERVAL_MS) return;
-    this.#purgedAt = this.clock.monotonic();
-    this.#results.purgeStale();
   }
 
   async #load(artifact: ArtifactRef, key: string, compute: (files: SourceFiles) => Promise<T>): Promise<ReadResult<T>> {

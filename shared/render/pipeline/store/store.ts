@@ -6,7 +6,6 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { LRUCache } from "lru-cache";
 import { API_VERSION, type Release, type Render, type RenderRow, RENDERS, rendersSecrets } from "../../../api/mod.ts";
 import { canonicalJson, parseJson } from "../../../base/json/mod.ts";
 import {
@@ -21,6 +20,7 @@ import {
 import type { RenderFacts } from "../../../masking/mod.ts";
 import { unlessRejected } from "../../../base/errors/mod.ts";
 import { CHART_RECORD } from "./chart_record.ts";
+import { ExpiringCache } from "../../../base/runtime/mod.ts";
 
 /** The maximum data length of a chunk. It keeps the object's JSON under 1 MiB, within etcd's 1.5 MiB limit. */
 export const CHUNK_CHARACTERS = 700 * 1024;
@@ -215,13 +215,16 @@ export async function deleteRender(
 
 type CachedRender = { render: StoredRender; size: number };
 
-const caches = new WeakMap<KubeClient, LRUCache<string, CachedRender>>();
+/** The time is longer than the default resync, so only replaced Renders and those of deleted Releases expire. */
+const CACHE_LIMITS = { maxSize: CACHE_BYTES, ttl: 900_000, updateAgeOnGet: true };
+
+const caches = new WeakMap<KubeClient, ExpiringCache<CachedRender>>();
 const reading = new WeakMap<KubeClient, Map<string, Promise<StoredRender>>>();
 
 /** Replaces a client's cache of parsed Renders with one that holds `count` of them, or more if they are small. */
 export function limitRenderCache(client: KubeClient, count: number): void {
   const sizeCalculation = ({ size }: CachedRender): number => Math.max(size, Math.min(16 * size, CACHE_BYTES / count));
-  caches.set(client, new LRUCache({ maxSize: CACHE_BYTES, sizeCalculation }));
+  caches.set(client, new ExpiringCache({ ...CACHE_LIMITS, sizeCalculation }));
 }
 
 /** Removes a Render from a client's cache. */
@@ -236,7 +239,7 @@ export function evictRender(client: KubeClient, namespace: string, renderRef: st
 export async function getRender(client: KubeClient, namespace: string, renderRef: string): Promise<StoredRender> {
   const cache = caches.getOrInsertComputed(
     client,
-    () => new LRUCache<string, CachedRender>({ max: 4096, maxSize: CACHE_BYTES, sizeCalculation: ({ size }) => size }),
+    () => new ExpiringCache<CachedRender>({ ...CACHE_LIMITS, max: 4096, sizeCalculation: ({ size }) => size }),
   );
   const key = `${namespace}/${renderRef}`;
   const cached = cache.get(key);
