@@ -1,7 +1,7 @@
 /** Previews a request that changes a Release, such as a rollback or a mutation. @module */
 import { Blocked, selectRestarted } from "../../../shared/release/common/mod.ts";
 import { activeRender, PRUNE_CONFIRMED, type Release, RELEASES, type RenderRow } from "../../../shared/api/mod.ts";
-import { activePin, pickRevisions, readReleaseState } from "../../../shared/api/state/mod.ts";
+import { activePin, pickRevisions, readReleaseState, reasonHas } from "../../../shared/api/state/mod.ts";
 import { type EntryKey, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { TargetError } from "../../../shared/cluster/target/mod.ts";
@@ -145,27 +145,28 @@ async function selectPlannedRender(
   if (pinned instanceof Blocked) return pin!.renderRef;
   const row = pinned ?? next ?? active;
   if (!row) return undefined;
-  const listHolds = async (row: RenderRow, isFromSource: boolean): Promise<string[]> => {
+  const listHolds = async (row: RenderRow, isFromSource: boolean): Promise<Blocked[]> => {
     const revisions = pickRevisions({ valuesRevision: attemptedValuesRevision, ...row });
     const rendered = { ...revisions, renderRef: row.renderRef, ...isFromSource && { digest: "" } };
     const { objects = [] } = await unlessForbidden(readRender(api.client, release, row.renderRef)) ?? {};
-    return await readHolds(api, release, (hub) => listRolloutHolds(hub, { rendered, objects }, revisions), warn);
+    const holds = await readHolds(api, release, (hub) => listRolloutHolds(hub, { rendered, objects }, revisions), warn);
+    for (const { message } of holds) warn(`revision ${row.revision} would keep waiting: ${message}`);
+    return holds;
   };
-  if (pinned && next && next.renderRef !== pinned.renderRef) {
-    for (const hold of await listHolds(next, true)) warn(`revision ${next.revision} would keep waiting: ${hold}`);
-  }
+  if (pinned && next && next.renderRef !== pinned.renderRef) await listHolds(next, true);
   const holds = await listHolds(row, !pinned);
-  for (const hold of holds) warn(`revision ${row.revision} would keep waiting: ${hold}`);
-  return (holds.length > 0 && !pinned ? active ?? row : row).renderRef;
+  // A wait for other Releases can end at any moment, so its changes belong to this request.
+  const follows = pinned !== undefined || holds.every(({ reason }) => reasonHas(reason, "waitsForReleases"));
+  return (follows ? row : active ?? row).renderRef;
 }
 
-/** Returns the messages of the holds. If the user may not read what a gate needs, it warns and returns none. */
+/** Returns the holds. If the user may not read what a gate needs, it warns and returns none. */
 export async function readHolds(
   { client, clock }: ApiConnection,
   release: Release,
   list: (ctx: HoldContext) => Promise<Blocked[]>,
   warn: (text: string) => void = () => {},
-): Promise<string[]> {
+): Promise<Blocked[]> {
   const ctx = {
     client,
     release,
@@ -174,11 +175,10 @@ export async function readHolds(
     signal: new AbortController().signal,
   };
   try {
-    const holds = await list({
+    return await list({
       ...ctx,
       ...await readSurroundings(client, release, release.status?.next !== undefined),
     });
-    return holds.map(({ message }) => message);
   } catch (error) {
     if (!hasReason(error, "Forbidden")) throw error;
     warn(`cannot check what the rollout would wait for: ${(error as Error).message}`);

@@ -68,7 +68,8 @@ export async function planUninstall(api: ApiConnection, release: Release, isDele
     kept: new Map(reasons.filter(([, reason]) => reason)),
     namespace: preview.namespace,
     hooks: render && preview.hooks,
-    holds: await readHolds(api, release, (hub) => listUninstallHolds({ ...hub, ...ctx }, mode)),
+    holds: (await readHolds(api, release, (hub) => listUninstallHolds({ ...hub, ...ctx }, mode)))
+      .map(({ message }) => message),
     unchecked: isLost
       ? "The inventory is missing, so all objects with the Release's owner label are uninstalled"
       : failure,

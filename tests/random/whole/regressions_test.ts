@@ -115,6 +115,8 @@ const SCRIPTS = {
     "app a queue; layout a; sleep 3; commit a:extra; wait a-c2 1; commit a:lib; layout a; narrow a; commit a:syntax; pinstep a 1 2 60",
   "the preview of a mutation shows the plain value that it replaces":
     "app b secret; sleep 8; mutate b config --wait; preview b config",
+  "a dry run shows the changes that only wait for a dependency":
+    "app a chart; app b depends; sleep 18; commit b:own; sleep 18; rollback b --wait; crd a user; rollback a; review b dry",
   "a canary passes its soak while it is scaled": "app a soak scaled; promote a; autoscale a",
   "a joining cluster gets the override that was written for it":
     "app a late three approval; promote a; override a c2; sleep 3; narrow a; sleep 8",
