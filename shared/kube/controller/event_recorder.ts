@@ -45,6 +45,8 @@ interface Entry {
 
 const MAX_MESSAGE_LENGTH = 1024;
 const MAX_ATTEMPTS = 4;
+/** A repetition after a longer pause is a new Event. This exceeds the default resync and the longest retry delay. */
+const SERIES_GAP_MS = 900_000;
 /** While more Events than the backlog are queued, a batch of them is sent concurrently. */
 const BACKLOG = 100;
 const BATCH = 32;
@@ -53,7 +55,7 @@ const BATCH = 32;
 export function createEventRecorder(options: EventRecorderOptions): StoppableRecorder {
   const abort = new AbortController();
   const { qps = 1 / 60, burst = 25, clock } = options;
-  const recent = new ExpiringCache<Entry>({ max: 4096, ttl: 3_600_000 }, clock);
+  const recent = new ExpiringCache<Entry>({ max: 4096, ttl: SERIES_GAP_MS }, clock);
   // A limiter that has refilled equals a new one.
   const refillMs = Math.ceil(1000 * burst / qps);
   const limiters = new ExpiringCache<RateLimiter>({ max: 4096, ttl: refillMs, updateAgeOnGet: true }, clock);
