@@ -27,7 +27,12 @@ Deno.test("client commands take the time only from their Clock", () => {
   for (const source of sources) {
     assert.equal(countProblems(source, "cli/wait/poll.ts"), 1, source);
     for (
-      const file of ["cli/run/process.ts", "cli/commands/up.ts", "cli/wait/poll_test.ts", "tests/features/cli/a.ts"]
+      const file of [
+        "cli/run/process.ts",
+        "cli/commands/operate/up.ts",
+        "cli/wait/poll_test.ts",
+        "tests/features/cli/a.ts",
+      ]
     ) {
       assert.equal(countProblems(source, file), 0, `${source} in ${file}`);
     }

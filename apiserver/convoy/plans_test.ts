@@ -9,7 +9,7 @@ import { withServer, withTempDir } from "../../tests/support/apiserver/server.ts
 import { eventually } from "../../tests/support/base/mod.ts";
 import { withCli } from "../../tests/support/storage/backup.ts";
 import { encodeRecord } from "../backup/record.ts";
-import { MAX_PLANS_PER_NAMESPACE } from "./admission/plan.ts";
+import { MAX_PLANS_PER_NAMESPACE } from "./admission/plans/plan.ts";
 
 const RBAC = "rbac.authorization.k8s.io";
 const KEY = { namespace: "default", name: "a" };

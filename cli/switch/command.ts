@@ -1,8 +1,8 @@
 /** Implements `convoy switch`, which moves Releases from Argo CD or Flux to Convoy and back. @module */
 import { type Command, Option } from "commander";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
-import { addChangeOptions, type DeletionOptions } from "../commands/change.ts";
-import { addConnectOptions, type CommandIo } from "../commands/shared.ts";
+import { addChangeOptions, type DeletionOptions } from "../commands/common/change.ts";
+import { addConnectOptions, type CommandIo } from "../commands/common/shared.ts";
 import { type ApiConnection, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { serialize, UsageError } from "../common/output.ts";

@@ -1,6 +1,6 @@
 /** Performs the steps of a switch, and stops at the first one that fails. @module */
 import { hasReason } from "../../shared/kube/client/mod.ts";
-import type { CommandIo } from "../commands/shared.ts";
+import type { CommandIo } from "../commands/common/shared.ts";
 import { formatError } from "../common/format_error.ts";
 import { poll, type Progress } from "../wait/poll.ts";
 import type { Step } from "./adapter.ts";

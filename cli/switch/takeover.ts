@@ -14,9 +14,14 @@ import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { previewHooks } from "../../shared/release/diff/mod.ts";
 import { formatObjectRef, isObserved, managedEntries } from "../../shared/status/inventory/mod.ts";
-import { sendAction } from "../commands/change.ts";
-import { compareThroughHub, compareWithCluster, readRender, readStoredSide } from "../commands/preview/compare.ts";
-import { releasePath } from "../commands/shared.ts";
+import { sendAction } from "../commands/common/change.ts";
+import {
+  compareThroughHub,
+  compareWithCluster,
+  readRender,
+  readStoredSide,
+} from "../commands/common/preview/compare.ts";
+import { releasePath } from "../commands/common/shared.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import { evaluateRollout } from "../wait/evaluate.ts";
@@ -24,7 +29,7 @@ import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
 import { planObserveOnly } from "./observe_only.ts";
 import type { Member } from "./units.ts";
-import { tryOnCluster } from "../commands/preview/preview_request.ts";
+import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 
 /** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
 const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];

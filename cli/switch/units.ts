@@ -2,7 +2,7 @@
 import { clusterKey, isHubOnly, type Release, type ReleaseInventory, RELEASES } from "../../shared/api/mod.ts";
 import { hasReason, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, entryKey, monitoredEntries } from "../../shared/status/inventory/mod.ts";
-import { readInventory } from "../commands/preview/compare.ts";
+import { readInventory } from "../commands/common/preview/compare.ts";
 import { listAll } from "../common/list_all.ts";
 import { readRecord } from "./record.ts";
 import type { Located, Sites } from "./sites.ts";

@@ -15,7 +15,7 @@ const OWNERS: Record<string, readonly string[]> = {
   "convoy-release-hooks": ["shared/status/inventory/hooks.ts"],
   // The ReleaseSet controller writes the spec and metadata of its Releases, never their status.
   // Admission only compares the name, to recognize those writes.
-  "convoy-releaseset": ["controllers/releaseset/members.ts", "apiserver/convoy/admission/set_member.ts", PREVIEW],
+  "convoy-releaseset": ["controllers/releaseset/members.ts", "apiserver/convoy/admission/sets/set_member.ts", PREVIEW],
 };
 
 /** Maps each resource that several loops share to the only files that may write it. */

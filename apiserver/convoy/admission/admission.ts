@@ -14,20 +14,20 @@ import { checkGrants } from "./grants.ts";
 import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
 import { requirePermissions } from "./permissions.ts";
-import { admitNewPlan, attributePlan } from "./plan.ts";
-import { listCommentPermissions } from "./plan_comments.ts";
+import { admitNewPlan, attributePlan } from "./plans/plan.ts";
+import { listCommentPermissions } from "./plans/plan_comments.ts";
 import { Quotas } from "./quotas.ts";
 import { preserveRateLimit } from "./rate_limit.ts";
 import { describePauses, describeRequests } from "./request_events.ts";
 import { listSecretPermissions } from "./secret_access.ts";
 import { checkReference, type HostReader, listReferences } from "./references.ts";
 import { ReleaseIndex, toIndexedRelease } from "./release_index.ts";
-import { checkSetMember } from "./set_member.ts";
-import { describeSetRequests, voidPinnedApprovals } from "./set_requests.ts";
+import { checkSetMember } from "./sets/set_member.ts";
+import { describeSetRequests, voidPinnedApprovals } from "./sets/set_requests.ts";
 import { checkSourceHost } from "./source_hosts.ts";
 import { limitEarlierSyncRequest } from "./sync_policy.ts";
 import { explainUnknown, suggestEnumValues } from "./unknown_fields.ts";
-import { enableExpressions } from "./set_expressions.ts";
+import { enableExpressions } from "./sets/set_expressions.ts";
 
 interface Admission extends Required<Pick<ApiServerOptions, "admit" | "onDeleted" | "explainUnknown">> {
   close(): Promise<void>;

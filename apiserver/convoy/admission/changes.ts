@@ -18,11 +18,11 @@ import { equalJson, type JsonObject, type JsonValue } from "../../../shared/base
 import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import type { AdmissionRequest, Authorizer } from "../../generic/mod.ts";
-import { describeGateEdits } from "./gate_edits.ts";
+import { describeGateEdits } from "./sets/gate_edits.ts";
 import { requirePermissions } from "./permissions.ts";
-import { SET_MANAGER } from "./set_member.ts";
-import { protectSetNext } from "./set_next.ts";
-import { listRemovedPins } from "./set_requests.ts";
+import { SET_MANAGER } from "./sets/set_member.ts";
+import { protectSetNext } from "./sets/set_next.ts";
+import { listRemovedPins } from "./sets/set_requests.ts";
 
 /** Beyond this number, only the latest change of each trigger is retained. */
 const MAX_CHANGES = 8;

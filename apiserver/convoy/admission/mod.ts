@@ -6,5 +6,5 @@
  */
 export { openAdmission } from "./admission.ts";
 export { openRecorder } from "./request_events.ts";
-export { erasePlanFiles } from "./plan_erasure.ts";
+export { erasePlanFiles } from "./plans/plan_erasure.ts";
 export { createValidator } from "./validate.ts";

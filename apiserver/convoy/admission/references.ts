@@ -4,7 +4,7 @@ import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/
 import { CONFIG_MAPS, GROUP, HUB_CLUSTER, SECRETS } from "../../../shared/api/mod.ts";
 import type { ObjectKey, Resource } from "../../../shared/kube/client/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
-import { listCheckSecrets } from "./set_checks.ts";
+import { listCheckSecrets } from "./sets/set_checks.ts";
 
 const NAME = /^[a-z0-9][-a-z0-9.]{0,252}$/;
 /** Maximum number of references checked per object. Each one costs a storage read. */

@@ -3,7 +3,7 @@ import { hasExpression } from "../../../shared/api/releaseset/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import type { Permission } from "./permissions.ts";
-import { listCheckSecrets } from "./set_checks.ts";
+import { listCheckSecrets } from "./sets/set_checks.ts";
 
 /** The spec fields that determine where the data of a referenced Secret ends up. */
 const ROUTING_FIELDS: Readonly<Record<string, readonly string[]>> = {

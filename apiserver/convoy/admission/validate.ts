@@ -25,9 +25,9 @@ import {
 import { Range } from "../../../shared/base/semver/mod.ts";
 import type { FieldError } from "../../generic/mod.ts";
 import { checkImage, checkImageVariables } from "./images.ts";
-import { checkPlanUpdate } from "./plan_erasure.ts";
-import { checkPlanFiles, checkPlanRef } from "./plan_fields.ts";
-import { checkSetExpressions } from "./set_expressions.ts";
+import { checkPlanUpdate } from "./plans/plan_erasure.ts";
+import { checkPlanFiles, checkPlanRef } from "./plans/plan_fields.ts";
+import { checkSetExpressions } from "./sets/set_expressions.ts";
 
 const MAX_ERRORS = 50;
 const MAX_QUOTED_CHARS = 200;

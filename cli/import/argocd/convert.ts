@@ -8,7 +8,7 @@ import type { InputObject } from "../checkout.ts";
 import type { Marker } from "../markers.ts";
 import { Names } from "../names.ts";
 import { getWave, removeChildren, WAVE_ANNOTATION } from "./app_of_apps.ts";
-import { convertApplication, PluginError } from "./application.ts";
+import { convertApplication, PluginError } from "./application/application.ts";
 import { convertApplicationSet } from "./application_set/mod.ts";
 import { Clusters } from "./clusters.ts";
 import type { ArgoContext, Settings } from "./context.ts";

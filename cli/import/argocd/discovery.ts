@@ -8,7 +8,7 @@ import { ConversionError, Fields } from "../fields.ts";
 import type { Importer } from "../importer.ts";
 import { getKey } from "../input.ts";
 import { isRemote } from "../local_kustomization.ts";
-import { previewApplication } from "./application.ts";
+import { previewApplication } from "./application/application.ts";
 import { getConfigurationType, isReplaced } from "./kinds.ts";
 import { findKustomization, isFile, readYamlMap } from "./local_files.ts";
 import type { LocalFolders } from "./local_folders.ts";

@@ -22,7 +22,7 @@ import { toSnapshot } from "../../../shared/release/peers/stored_peers.ts";
 import { addIndexes } from "../../../shared/release/common/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { digestSourcePath } from "../../../shared/release/render/source.ts";
-import { listProvided } from "../predict/missing_objects.ts";
+import { listProvided } from "../predict/cluster/missing_objects.ts";
 import { unlessRejected } from "../../../shared/base/errors/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import { carryRevisions, type CommitLookup } from "../../../shared/hub/unaffected/mod.ts";

@@ -11,13 +11,13 @@ import { computeRenderRef, type StoredRender, tryGetRender } from "../../../shar
 import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { PlanContext, PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
 import { getTarget, isOrphaned } from "../../../shared/release/common/mod.ts";
-import type { ClusterContext } from "./cluster_context.ts";
+import type { ClusterContext } from "./cluster/cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
 import { Findings } from "./findings.ts";
 import { PlannedPeers } from "./planned_peers.ts";
-import { NEW_RENDER, predictRollout } from "./predict_rollout.ts";
-import { predictUninstall } from "./predict_uninstall.ts";
+import { NEW_RENDER, predictRollout } from "./cluster/predict_rollout.ts";
+import { predictUninstall } from "./cluster/predict_uninstall.ts";
 import { type BaseRender, type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
 import { catchFailures, RenderFailure } from "./side_renderer.ts";
 import { decideUninstall, explainKept } from "../../../shared/release/changes/change_set.ts";

@@ -3,10 +3,10 @@ import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { RELEASE_SET, SET_NEXT } from "../metadata_keys.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { isCurrent } from "./is_current.ts";
-import { listSteps } from "./promotion.ts";
+import { listSteps } from "./sets/promotion.ts";
 import { describeNotReady, hasRolledOut, type Milestone } from "./questions.ts";
 import { readReleaseState } from "./release_state.ts";
-import { getRolloutCondition } from "./set_verdict.ts";
+import { getRolloutCondition } from "./sets/set_verdict.ts";
 
 /**
  * `RollingOut` means that a set updates clusters, within the timeouts of its Releases. `Verifying` is a soak period or a check.

@@ -1,7 +1,7 @@
 /** Describes the gap that a restore leaves in a history, because the rollouts since its backup are lost. @module */
 import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { HISTORY_GAP_AFTER } from "../metadata_keys.ts";
-import { getRevision } from "./set_actions.ts";
+import { getRevision } from "./sets/set_actions.ts";
 
 /** Returns a warning as long as the history has an entry from a backup. */
 export function describeHistoryGap(object: Release | ReleaseSet): string | undefined {

@@ -3,9 +3,9 @@ import { formatNames } from "../../base/format/mod.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
 import { type DesignedWait, SET_HOLDS } from "./designed_wait.ts";
-import { listSteps } from "./promotion.ts";
-import { describeStep, findClusterStep, summarizeRevision } from "./set_actions.ts";
-import { getRolloutCondition } from "./set_verdict.ts";
+import { listSteps } from "./sets/promotion.ts";
+import { describeStep, findClusterStep, summarizeRevision } from "./sets/set_actions.ts";
+import { getRolloutCondition } from "./sets/set_verdict.ts";
 
 /** These problems hide the cause of an earlier failure. */
 const OUTAGES = ["ClusterUnreachable", "ClusterSuspended"];

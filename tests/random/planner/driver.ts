@@ -1,7 +1,7 @@
 /** Calls Convoy's planner, revision store and request handlers without I/O. @module */
 import { approve } from "../../../apiserver/convoy/actions/approve.ts";
 import { setPin } from "../../../apiserver/convoy/actions/set_pin.ts";
-import { voidPinnedApprovals } from "../../../apiserver/convoy/admission/set_requests.ts";
+import { voidPinnedApprovals } from "../../../apiserver/convoy/admission/sets/set_requests.ts";
 import type { ActionContext, ActionHandler } from "../../../apiserver/generic/mod.ts";
 import { suggestSetCommands } from "../../../cli/explain/set_next_steps.ts";
 import {

@@ -3,7 +3,7 @@ import { MAX_PULL_REQUESTS } from "../../../../shared/api/mod.ts";
 import { isObject, type JsonObject, parseJson, stringifyJson } from "../../../../shared/base/json/mod.ts";
 import { removeCredentials } from "../../credentials.ts";
 import { ConversionError, Fields } from "../../fields.ts";
-import { addGitRepository, isOci } from "../location.ts";
+import { addGitRepository, isOci } from "../application/location.ts";
 import type { Parameters, PullRequestItems, SetContext } from "./parameters.ts";
 import { hasPlaceholder, NeedsExpansion } from "../placeholders.ts";
 

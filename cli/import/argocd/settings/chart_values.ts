@@ -6,7 +6,7 @@ import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
 import { describePath, type InputObject } from "../../checkout.ts";
 import { Fields } from "../../fields.ts";
 import { getKey } from "../../input.ts";
-import { previewApplication } from "../application.ts";
+import { previewApplication } from "../application/application.ts";
 import { parseEmbedded, readYamlMap } from "../local_files.ts";
 import type { LocalFolders } from "../local_folders.ts";
 import { isSet } from "../values.ts";

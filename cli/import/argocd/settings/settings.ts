@@ -3,7 +3,7 @@ import { equalJson, isObject, type JsonValue } from "../../../../shared/base/jso
 import { Fields } from "../../fields.ts";
 import type { Impact } from "../../summary.ts";
 import type { Settings } from "../context.ts";
-import { convertIgnoreRule } from "../ignore_differences.ts";
+import { convertIgnoreRule } from "../application/ignore_differences.ts";
 import { parseEmbedded } from "../local_files.ts";
 
 const LUA =

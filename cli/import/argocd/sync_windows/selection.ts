@@ -5,7 +5,7 @@ import { Fields } from "../../fields.ts";
 import { getKey } from "../../input.ts";
 import { readSelector } from "../selector.ts";
 import { hasPlaceholder } from "../placeholders.ts";
-import type { ApplicationIdentity } from "../build_environment.ts";
+import type { ApplicationIdentity } from "../application/build_environment.ts";
 import { IN_CLUSTER } from "../clusters.ts";
 import type { ArgoContext } from "../context.ts";
 import { Match, matchPattern } from "../patterns.ts";

@@ -1,0 +1,18 @@
+/** Keeps a user from reading diffs in a pull request comment that they may not read themselves. @module */
+import { RELEASES } from "../../../../shared/api/mod.ts";
+import { asArray, getObject } from "../../../../shared/base/json_fields/mod.ts";
+import { equalJson, isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
+import type { Permission } from "../permissions.ts";
+
+/** Returns `get` on `releases/diff` in each namespace whose plans a Notification posts, if the write changes what goes where. */
+export function listCommentPermissions(object: JsonObject, old: JsonObject | undefined): Permission[] {
+  const spec = getObject(object, "spec");
+  const before = getObject(old ?? {}, "spec");
+  const { plans } = getObject(spec, "commitStatus");
+  const isSame = ["type", "secretRef", "commitStatus"].every((field) => equalJson(spec[field], before[field]));
+  if (!isObject(plans) || isSame) return [];
+  const why = "spec.commitStatus.plans posts the diffs of Releases";
+  const own: Permission = { verb: "get", resource: RELEASES.plural, subresource: "diff", name: "", why };
+  const others = new Set(asArray(plans["namespaces"]).filter((namespace) => typeof namespace === "string"));
+  return [own, ...[...others].map((namespace) => ({ ...own, namespace: namespace === "*" ? "" : namespace }))];
+}

@@ -1,0 +1,266 @@
+/** Implements `convoy approve`. @module */
+import type { Command } from "commander";
+import { formatNames } from "../../../shared/base/format/mod.ts";
+import { getRestoreState, HISTORY_GAP_AFTER, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
+import {
+  describeRevision,
+  describeStep,
+  findApproval,
+  findReleaseStep,
+  findSkip,
+  getRevision,
+  isNewerRevision,
+  listActivePins,
+  listSteps,
+  mayInclude,
+  selectApproval,
+  type StepRevision,
+} from "../../../shared/api/state/mod.ts";
+import { describeUnshownRevision, reportApproval, selectApproved } from "../../../shared/api/preview/mod.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { formatError } from "../../common/format_error.ts";
+import { formatRows, UsageError } from "../../common/output.ts";
+import { listMembers, setPath } from "../../set/client.ts";
+import {
+  runSetRequest,
+  type SetOptions,
+  type SetRequestContext,
+  type SetRequestResult,
+  warnIfPaused,
+} from "../common/set_run.ts";
+import { findFailure } from "../../set/progress.ts";
+import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../../set/selection.ts";
+import { waitForUnmatchedDeletion } from "../../set/unmatched.ts";
+import { waitForSet } from "../../set/wait.ts";
+import { addTargetArguments, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { addChangeOptions, sendAction } from "../common/change.ts";
+import { addConnectOptions, type CommandIo } from "../common/shared.ts";
+import { ignoreForbidden } from "../../../shared/kube/client/mod.ts";
+import { awaitSetPreviews, createDiffReader } from "../common/preview/await_previews.ts";
+import { formatPlanText } from "../../../shared/api/plan/mod.ts";
+
+interface ApproveOptions extends SetOptions, SelectOptions {
+  revision?: string;
+  skip?: boolean;
+  waive?: string;
+  deletion?: boolean;
+}
+
+/** The summary of the changes needs a request for each Release. For more, it is shown only by `--dry-run`. */
+const MAX_SUMMARIZED_RELEASES = 50;
+
+const HELP: CommandHelp = {
+  group: "deploy",
+  summary: "Approve a ReleaseSet's next step",
+  examples: {
+    "Approve the step that is waiting": "convoy approve web",
+    "Approve the commit that you have reviewed": "convoy approve web --step prod --revision 4f2a9c1 --wait",
+    "Approve all steps up to the third": 'convoy approve releaseset/web --step 3 --reason "canary is fine"',
+    "Continue without a check": 'convoy approve web --waive errors --reason "Prometheus is down"',
+  },
+};
+
+export function addApprove(program: Command, io: CommandIo): void {
+  const command = addTargetArguments(addConnectOptions(addCommand(program, "approve", HELP)), [RELEASE_SETS]);
+  addChangeOptions(command, {
+    wait: "wait until the revision has passed the step, or the Releases are deleted; exit with code 1 if that fails",
+    dryRun: "show what would be approved, with its commits, versions, consequences and diffs, without approving it",
+  });
+  addStepOption(command, "to approve, together with the steps before it", "the step that is waiting")
+    .description("Approve one revision for a step of a ReleaseSet, skip a step, waive a check, or approve deletions.")
+    .option("--revision <revision>", "commit, version or revision ID to approve (default: the one that is waiting)")
+    .option("--skip", "let the revision pass the step without evidence; needs --reason")
+    .option("--waive <check>", "name of a check that the revision does not have to pass; needs --reason")
+    .option(
+      "--deletion",
+      "approve deleting the Releases of clusters or items that left the set, including their objects and data (DeletionBlocked)",
+    )
+    .option("-o, --output <format>", "output format: name|json|yaml", "name")
+    .action(async (args: string[], options: ApproveOptions) => {
+      checkOptions(options);
+      const selection = parseSelection(args, options, [RELEASE_SETS]);
+      const request = options.deletion ? approveDeletion : approveStep;
+      await runSetRequest(selection, options, io, (set, context) => request(set, options, context));
+    });
+}
+
+/** @throws UsageError */
+function checkOptions({ step, revision, skip, waive, deletion, reason, selector }: ApproveOptions): void {
+  if (step !== undefined && /^[-+\d.]*$/.test(step) && !/^[1-9]\d?$/.test(step)) {
+    throw new UsageError(`Cannot approve "${step}": --step takes a step number from 1 to 99, or the name of a step`);
+  }
+  if (revision === "" || waive === "") {
+    throw new UsageError("Cannot approve: the value of --revision or --waive is empty");
+  }
+  if (skip && waive) throw new UsageError("Cannot use --skip together with --waive: pass only one of them");
+  if (deletion && (revision || skip || waive)) {
+    throw new UsageError("Cannot use --deletion together with --revision, --skip or --waive");
+  }
+  if (deletion && selector !== undefined) {
+    throw new UsageError("Cannot use --deletion with --selector: it deletes data, so name each ReleaseSet");
+  }
+  if ((skip || waive) && !reason?.trim()) {
+    throw new UsageError(`Cannot ${skip ? "skip a step" : "waive a check"} without a reason: pass --reason`);
+  }
+}
+
+function post(
+  { metadata }: ReleaseSet,
+  body: object,
+  { client, report }: SetRequestContext,
+  dryRun: boolean | undefined,
+): Promise<ReleaseSet> {
+  return sendAction(client, { method: "POST", path: `${setPath(metadata)}/approve`, body }, { dryRun }, report);
+}
+
+async function approveDeletion(
+  before: ReleaseSet,
+  { reason, dryRun }: ApproveOptions,
+  context: SetRequestContext,
+): Promise<SetRequestResult> {
+  const set = await post(before, { deletion: "confirm", reason: reason || undefined }, context, dryRun);
+  const { releases, count } = set.status!.unmatched!;
+  const names = formatNames(releases, Infinity, count);
+  const keeps = set.spec.onUnmatch === "Keep";
+  if (keeps) context.report("warning: spec.onUnmatch is Keep, so the set deletes no Release");
+  warnIfPaused(set, context.report);
+  return {
+    set,
+    wait: async (wait) => ({
+      set: await waitForUnmatchedDeletion(context.client, set, wait),
+      summary: `deleted Releases: ${names}`,
+    }),
+    describe(title, waited) {
+      const outcome = `deletions of ${title} approved by ${set.spec.approvals?.deletion?.by}`;
+      if (!dryRun) return waited ? `${outcome}\n${waited}` : outcome;
+      if (keeps) return `${outcome} (dry run)`;
+      return `${outcome} (dry run)\nThese Releases would be deleted, with their objects unless deletionPolicy is Orphan: ${names}`;
+    },
+  };
+}
+
+async function approveStep(
+  before: ReleaseSet,
+  options: ApproveOptions,
+  context: SetRequestContext,
+): Promise<SetRequestResult> {
+  const { skip, waive, dryRun = false } = options;
+  const isApproval = !skip && !waive;
+  const named = options.revision && findOnlyRevision(before, options.revision);
+  if (options.revision && !named) throw unknownRevision(before, options.revision);
+  const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, context.api.clock.now());
+  if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
+  // The previews end when the step starts.
+  const changes = isApproval ? await describeChanges(before, target, dryRun, context) : [];
+  const restored = await listRestored(before, target.step, context);
+  // The request names the revision, so that it cannot apply to one that arrives in the meantime.
+  const set = await post(before, { ...target, skip, waive, reason: options.reason || undefined }, context, dryRun);
+  const { step, revision } = target;
+  for (const line of [listDetails(set, target, isApproval, restored), ...changes].join("\n").split("\n")) {
+    context.report(line);
+  }
+  warnIfHeld(set, target, isApproval, context);
+  const { by } = (isApproval ? findApproval(set.spec, step, revision) : findSkip(set.spec, step, revision, waive)) ??
+    {};
+  const subject = `${waive ? `check ${waive} of ` : ""}step ${step} of revision ${revision}`;
+  const outcome = `${subject} ${skip ? "skipped" : waive ? "waived" : "approved"} by ${by}${
+    dryRun ? " (dry run)" : ""
+  }`;
+  const timeoutNote = `The ${skip ? "skip" : waive ? "waiver" : "approval"} is stored and still applies`;
+  return {
+    set,
+    wait: (wait) => waitForSet(context.client, set, { ...wait, step, revision, timeoutNote }),
+    describe: (title, waited) => `${title}: ${outcome}${waited ? `\n${title} ${waited}` : ""}`,
+  };
+}
+
+/** Reports the changes as a plan does. An approval does not depend on that, so a failure is a warning. */
+async function describeChanges(
+  set: ReleaseSet,
+  { step, revision }: StepRevision,
+  isRequested: boolean,
+  { api }: SetRequestContext,
+): Promise<string[]> {
+  const unshown = describeUnshownRevision(set, { step, revision });
+  if (unshown) return [`warning: ${unshown}`];
+  const { total = 0 } = set.status?.releases ?? set.status?.clusters ?? {};
+  if (!isRequested && total > MAX_SUMMARIZED_RELEASES) return [];
+  try {
+    const target = { step, revision };
+    const current = isRequested
+      ? await awaitSetPreviews(api, set.metadata, (set) => selectApproved(set, target))
+      : { set, releases: await listMembers(api.client, set) };
+    const report = await reportApproval(current.set, current.releases, createDiffReader(api, set.metadata), target);
+    return ["", formatPlanText(report, { withDiffs: isRequested }), ""];
+  } catch (error) {
+    return [`warning: the changes are not shown: ${formatError(error)}`];
+  }
+}
+
+/** Returns the names of the step's Releases that have not caught up with their clusters since a restore. */
+async function listRestored(set: ReleaseSet, step: number, { client }: SetRequestContext): Promise<string[]> {
+  if (set.metadata.annotations?.[HISTORY_GAP_AFTER] === undefined) return [];
+  const members = await ignoreForbidden(listMembers(client, set)) ?? [];
+  return members.filter((release) => getRestoreState(release) && (findReleaseStep(set, release) ?? step) === step)
+    .map(({ metadata }) => metadata.name);
+}
+
+/** Lists the revisions that the step gets, and its clusters. @param restored the result of {@link listRestored} */
+function listDetails(
+  set: ReleaseSet,
+  { step, revision }: StepRevision,
+  isApproval: boolean,
+  restored: readonly string[],
+): string {
+  const { revision: current, clusterNames = [], ownClusters = 0 } = listSteps(set)[step - 1] ?? {};
+  const included = (set.status?.revisions ?? []).filter((other) =>
+    current !== undefined && isNewerRevision(set, revision, other.revision) &&
+    isNewerRevision(set, other.revision, current) && mayInclude(getRevision(set, revision)!, other)
+  );
+  const doubt = restored.length === 0
+    ? ""
+    : ` in the backup. These restored Releases may run a newer one: ${formatNames(restored)}`;
+  const earlier = (set.spec.approvals?.steps ?? []).filter((entry) =>
+    isApproval && entry.revision === revision && entry.step < step &&
+    entry.step > (getRevision(set, revision)?.passedSteps ?? 0)
+  );
+  return formatRows([
+    ["Step:", [...earlier.map((entry) => entry.step), step].map((number) => describeStep(set, number)).join(", ")],
+    ["Revision:", describeRevision(set, revision)],
+    ...included.map((other) => ["Includes:", describeRevision(set, other.revision)]),
+    ...current && current !== revision ? [["Replaces:", describeRevision(set, current) + doubt]] : [],
+    ...clusterNames.length > 0 ? [["Clusters:", formatNames(clusterNames, Infinity, ownClusters)]] : [],
+  ]);
+}
+
+/** Warns if the step needs another request before it deploys the revision. */
+function warnIfHeld(
+  set: ReleaseSet,
+  { step, revision }: StepRevision,
+  isApproval: boolean,
+  { api, report }: SetRequestContext,
+): void {
+  const { name } = set.metadata;
+  const title = describeStep(set, step);
+  const { failedRevision, retrying, state } = listSteps(set)[step - 1] ?? {};
+  warnIfPaused(set, report);
+  if (listActivePins(set, api.clock.now()).some((pin) => pin.step === step)) {
+    report(`warning: ${title} is pinned, so it gets the revision only when the pin is removed or expires`);
+  }
+  const unpassed = listSteps(set).slice(getRevision(set, revision)?.passedSteps ?? step, step - 1)[0];
+  if (unpassed) {
+    const failure = findFailure(set, revision, unpassed.step);
+    const earlier = describeStep(set, unpassed.step);
+    report(
+      failure
+        ? `warning: the revision has failed in ${earlier}, so ${title} gets it only if a retry passes there: ${failure}`
+        : `warning: the revision has not passed ${earlier} yet, and ${title} gets it only after that`,
+    );
+  }
+  if (failedRevision === revision && !retrying) {
+    report(`warning: ${title} has rolled the revision back; "convoy sync releaseset/${name}" tries it again`);
+  }
+  if (!isApproval && state === "WaitingForApproval") {
+    report(`warning: the clusters of ${title} still need "convoy approve ${name} --step ${step}"`);
+  }
+}

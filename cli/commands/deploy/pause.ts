@@ -1,0 +1,150 @@
+/** Implements `convoy pause` and `unpause`, which set `spec.suspend`. @module */
+import type { Command } from "commander";
+import * as api from "../../../shared/api/mod.ts";
+import { describeFreeze, readFreeze } from "../../../shared/api/state/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { withConnection } from "../../common/connect.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { parseFormat } from "../../common/output.ts";
+import { runTargetAction } from "../../common/target_action.ts";
+import { addTargetArguments, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { addChangeOptions, addReasonOption, type ChangeOptions, sendPatch, toWaitOptions } from "../common/change.ts";
+import { addFreezeOptions, checkFreezeFlags, type FreezeOptions, parseFreeze } from "../common/freeze.ts";
+import { addConnectOptions, type CommandIo } from "../common/shared.ts";
+import { checkWaitable, type Pausable, printUnpausePreview, waitForUnpause } from "./unpause.ts";
+
+interface Options extends ChangeOptions, SelectOptions, FreezeOptions {
+  output: string;
+}
+
+const FORMATS = ["name", "json", "yaml"] as const;
+
+const KINDS = [
+  api.RELEASES,
+  api.RELEASE_SETS,
+  api.CLUSTERS,
+  api.GIT_REPOSITORIES,
+  api.HELM_REGISTRIES,
+  api.OCI_REGISTRIES,
+  api.NOTIFICATIONS,
+];
+
+const EFFECTS: Record<string, string> = {
+  Release: "nothing is applied or pruned, and its workloads keep running",
+  ReleaseSet: "it no longer changes its Releases, which keep reconciling",
+  Cluster: "Convoy sends it no requests, including drift and health checks",
+  Notification: "nothing is sent, and the transitions during the pause are never sent",
+};
+const SOURCE_EFFECT = "it is not fetched, and its Releases stay at the current revision";
+
+const PAUSE_HELP: CommandHelp = {
+  group: "deploy",
+  summary: "Stop reconciling, and leave workloads running",
+  examples: {
+    "Stop applying changes to a Release": "convoy pause web",
+    "Stop a rollout across clusters, and stop fetching its source": "convoy pause releaseset/web gitrepo/apps",
+    "Pause the Clusters of a region": "convoy pause clusters -l region=eu",
+    "Freeze production for three days": 'convoy pause clusters -l env=prod --freeze --for 72h --reason "sale"',
+  },
+};
+
+const UNPAUSE_HELP: CommandHelp = {
+  group: "deploy",
+  summary: "Continue reconciling after a pause",
+  examples: {
+    "Preview the pending changes, then apply them":
+      "convoy diff web --from applied --revision next\nconvoy unpause web",
+    "Unpause the Clusters of a region": "convoy unpause clusters -l region=eu",
+    "End a freeze early": "convoy unpause clusters -l env=prod --freeze",
+  },
+};
+
+function describeEffect({ kind, spec }: Pausable): string {
+  const effect = EFFECTS[kind] ?? SOURCE_EFFECT;
+  if (kind !== "Release" || spec.deletionPolicy === "Orphan") return effect;
+  return `${effect}. Deleting the Release still deletes its objects, unless you set spec.deletionPolicy to Orphan`;
+}
+
+export function addPause(program: Command, io: CommandIo): void {
+  const pause = addCommand(program, "pause", PAUSE_HELP)
+    .description("Set spec.suspend, so that Convoy stops reconciling an object. Workloads keep running.");
+  const unpause = addCommand(program, "unpause", UNPAUSE_HELP)
+    .description("Set spec.suspend to false, so that Convoy reconciles an object again.");
+  addReasonOption(pause);
+  addChangeOptions(unpause, {
+    wait: "wait for the rollouts, or for the fetch of a source; exit with code 1 and the cause if one fails",
+  });
+  addFreezeOptions(pause, unpause);
+  for (const [command, run] of [[pause, runPause], [unpause, runUnpause]] as const) {
+    addTargetArguments(addConnectOptions(command), KINDS)
+      .option("-o, --output <format>", `output format: ${FORMATS.join("|")}`, "name")
+      .action((args: string[], options: Options) => run(args, options, io));
+  }
+}
+
+async function runPause(args: string[], options: Options, io: CommandIo): Promise<void> {
+  const format = parseFormat(options.output, FORMATS);
+  const selection = parseSelection(args, options, KINDS);
+  checkFreezeFlags(selection, options);
+  const freeze = options.freeze ? parseFreeze(options, io.clock.now()) : undefined;
+  await withConnection(options, io.clock, (connection) =>
+    runTargetAction<Pausable>(connection, selection, {
+      format,
+      io,
+      async request(target) {
+        if (!freeze) return await sendPatch<Pausable>(connection.client, target, { spec: { suspend: true } }, options);
+        const cluster = await sendPatch<Pausable>(connection.client, target, { spec: { freeze } }, {});
+        // An earlier version drops the field.
+        if (!cluster.spec.freeze) throw new Error("Cannot freeze: the API server is too old; upgrade it");
+        return cluster;
+      },
+      describe: (object, title) =>
+        freeze
+          ? describeFreeze(object.metadata.name, object.spec.freeze!)
+          : `${title} paused: ${describeEffect(object)}`,
+    }));
+}
+
+async function runUnpause(args: string[], options: Options, io: CommandIo): Promise<void> {
+  const format = parseFormat(options.output, FORMATS);
+  const selection = parseSelection(args, options, KINDS);
+  checkFreezeFlags(selection, options);
+  const { freeze: endsFreeze, dryRun, wait } = options;
+  const wasFrozen = new Set<string>();
+  const findFreeze = (object: Pausable | undefined): ReturnType<typeof readFreeze> =>
+    readFreeze(object as api.Cluster | undefined, io.clock.now());
+  await withConnection(options, io.clock, (connection) =>
+    runTargetAction<Pausable>(connection, selection, {
+      format,
+      io,
+      confirm: async (targets) => wait ? await checkWaitable(connection.client, targets) : undefined,
+      async request(target) {
+        const { client } = connection;
+        // Only the output depends on this read, so its failure must not prevent the request.
+        const before = endsFreeze && await client.get<Pausable>(target.resource, target).catch(() => undefined);
+        if (before && findFreeze(before)) wasFrozen.add(keyOf(before));
+        const spec = endsFreeze ? { freeze: null } : { suspend: false };
+        const object = await sendPatch<Pausable>(client, target, { spec }, options);
+        const state = object.spec.desiredState ?? "Running";
+        if (state !== "Running") {
+          io.printError(`warning: the Release stays ${state.toLowerCase()} until "convoy resume ${target.name}"`);
+        }
+        const freeze = findFreeze(object);
+        if (freeze) io.printError(`warning: ${describeFreeze(target.name, freeze)}; --freeze ends that`);
+        if (dryRun && format === "name") await printUnpausePreview(connection, object, io);
+        return object;
+      },
+      wait: !wait
+        ? undefined
+        : (requested, context) => waitForUnpause(connection.client, requested, toWaitOptions(options, context, io)),
+      describe(object, title) {
+        const isSource = !Object.hasOwn(EFFECTS, object.kind);
+        const suffix = dryRun ? " (dry run)" : !wait ? "" : isSource ? " and fetched" : " and rolled out";
+        if (!endsFreeze) return `${title} ${dryRun ? "would be " : ""}unpaused${suffix}`;
+        const ended = `the freeze of ${title} ${dryRun ? "would end" : "has ended"}`;
+        const outcome = wasFrozen.has(keyOf(object)) ? ended : `${title} is not frozen`;
+        if (object.spec.suspend) return `${outcome}, but it is still paused${suffix}`;
+        return `${outcome}${wait ? ", and its Releases are rolled out" : suffix}`;
+      },
+    }));
+}

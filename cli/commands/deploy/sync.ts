@@ -1,0 +1,225 @@
+import { describeImages } from "../../../shared/api/state/mod.ts";
+import type { Command } from "commander";
+import {
+  activeRender,
+  getSourceRef,
+  GIT_REPOSITORIES,
+  isRenderName,
+  listAllUses,
+  matchesRevision,
+  pendingFetchRequest,
+  type Release,
+  RELEASE_SET,
+  RELEASE_SETS,
+  RELEASES,
+} from "../../../shared/api/mod.ts";
+import { withConnection } from "../../common/connect.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { parseFormat, UsageError } from "../../common/output.ts";
+import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../../set/selection.ts";
+import { MemberFetcher, syncRepositories, syncSets } from "./set_sync.ts";
+import { formatTitle, runTargetAction } from "../../common/target_action.ts";
+import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { isMovingName } from "../../wait/revision.ts";
+import { waitForRollout } from "../../wait/rollout.ts";
+import { readSources, type Sources } from "../../wait/sources.ts";
+import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "../common/change.ts";
+import { addOverrideOption } from "../common/freeze.ts";
+import { printRequestPreview } from "../common/preview/preview_request.ts";
+import { addConnectOptions, type CommandIo, releasePath } from "../common/shared.ts";
+import { keyOf, type KubeClient, type ObjectKey } from "../../../shared/kube/client/mod.ts";
+
+interface SyncOptions extends ChangeOptions, SelectOptions, StepOptions {
+  output: string;
+  fetch: boolean;
+  confirmPrune?: boolean;
+  revision?: string;
+}
+
+const KINDS = [...RELEASES_OR_SETS, GIT_REPOSITORIES];
+
+const HELP: CommandHelp = {
+  group: "deploy",
+  summary: "Fetch and apply now",
+  examples: {
+    "Deploy the newest revision and wait for it": "convoy sync web --wait",
+    "Deploy one commit under syncPolicy Manual": "convoy sync web --revision 4f2a9c1 --wait",
+    "Reapply the current revision of several Releases": "convoy sync -l env=prod --no-fetch",
+    "Fetch, and wait until the newest commit has passed a step": "convoy sync releaseset/web --step staging --wait",
+    "Fetch a repository for everything that uses it": "convoy sync gitrepo/apps",
+  },
+};
+
+export function addSync(program: Command, io: CommandIo): void {
+  const command = addTargetArguments(addConnectOptions(addCommand(program, "sync", HELP)), KINDS);
+  addChangeOptions(command, {
+    wait: "wait for the rollout and print the deployed revision; exit with code 1 if fetch or rollout fails",
+    dryRun:
+      "check the request and print the effect of the last fetched revision, without fetching or changing anything",
+  });
+  addStepOption(addOverrideOption(command), "that --wait waits for")
+    .description(
+      "Fetch a Release's source and apply it immediately. " +
+        "A ReleaseSet fetches its sources, and without a new revision retries one that was rolled back or failed a check.",
+    )
+    .option("--no-fetch", "reapply the current revision without fetching the source; a ReleaseSet retries a failed one")
+    .option(
+      "--revision <revision>",
+      "with syncPolicy Manual or --override-freeze, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
+    )
+    .option(
+      "--confirm-prune",
+      "confirm a prune that exceeds spec.maxPrune, deleting the objects and their data (PruneBlocked)",
+    )
+    .option("-o, --output <format>", "output format: name|json|yaml", "name")
+    .action(async (args: string[], options: SyncOptions) => {
+      const format = parseFormat(options.output, ["name", "json", "yaml"]);
+      const selection = parseSelection(args, options, KINDS);
+      const kind = getSelectedKind(selection, options);
+      if (kind !== RELEASES.kind) {
+        rejectReleaseFlags(kind, options);
+        return await (kind === RELEASE_SETS.kind ? syncSets : syncRepositories)(selection, options, io);
+      }
+      if (options.confirmPrune && options.selector !== undefined) {
+        throw new UsageError("Cannot use --confirm-prune with --selector: it deletes data, so name each Release");
+      }
+      if (options.revision !== undefined && (options.revision === "" || options.confirmPrune)) {
+        throw new UsageError("Invalid --revision: it must not be empty, and cannot be used with --confirm-prune");
+      }
+      const sources = new Map<string, Sources | undefined>();
+      const revisions = new Map<string, string | undefined>();
+      const fetchesNewest = options.fetch && options.revision === undefined && !options.confirmPrune;
+      await withConnection(options, io.clock, (api) => {
+        const members = new MemberFetcher(api.client);
+        return runTargetAction<Release>(api, selection, {
+          format,
+          io,
+          async request(target) {
+            const revision = await selectRevision(api.client, target, options);
+            revisions.set(keyOf({ metadata: target }), revision);
+            const body = options.confirmPrune
+              ? buildPruneConfirmation(await api.client.get<Release>(RELEASES, target))
+              : { revision };
+            const requested = await sendAction<Release>(
+              api.client,
+              {
+                method: "POST",
+                path: `${releasePath(target.namespace, target.name)}/sync`,
+                body: { ...body, reason: options.reason || undefined, ...options.fetch ? {} : { fetch: false } },
+              },
+              options,
+              io.printError,
+            );
+            const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;
+            for (const warning of warningsFor(requested, revision)) io.printError(`warning: ${prefix}${warning}`);
+            if (options.dryRun && format === "name") await printRequestPreview(api, requested, io);
+            if (options.dryRun && pendingFetchRequest(requested)) {
+              io.printError(`warning: ${prefix}a dry run fetches nothing, so a sync may find a newer revision`);
+            }
+            const notFetched = fetchesNewest && !options.dryRun && await members.request(requested);
+            if (notFetched && options.wait) throw new Error(notFetched);
+            if (notFetched) io.printError(`warning: ${prefix}${notFetched}`);
+            // With --wait, the wait reports a paused source.
+            if (options.wait || !options.fetch) return requested;
+            const key = JSON.stringify(listAllUses(requested).map(getSourceRef));
+            // The request has succeeded, so an unreadable source must not change the exit code.
+            if (!sources.has(key)) {
+              sources.set(
+                key,
+                await readSources(api.client, requested).catch(() => undefined),
+              );
+            }
+            const paused = sources.get(key)?.pauseWarning;
+            if (paused) io.printError(`warning: ${prefix}${paused}`);
+            return requested;
+          },
+          wait: !options.wait ? undefined : async (requested, context) => {
+            const polling = {
+              ...toWaitOptions(options, context, io),
+              timeoutMessage: `Release "${requested.metadata.name}" was not synced`,
+            };
+            return await waitForRollout(api.client, await members.wait(requested, polling), {
+              ...polling,
+              revision: revisions.get(keyOf(requested)),
+              isSynced: true,
+              newest: options.fetch,
+              allowScaledDown: true,
+            });
+          },
+          describe: ({ status }, title) =>
+            options.wait
+              ? [`${title} synced`, `revision: ${status!.source!.revision}`, describeImages(status!.source!.images)]
+                .filter(Boolean).join("\n")
+              : `${title} ${options.dryRun ? "would be synced (dry run)" : "will be synced"}`,
+        });
+      });
+    });
+}
+
+/** @throws UsageError if a flag does not apply to this kind */
+function rejectReleaseFlags(kind: string, options: SyncOptions): void {
+  const flags = {
+    "--revision": options.revision,
+    "--confirm-prune": options.confirmPrune,
+    "--override-freeze": options.overrideFreeze,
+    "--no-fetch": kind === GIT_REPOSITORIES.kind && !options.fetch || undefined,
+  };
+  const [flag] = Object.entries(flags).find(([, value]) => value !== undefined) ?? [];
+  if (flag) throw new UsageError(`Cannot use ${flag} with a ${kind}: it applies to a Release`);
+  if (options.step !== undefined && !options.wait) {
+    throw new UsageError("Cannot use --step without --wait: a sync applies to all steps");
+  }
+}
+
+/** Returns the only revision or Render that the sync may deploy past a manual sync policy or a freeze, if there is one. */
+async function selectRevision(
+  client: KubeClient,
+  target: ObjectKey,
+  options: SyncOptions,
+): Promise<string | undefined> {
+  const { revision, fetch, confirmPrune } = options;
+  if (revision === undefined && (fetch || confirmPrune)) return undefined;
+  const release = await client.get<Release>(RELEASES, target);
+  if (revision !== undefined && isMovingName(revision, release)) {
+    throw new UsageError(
+      `Invalid --revision "${revision}": use the name of a Render, a commit or digest of at least 7 digits, or a version`,
+    );
+  }
+  const { spec, status } = release;
+  if (revision !== undefined || spec.observeOnly || spec.pin) return revision;
+  if (spec.syncPolicy !== "Manual" && !status?.freeze) return undefined;
+  const active = activeRender(status);
+  if (active && !status?.observedSince) return active.renderRef;
+  throw new Error(
+    `Cannot reapply Release "${target.name}": it has deployed nothing. Omit --no-fetch, or name the pending Render with --revision`,
+  );
+}
+
+/** Confirms the deletions of the current Render only. */
+function buildPruneConfirmation({ status }: Release): object {
+  const renderRef = activeRender(status)?.renderRef;
+  return { prune: "confirm", ...(renderRef ? { renderRef } : {}) };
+}
+
+/** Explains why a successful sync may not mean that the newest revision is running. */
+function* warningsFor({ metadata, spec, status }: Release, revision: string | undefined): Iterable<string> {
+  if (spec.observeOnly) yield "nothing is applied while spec.observeOnly is true";
+  if (revision && !isRenderName(revision)) {
+    const { helm, substitute } = spec.render;
+    if (
+      helm?.valuesRepository || helm?.valuesFrom?.length || substitute?.variablesFrom?.length
+    ) {
+      yield `${revision} identifies only one input of the Render, and the others are used as they are now; ` +
+        `to deploy exactly what you reviewed, use the command that "convoy diff ${metadata.name}" prints`;
+    }
+    if (status?.next && !helm?.valuesRepository && !matchesRevision(status.next.revision, revision)) {
+      yield `the pending revision is ${status.next.revision}; nothing new is deployed unless the fetch finds ${revision}`;
+    }
+  }
+  const set = metadata.labels?.[RELEASE_SET];
+  if (set) yield `ReleaseSet "${set}" decides when this Release gets a new revision; a sync does not skip its steps`;
+  if (spec.suspend) yield `nothing is applied until "convoy unpause ${metadata.name}"`;
+  if (spec.desiredState === "Suspended") {
+    yield `the workloads stay scaled to zero until "convoy resume ${metadata.name}"`;
+  }
+}

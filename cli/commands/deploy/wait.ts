@@ -1,0 +1,84 @@
+import type { Command } from "commander";
+import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { parseFormat, UsageError } from "../../common/output.ts";
+import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
+import { waitForSets } from "./set_wait.ts";
+import { runTargetAction } from "../../common/target_action.ts";
+import { addTargetArguments, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { parseTimeout } from "../../wait/poll.ts";
+import { isMovingName } from "../../wait/revision.ts";
+import { waitForRollout } from "../../wait/rollout.ts";
+import { describeCurrentProblem } from "../../wait/warnings.ts";
+import { addConnectOptions, type CommandIo } from "../common/shared.ts";
+
+interface WaitOptions extends ConnectOptions, SelectOptions, StepOptions {
+  revision?: string;
+  timeout: string;
+  output: string;
+}
+
+const HELP: CommandHelp = {
+  group: "deploy",
+  summary: "Wait for a rollout",
+  examples: {
+    "Wait for the commit that you pushed": "convoy wait web --revision 4f2a9c1 --timeout 10m",
+    "Wait for several Releases": "convoy wait -l env=prod",
+    "Wait until a commit has passed a step": "convoy wait releaseset/web --step staging --revision 4f2a9c1",
+  },
+};
+
+export function addWait(program: Command, io: CommandIo): void {
+  addStepOption(
+    addTargetArguments(addConnectOptions(addCommand(program, "wait", HELP)), RELEASES_OR_SETS),
+    "that the revision must pass",
+  )
+    .description(
+      "Wait until a revision of a Release or ReleaseSet is rolled out; exit with code 1 and the cause if it fails.",
+    )
+    .option(
+      "--revision <revision>",
+      "commit, version or digest to wait for (default: the last fetched revision; a ReleaseSet fetches first)",
+    )
+    .option("--timeout <seconds>", "time limit, in seconds or as a duration such as 10m", "300")
+    .option("-o, --output <format>", "output format: name|json|yaml", "name")
+    .action(async (args: string[], options: WaitOptions) => {
+      const format = parseFormat(options.output, ["name", "json", "yaml"]);
+      const selection = parseSelection(args, options, RELEASES_OR_SETS);
+      if (selectsSets(selection, options)) return await waitForSets(selection, options, io);
+      const timeoutMs = parseTimeout(options.timeout);
+      const { revision } = options;
+      await withConnection(
+        options,
+        io.clock,
+        (api) =>
+          runTargetAction<Release>(api, selection, {
+            format,
+            io,
+            async request(target) {
+              const release = await api.client.get<Release>(RELEASES, target);
+              if (revision === undefined || !isMovingName(revision, release)) return release;
+              throw new UsageError(
+                `Cannot wait for "${revision}": --revision takes a commit or digest of at least ${MIN_HASH_LENGTH} ` +
+                  "digits, or a version such as 1.2.3. A branch or tag name could match the previous content",
+              );
+            },
+            async wait(release, context) {
+              const done = await waitForRollout(api.client, release, {
+                ...context,
+                revision,
+                timeoutMs,
+                timeoutMessage: `Release "${release.metadata.name}" was not rolled out`,
+                onProgress: (message) => context.report(`waiting: ${message}`),
+              });
+              // After the other commands, InSync may still describe the drift that they have just corrected.
+              const drift = describeCurrentProblem(done, "InSync");
+              if (drift) context.report(`warning: ${drift}`);
+              return done;
+            },
+            describe: ({ status }, title) => `${title} rolled out\nrevision: ${status!.source!.revision}`,
+          }),
+      );
+    });
+}

@@ -1,0 +1,85 @@
+/** Implements `convoy history`. @module */
+import type { Command } from "commander";
+import { describeHistoryRow, type HistoryRow, listHistoryRows } from "../../../shared/api/history/mod.ts";
+import { type Release, RELEASES, type ReleaseSet, shortenRevisions } from "../../../shared/api/mod.ts";
+import { describeHistoryGap, describeImages } from "../../../shared/api/state/mod.ts";
+import { type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { formatRows, parseFormat, serialize } from "../../common/output.ts";
+import { formatSetHistory } from "./set_history.ts";
+import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
+import {
+  addTargetArguments,
+  isSingleName,
+  listSelected,
+  parseSelection,
+  type SelectOptions,
+} from "../../common/targets.ts";
+import { addConnectOptions, type CommandIo } from "../common/shared.ts";
+
+const HELP: CommandHelp = {
+  group: "inspect",
+  summary: "List recent rollouts",
+  examples: {
+    "List a Release's rollouts": "convoy history web",
+    "Compare several Releases": "convoy history -l app=web",
+    "List what each step of a ReleaseSet has deployed": "convoy history releaseset/web",
+  },
+};
+
+const HEADER = ["STARTED", "FINISHED", "RESULT", "REVISION", "TRIGGER", "BY", "AUTHOR", "SUBJECT", "MESSAGE"];
+const MAX_SUBJECT_LENGTH = 50;
+
+export function addHistory(program: Command, io: CommandIo): void {
+  addStepOption(
+    addTargetArguments(addConnectOptions(addCommand(program, "history", HELP)), RELEASES_OR_SETS),
+    "to list",
+  )
+    .description("Show who deployed what to a Release or to the steps of a ReleaseSet, when and why.")
+    .option("-o, --output <format>", "output format: table|json|yaml", "table")
+    .action(async (args: string[], options: ConnectOptions & SelectOptions & StepOptions & { output: string }) => {
+      const format = parseFormat(options.output, ["table", "json", "yaml"]);
+      const selection = parseSelection(args, options, RELEASES_OR_SETS);
+      const isSet = selectsSets(selection, options);
+      const warnAboutGap = (object: Release | ReleaseSet): void => {
+        const gap = describeHistoryGap(object);
+        if (gap) io.printError(`warning: ${isSet ? "releaseset" : "release"} "${object.metadata.name}": ${gap}`);
+      };
+      await withConnection(options, io.clock, async (api) => {
+        if (isSet) return io.print(await formatSetHistory(api, selection, options, format, warnAboutGap));
+        const releases = selection.named.length === 0 ? await listSelected<Release>(api, selection) : await Promise.all(
+          selection.named.map(({ name }) => api.client.get<Release>(RELEASES, { namespace: api.namespace, name })),
+        );
+        releases.forEach(warnAboutGap);
+        const isSingle = isSingleName(selection);
+        if (format !== "table") {
+          const entries = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>
+            (status?.history ?? []).map((entry) => ({ ...(isSingle ? {} : { namespace, release: name }), ...entry }))
+          );
+          return io.print(serialize(entries, format));
+        }
+        const lines = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>
+          listHistoryRows(status).map((row) => [namespace, name, ...formatCells(row)])
+        );
+        const firstColumn = isSingle ? 2 : selection.allNamespaces ? 0 : 1;
+        io.print(formatRows([["NAMESPACE", "RELEASE", ...HEADER], ...lines].map((cells) => cells.slice(firstColumn))));
+      });
+    });
+}
+
+function formatCells(row: HistoryRow): string[] {
+  const { revision, valuesRevision, images, commit: { author, subject = "" } = {} } = row;
+  return [
+    row.startedAt,
+    row.finishedAt,
+    row.result,
+    shortenRevisions(
+      [revision, valuesRevision && `values ${valuesRevision}`, describeImages(images)].filter(Boolean).join(", "),
+    ),
+    row.trigger,
+    row.by,
+    author,
+    subject.length > MAX_SUBJECT_LENGTH ? `${subject.slice(0, MAX_SUBJECT_LENGTH - 1)}…` : subject,
+    describeHistoryRow({ ...row, rollbackOf: row.rollbackOf && shortenRevisions(row.rollbackOf) }),
+  ].map((cell) => cell ?? "");
+}

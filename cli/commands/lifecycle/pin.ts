@@ -1,0 +1,167 @@
+/** Implements `convoy pin` and `unpin`. @module */
+import { type Command, Option } from "commander";
+import { findRender } from "../../../apiserver/mod.ts";
+import { matchesRevision, type Release } from "../../../shared/api/mod.ts";
+import { withConnection } from "../../common/connect.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { parseFormat, UsageError } from "../../common/output.ts";
+import { pinSets, unpinSets } from "./set_pin.ts";
+import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
+import { runTargetAction } from "../../common/target_action.ts";
+import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../../common/targets.ts";
+import { addConnectOptions, type CommandIo, releasePath } from "../common/shared.ts";
+import type { KubeClient } from "../../../shared/kube/client/mod.ts";
+import { waitForSetUpdate } from "../../set/member_update.ts";
+import { waitForRequest } from "../../wait/request.ts";
+import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "../common/change.ts";
+import { addOverrideOption } from "../common/freeze.ts";
+import { printRequestPreview } from "../common/preview/preview_request.ts";
+import { addMutate } from "./mutate/mutate.ts";
+import { parseExpiry, warnIfInactive, warnIfMutated } from "../common/requests.ts";
+
+interface Options extends ChangeOptions, SelectOptions, StepOptions {
+  output: string;
+}
+interface PinOptions extends Options {
+  /** An earlier name of `revision`. */
+  render?: string;
+  revision?: string;
+  for?: string;
+}
+
+/** The values of `--revision` that select a Render by its position. */
+const POSITIONS = ["applied", "latest", "previous", "next"];
+const FORMATS = ["name", "json", "yaml"] as const;
+
+const HELP = {
+  pin: {
+    group: "lifecycle",
+    summary: "Hold a Release or a step at one revision",
+    examples: {
+      "Hold the applied revision for two hours": 'convoy pin web --for 2h --reason "sales event"',
+      "Return to an earlier commit": "convoy pin web --revision 4f2a9c1",
+      "Deploy a hotfix to one step of a ReleaseSet": "convoy pin releaseset/web --step prod --revision 4f2a9c1",
+    },
+  },
+  unpin: {
+    group: "lifecycle",
+    summary: "Let a Release or a step follow its source again",
+    examples: {
+      "Remove the pin of a Release": "convoy unpin web",
+      "Remove the pins of several Releases": "convoy unpin -l env=prod",
+      "End the rollback or hotfix of a step": "convoy unpin releaseset/web --step prod",
+    },
+  },
+} satisfies Record<string, CommandHelp>;
+
+export function addPin(program: Command, io: CommandIo): void {
+  const command = (name: keyof typeof HELP, description: string): Command =>
+    addOverrideOption(
+      addChangeOptions(
+        addStepOption(
+          addTargetArguments(addConnectOptions(addCommand(program, name, HELP[name])), RELEASES_OR_SETS),
+          `to ${name}`,
+        ),
+      ),
+    )
+      .description(description)
+      .option("-o, --output <format>", `output format: ${FORMATS.join("|")}`, "name");
+  command(
+    "pin",
+    "Pin a Release to a retained Render, so that it ignores new revisions of its source. " +
+      "A pinned step of a ReleaseSet gets its revision immediately, without earlier steps, approval, checks or windows.",
+  )
+    .option(
+      "--revision <revision>",
+      "commit, version, image tag or Render name from convoy history; for a Release also applied, latest or previous (default: the applied one)",
+    )
+    .addOption(new Option("--render <revision>").hideHelp())
+    .option("--for <duration>", "duration after which the pin expires, such as 30m or 2h (default: no expiry)")
+    .action(async (args: string[], options: PinOptions) => {
+      const { render = "applied" } = options;
+      if (render !== "applied" && options.revision !== undefined) {
+        throw new UsageError("Cannot use --render together with --revision: pass only one of them");
+      }
+      if (options.revision === "" || options.render === "") {
+        throw new UsageError("Cannot pin: the value of --revision or --render is empty");
+      }
+      const selection = parseSelection(args, options, RELEASES_OR_SETS);
+      if (selectsSets(selection, options)) {
+        if (render !== "applied") {
+          throw new UsageError("Cannot use --render with a ReleaseSet: pass --revision");
+        }
+        return await pinSets(selection, options, io);
+      }
+      const expiresAt = parseExpiry("pin", options.for, io.clock.now());
+      await updateReleases(selection, options, io, async (client, path) => {
+        const release = await client.raw<Release>({ method: "GET", path });
+        const { renderRef, revision, valuesRevision, images } = findPinTarget(release, options.revision ?? render);
+        // A pin to a revision selects its newest Render, but other values, images or settings can give it several.
+        const isNewest = release.status?.renders?.findLast((row) => row.revision === revision)?.renderRef === renderRef;
+        const namesRevision = options.revision !== undefined && !POSITIONS.includes(options.revision) &&
+          !options.revision.startsWith("sha256-") && !renderRef.startsWith(`sha256-${options.revision}`);
+        const target = namesRevision && !valuesRevision && !images && isNewest ? { revision } : { renderRef };
+        const body = { ...target, ...(options.reason ? { reason: options.reason } : {}), ...expiresAt };
+        return await sendAction<Release>(client, { method: "PUT", path: `${path}/pin`, body }, options, io.printError);
+      }, "pinned");
+    });
+  command("unpin", "Remove the pin of a Release, or of a ReleaseSet's steps, so that new revisions are deployed again.")
+    .action(async (args: string[], options: Options) => {
+      const selection = parseSelection(args, options, RELEASES_OR_SETS);
+      if (selectsSets(selection, options)) return await unpinSets(selection, options, io);
+      await updateReleases(
+        selection,
+        options,
+        io,
+        (client, path) => {
+          const query = { reason: options.reason || undefined };
+          return sendAction<Release>(client, { method: "DELETE", path: `${path}/pin`, query }, options, io.printError);
+        },
+        "unpinned",
+      );
+    });
+  addMutate(program, io);
+}
+
+/** The pending Render cannot be pinned, and it has the revision of a retained one if only an image or a value is new. */
+function findPinTarget(release: Release, ref: string): ReturnType<typeof findRender> {
+  const { status = {} } = release;
+  const isRetained = status.renders?.some(({ revision }) => matchesRevision(revision, ref));
+  return findRender(isRetained ? { ...release, status: { ...status, next: undefined } } : release, ref);
+}
+
+async function updateReleases(
+  selection: Selection,
+  options: Options,
+  io: CommandIo,
+  send: (client: KubeClient, path: string) => Promise<Release>,
+  outcome: string,
+): Promise<void> {
+  const format = parseFormat(options.output, FORMATS);
+  await withConnection(options, io.clock, (api) =>
+    runTargetAction(api, selection, {
+      format,
+      io,
+      async request({ namespace, name }) {
+        const release = await send(api.client, releasePath(namespace, name));
+        warnIfInactive(release, io);
+        if (release.spec.pin) warnIfMutated(release, io);
+        const { expiresAt } = release.spec.pin ?? {};
+        if (expiresAt) {
+          io.printError(`The pin expires at ${expiresAt}. Release "${name}" then follows its source again`);
+        }
+        if (options.dryRun && format === "name") await printRequestPreview(api, release, io);
+        return release;
+      },
+      wait: !options.wait ? undefined : async (requested, context) => {
+        const waiting = toWaitOptions(options, context, io);
+        if (!requested.spec.pin) await waitForSetUpdate(api.client, requested, waiting);
+        return await waitForRequest(api.client, requested, "pin", waiting);
+      },
+      describe: ({ spec: { pin }, status }, title) => {
+        if (!options.dryRun) return `${title} is ${outcome}${options.wait ? " and rolled out" : ""}`;
+        const revision = pin?.revision ?? status?.renders?.find((row) => row.renderRef === pin?.renderRef)?.revision;
+        return `${title} would be ${outcome}${revision ? ` to ${revision}` : ""} (dry run)`;
+      },
+    }));
+}

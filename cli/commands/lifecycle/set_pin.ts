@@ -1,0 +1,303 @@
+/** Implements `convoy pin`, `unpin` and `rollback` for ReleaseSets. @module */
+import { ENVIRONMENT_PIN_ERROR, type Release, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
+import {
+  activePin,
+  describeRevision,
+  describeRollbackExceptions,
+  describeRollbackGap,
+  describeStep,
+  findReleaseStep,
+  findUnpinDowngrade,
+  getFinalStep,
+  getRevision,
+  isHeldFromSet,
+  isNewerRevision,
+  listActivePins,
+  listSteps,
+  planRollback,
+  readReleaseState,
+  type StepPin,
+} from "../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { sendAction } from "../common/change.ts";
+import { parseExpiry } from "../common/requests.ts";
+import type { CommandIo } from "../common/shared.ts";
+import { UsageError } from "../../common/output.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
+import type { Selection } from "../../common/targets.ts";
+import { poll, type Progress } from "../../wait/poll.ts";
+import { listMembers, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
+import { checkSetHealth } from "../../set/health.ts";
+import { checkStatus, describeRollout } from "../../set/progress.ts";
+import {
+  runSetRequest,
+  type SetOptions,
+  type SetRequestContext,
+  type SetRequestResult,
+  warnIfPaused,
+} from "../common/set_run.ts";
+import { findOnlyRevision, formatSet, resolveStep, unknownRevision } from "../../set/selection.ts";
+import { waitForSet, waitForSetSync } from "../../set/wait.ts";
+
+interface PinOptions extends SetOptions {
+  revision?: string;
+  for?: string;
+}
+
+/** One request. Without a step, it pins all of them. */
+interface PinTarget {
+  step: number | undefined;
+  revision: string;
+  rollback?: boolean;
+}
+
+const MAX_NAMES = 5;
+
+export function pinSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
+  const expiry = parseExpiry("pin", options.for, io.clock.now());
+  return runSetRequest(selection, options, io, async (set, context) => {
+    requirePinnable(set);
+    const step = resolveStep(set, options);
+    const targets = options.revision === undefined
+      ? listCurrentRevisions(set, step, io.clock.now())
+      : [{ step, revision: await fetchRevision(set, options.revision, options, context) }];
+    const result = await storePins(set, targets, { ...options, ...expiry }, context);
+    if (options.revision !== undefined) {
+      for (const status of listSteps(set).filter((status) => status.step === (step ?? status.step))) {
+        const unshown = describeUnshownRevision(set, { step: status.step, revision: targets[0]!.revision });
+        if (unshown) context.report(`warning: ${unshown}`);
+      }
+    }
+    return result;
+  });
+}
+
+export function rollBackSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
+  const expiry = parseExpiry("roll back", options.for, io.clock.now());
+  return runSetRequest(selection, options, io, async (set, context) => {
+    requirePinnable(set);
+    const step = resolveStep(set, options);
+    const subject = `${step ? `${describeStep(set, step)} of ` : ""}${formatSet(set)}`;
+    const rollback = planRollback(set, step, io.clock.now());
+    if (typeof rollback === "string") throw new Error(`Cannot roll back ${subject}: ${rollback}`);
+    const target = { step, revision: rollback.revision, rollback: true };
+    const result = await storePins(set, [target], { ...options, ...expiry }, context);
+    const exceptions = describeRollbackExceptions(set, rollback).map((line) => `  ${line}`);
+    return { ...result, describe: (...args) => [result.describe(...args), ...exceptions].join("\n") };
+  });
+}
+
+export function unpinSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
+  if (options.overrideFreeze !== undefined) {
+    throw new UsageError("Cannot use --override-freeze to unpin a ReleaseSet: only a pin can override a freeze");
+  }
+  return runSetRequest(selection, options, io, async (before, { client, report }) => {
+    // A pin outlives the removal of its step from the spec.
+    const step = before.spec.pins?.find((pin) => `${pin.step}` === options.step)?.step ?? resolveStep(before, options);
+    const query = { step: step?.toString(), reason: options.reason || undefined };
+    const path = `${setPath(before.metadata)}/pin`;
+    const set = await sendAction<ReleaseSet>(client, { method: "DELETE", path, query }, options, report);
+    const lines: string[] = [];
+    for (const pin of before.spec.pins?.filter((pin) => !step || pin.step === step) ?? []) {
+      const older = findUnpinDowngrade(before, pin.step);
+      const outcome = older ? `returns to ${describeRevision(set, older)}` : "gets revisions that pass its gates again";
+      lines.push(
+        `  ${describeStep(set, pin.step)} is pinned to ${describeRevision(set, pin.revision)}, and ${outcome}`,
+      );
+      if (!older) continue;
+      report(
+        `warning: ${describeStep(set, pin.step)} goes back to the older revision ${describeRevision(set, older)}, ` +
+          `because ${describeRevision(set, pin.revision)} has not passed the earlier steps`,
+      );
+    }
+    warnIfPaused(set, report);
+    return {
+      set,
+      wait: (context) => waitForSet(client, set, { ...context, step }),
+      describe(title, waited) {
+        const subject = `${title}${step ? `: ${describeStep(set, step)}` : ""}`;
+        if (options.dryRun) return [`${subject} would be unpinned (dry run)`, ...lines].join("\n");
+        return `${subject} is unpinned${waited ? `\n${title} ${waited}` : ""}`;
+      },
+    };
+  });
+}
+
+function requirePinnable(set: ReleaseSet): void {
+  if (set.spec.items?.pullRequests) throw new Error(`Cannot hold ${formatSet(set)}: ${ENVIRONMENT_PIN_ERROR}`);
+}
+
+/** Holds each step at the revision that it has. */
+function listCurrentRevisions(set: ReleaseSet, step: number | undefined, now: number): PinTarget[] {
+  const pins = listActivePins(set, now);
+  const steps = step ? [step] : Array.from({ length: getFinalStep(set) }, (_, i) => i + 1);
+  const targets = steps.map((step) => {
+    const revision = pins.find((pin) => pin.step === step)?.revision ?? listSteps(set)[step - 1]?.revision;
+    if (revision !== undefined) return { step, revision };
+    throw new Error(
+      `Cannot pin ${describeStep(set, step)} of ${formatSet(set)}: it has no revision yet; pass --revision`,
+    );
+  });
+  const { revision } = targets[0]!;
+  return targets.every((target) => target.revision === revision) ? [{ step, revision }] : targets;
+}
+
+/** Returns the ID of a revision. If the set has not seen it, its sources are fetched first. */
+async function fetchRevision(
+  set: ReleaseSet,
+  text: string,
+  { dryRun }: PinOptions,
+  { api, client, timeoutMs, report }: SetRequestContext,
+): Promise<string> {
+  const known = findOnlyRevision(set, text);
+  if (known) return known;
+  if (dryRun) {
+    throw new Error(
+      `${formatSet(set)} has not seen revision "${text}", and a dry run fetches nothing. ` +
+        `Run "convoy sync releaseset/${set.metadata.name}" first, which also starts its rollout`,
+    );
+  }
+  report(`fetching, because the ReleaseSet has not seen ${text}`);
+  const fetched = await waitForSetSync(client, await requestSetSync(client, set.metadata, { retry: false }), {
+    clock: api.clock,
+    timeoutMs,
+  });
+  const found = findOnlyRevision(fetched, text);
+  if (found) return found;
+  throw unknownRevision(fetched, text);
+}
+
+async function storePins(
+  before: ReleaseSet,
+  targets: readonly PinTarget[],
+  options: PinOptions & { expiresAt?: string },
+  context: SetRequestContext,
+): Promise<SetRequestResult> {
+  const { client } = context;
+  const { dryRun, expiresAt, overrideFreeze } = options;
+  const reason = [...new Set([options.reason, overrideFreeze])].filter(Boolean).join("; ") || undefined;
+  const path = `${setPath(before.metadata)}/pin`;
+  let set = before;
+  for (const target of targets) {
+    const body = { ...target, reason, expiresAt, ...overrideFreeze !== undefined && { overrideFreeze: true } };
+    set = await sendAction<ReleaseSet>(client, { method: "PUT", path, body }, { dryRun }, context.report);
+  }
+  const pins = set.spec.pins!.filter((pin) => targets.some(({ step = pin.step }) => step === pin.step));
+  const held = await warnIfNotDeployed(set, pins, context);
+  for (const message of new Set(pins.flatMap((pin) => describeConsequences(set, pin)))) context.report(message);
+  const lines = pins.flatMap(({ step, revision }) => {
+    const { revision: current, ownClusters } = listSteps(set)[step - 1] ?? {};
+    if (ownClusters === 0 && pins.length > 1) return [];
+    const change = current === revision
+      ? "stays at"
+      : current
+      ? `changes from ${describeRevision(set, current)} to`
+      : "gets";
+    return `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision)}`;
+  });
+  return {
+    set,
+    wait: async (options) => ({
+      set: await poll(async (signal) => {
+        const current = await rereadSet(client, set, signal);
+        const progress = evaluatePins(current, pins, options.clock.now());
+        if ("done" in progress) return await checkSetHealth(client, current, pins.map(({ step }) => step)) ?? progress;
+        const hold = "pending" in progress && !checkStatus(current) &&
+          await findHold(client, current, pins, held, signal);
+        return hold ? { ...progress, failsIfLasting: `${formatSet(set)} has stored the pin, but ${hold}` } : progress;
+      }, {
+        ...options,
+        timeoutMessage: `${formatSet(set)} has stored the pin, but did not deploy it`,
+      }),
+      summary: " and rolled out",
+    }),
+    describe: (title, waited = "") =>
+      [`${title} ${dryRun ? "would be pinned (dry run)" : `is pinned${waited}`}`, ...lines].join("\n"),
+  };
+}
+
+/** Says what happens when the pin expires, and warns if it rolls back across a gap in the set's history. */
+function describeConsequences(set: ReleaseSet, { step, revision, expiresAt }: StepPin): string[] {
+  const { revision: current, passedRevision, ownClusters } = listSteps(set)[step - 1] ?? {};
+  if (ownClusters === 0) return [];
+  const gap = isNewerRevision(set, current, revision) && describeRollbackGap(set, revision);
+  const warnings = gap ? [`warning: ${gap}`] : [];
+  if (!expiresAt) return warnings;
+  const title = describeStep(set, step);
+  const expiry = `when the pin expires at ${expiresAt}`;
+  const hasFailed = revision === listSteps(set)[step - 1]?.failedRevision;
+  const isUntested = (getRevision(set, revision)?.passedSteps ?? 0) < step - 1;
+  if (!passedRevision || !isNewerRevision(set, revision, passedRevision) || !(hasFailed || isUntested)) {
+    return [...warnings, `${title} gets revisions that pass its gates again ${expiry}`];
+  }
+  const exception = hasFailed ? "" : `, unless ${describeRevision(set, revision)} has passed the earlier steps by then`;
+  const older = describeRevision(set, passedRevision);
+  return [...warnings, `warning: ${title} goes back to the older revision ${older} ${expiry}${exception}`];
+}
+
+function evaluatePins(set: ReleaseSet, pins: readonly StepPin[], now: number): Progress<ReleaseSet> {
+  const active = listActivePins(set, now);
+  if (!pins.every((pin) => active.some((other) => equalJson(pin, other)))) {
+    return { failed: `The pin of ${formatSet(set)} has expired or was replaced: see spec.pins` };
+  }
+  let pending = checkStatus(set);
+  if (pending) return pending;
+  for (const { step, revision } of pins) {
+    const status = listSteps(set)[step - 1];
+    const entry = set.status?.history?.findLast((entry) => entry.step === step);
+    const title = describeStep(set, step);
+    if (status?.trigger !== "Pin" || status.revision !== revision) pending ??= { pending: describeRollout(set) };
+    else if (status.state === "Failed") {
+      return { failed: `The pin of ${formatSet(set)} failed in ${title}: ${status.message}` };
+    } else if (status.ownClusters !== 0 && (entry?.revision !== revision || entry.result !== "Deployed")) {
+      pending ??= { pending: `${title}: ${status.message}` };
+    }
+  }
+  return pending ?? { done: set };
+}
+
+/** Returns the user's hold that keeps the pins from being deployed. @param held the Releases that were held at the request */
+async function findHold(
+  client: KubeClient,
+  set: ReleaseSet,
+  pins: readonly StepPin[],
+  held: readonly Release[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (set.spec.suspend && pins.some(({ step }) => listSteps(set)[step - 1]?.pending)) {
+    return `it is paused: run "convoy unpause releaseset/${set.metadata.name}"`;
+  }
+  for (const { metadata } of held) {
+    const release = await ignoreNotFound(client.get<Release>(RELEASES, metadata, { signal }));
+    if (!release || !isHeldFromSet(readReleaseState(release))) continue;
+    return `Release "${metadata.name}" is held, so it does not get it: see "convoy status ${metadata.name}"`;
+  }
+  return undefined;
+}
+
+/** Warns about the Releases that will not get the pinned revision now, and returns those that a user holds. */
+async function warnIfNotDeployed(
+  set: ReleaseSet,
+  pins: readonly StepPin[],
+  { client, report }: SetRequestContext,
+): Promise<Release[]> {
+  warnIfPaused(set, report);
+  if (set.spec.strategy.commits === "Follow") {
+    report(
+      "warning: with spec.strategy.commits: Follow, a pin holds the configuration, and new commits are still deployed",
+    );
+  }
+  const members = await ignoreForbidden(listMembers(client, set)) ?? [];
+  const pinned = members.filter((release) => pins.some(({ step }) => step === (findReleaseStep(set, release) ?? step)));
+  const warn = (releases: typeof pinned, state: string, end: string): void => {
+    const names = formatNames(releases.map(({ metadata }) => metadata.name), MAX_NAMES);
+    if (names) report(`warning: these Releases are ${state}, so they do not change ${end}: ${names}`);
+  };
+  warn(pinned.filter((release) => release.spec.suspend || activePin(release)), "paused or pinned", "until that ends");
+  if (!pins[0]!.overrideFreeze) {
+    warn(pinned.filter(({ status }) => status?.freeze), "on frozen Clusters", "without --override-freeze");
+  }
+  return pinned.filter((release) => !release.metadata.deletionTimestamp && isHeldFromSet(readReleaseState(release)));
+}

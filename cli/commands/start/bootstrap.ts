@@ -1,0 +1,246 @@
+import { type Command, Option } from "commander";
+import {
+  HUB_SERVICE_ACCOUNT,
+  NOTIFICATIONS,
+  type Release,
+  RELEASE_INVENTORIES,
+  type ReleaseInventory,
+  RELEASES,
+  releaseSpec,
+} from "../../../shared/api/mod.ts";
+import { hasReason, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
+import { managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { type ApiConnection, withConnection } from "../../common/connect.ts";
+import { buildAccess, buildRoot, markAdoptable } from "../../create/bootstrap.ts";
+import { buildSource, type NewSource } from "../../create/objects.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { serializeManifests, UsageError } from "../../common/output.ts";
+import { addChangeOptions, type ChangeOptions, sendPatch } from "../common/change.ts";
+import { createRelease, FIELD_MANAGER, type NewRelease, waitForCreated } from "./create_release.ts";
+import { addConnectOptions, type CommandIo, type Print } from "../common/shared.ts";
+import { TOKEN_VARIABLE } from "../../pipeline/git_token.ts";
+import { checkRole } from "../../pipeline/hub_checks.ts";
+import { isPushed, planRoot, type RootFlags } from "../../pipeline/root_files.ts";
+import { openCheckout, selectHub } from "../../pipeline/workspace.ts";
+import type { Checkout } from "../../plan/checkout.ts";
+import { deleteUnusedSource, findOwnSource } from "../../create/adopt_source.ts";
+
+interface BootstrapOptions extends ChangeOptions, RootFlags {
+  write?: boolean;
+  export?: boolean;
+}
+
+const HELP: CommandHelp = {
+  group: "start",
+  summary: "Keep Convoy's own objects in a Git directory",
+  examples: {
+    "Set up this checkout, with the access token in $CONVOY_GIT_TOKEN": "convoy bootstrap",
+    "Apply the Releases and sources in a directory":
+      "convoy bootstrap --git https://git.example.com/fleet.git --path hub",
+    "Manage all namespaces, with encrypted Secrets":
+      "convoy bootstrap --git https://git.example.com/fleet.git -n platform --all-namespaces --decryption-secret sops",
+  },
+};
+
+export function addBootstrap(program: Command, io: CommandIo): void {
+  const command = addConnectOptions(addCommand(program, "bootstrap", HELP))
+    .description(
+      "Create a root Release that applies a Git directory to Convoy's own API server, with its GitRepository and " +
+        `the ServiceAccount ${HUB_SERVICE_ACCOUNT} that it acts as. Without --git, use the repository of this checkout: ` +
+        `check the access token in $${TOKEN_VARIABLE}, store it in a Secret, and write the manifests for you to push, ` +
+        "including a Notification for plans on pull requests. With --git, use a directory that is already pushed. " +
+        "The command can be run again. It never commits or overwrites a file.",
+    )
+    .argument("[name]", "name of the root Release", "fleet")
+    .option("--git <url>", "URL of a Git repository (default: the remote of this checkout)")
+    .option("--write", "write the manifests into this checkout (default without --git)")
+    .option("--no-plans", "write no manifests for plans on pull requests and commit statuses")
+    .option("--branch <name>", "branch to follow (default: the repository's default branch)")
+    .option("--path <dir>", "directory in the Git repository (default: hub when writing, and otherwise its root)")
+    .option("--secret <name>", "Secret with the credentials for the repository")
+    .option("--decryption-secret <name>", "Secret with the keys for files that SOPS encrypted")
+    .option(
+      "--cluster <name>",
+      "Cluster for all objects outside Convoy's API group, as NAME or NAMESPACE/NAME (default: they go to the hub too)",
+    )
+    .option("--target-namespace <name>", "namespace on --cluster for objects that do not specify one")
+    .addOption(
+      new Option("--all-namespaces", "let the directory manage every namespace of the hub, including its Secrets")
+        .conflicts("rbac"),
+    )
+    .option("--no-rbac", "do not create the ServiceAccount and its role, because an administrator provides them")
+    .addOption(
+      new Option("--export", "print the objects as YAML without contacting a server").conflicts([
+        "dryRun",
+        "reason",
+        "write",
+      ]),
+    );
+  addChangeOptions(command, {
+    wait: "wait until the directory is rolled out (default, unless its files have yet to be pushed)",
+  })
+    .option("--no-wait", "do not wait until the directory is rolled out")
+    .action(async (name: string, options: BootstrapOptions) => {
+      if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(name)) {
+        throw new UsageError('Cannot use this name: a Release takes lowercase letters, digits, "-" and "."');
+      }
+      if (options.targetNamespace && !options.cluster) {
+        throw new UsageError("Cannot use --target-namespace without --cluster");
+      }
+      if (options.git === undefined && options.export) throw new UsageError("Cannot use --export without --git URL");
+      const source = options.git === undefined ? undefined : buildSource({ ...options, values: [] }, undefined);
+      if (!source || options.write) {
+        const checkout = await openCheckout("pass only --git URL");
+        const hub = selectHub(checkout, options);
+        return await withConnection(hub, io.clock, (api) => bootstrapCheckout(api, checkout, name, options, io));
+      }
+      if (options.export) return io.print(await exportObjects(name, source, options));
+      const wait = options.wait !== false && !options.dryRun;
+      await withConnection(options, io.clock, async (api) => {
+        const request = describeRoot(api, name, source, options, io);
+        const release = await createRelease(api, request, { ...options, wait }, io);
+        if (!wait) return;
+        io.print(await waitAndAdopt(api, release, source.object.metadata.name, options, io));
+        io.print(await countObjects(api, release));
+      });
+    });
+}
+
+/** Writes the files last, so that a failed command leaves none that a corrected one would contradict. */
+async function bootstrapCheckout(
+  api: ApiConnection,
+  checkout: Checkout,
+  name: string,
+  options: BootstrapOptions,
+  io: CommandIo,
+): Promise<void> {
+  const { dryRun = false } = options;
+  const plan = await planRoot(api, checkout, name, options, io.printError);
+  const { url, branch, host } = plan.repository;
+  io.print(`repository: ${url}, branch ${branch}, ${host ? `with plans on ${host.type}` : "without plans"}`);
+  async function prepare(): Promise<void> {
+    if (options.rbac) await applyAccess(api, options, io.print);
+    if (plan.notification && !dryRun) await checkRole(api, NOTIFICATIONS, plan.notification);
+    for (const change of plan.changes) {
+      await change.send(dryRun);
+      io.print(`${change.summary}${dryRun ? " (dry run)" : ""}`);
+    }
+  }
+  const hasFiles = await isPushed(plan);
+  const wait = options.wait ?? hasFiles;
+  const build = (): Promise<Release> => Promise.resolve(plan.release as unknown as Release);
+  const request = { name, source: undefined, build, describeDifferences, prepare };
+  const release = await createRelease(api, request, { ...options, wait }, io);
+  await plan.directory.write(plan.files, dryRun, io);
+  if (dryRun) return;
+  if (!hasFiles) {
+    const next = `commit the files and push them to ${branch}`;
+    if (wait) throw new Error(`Cannot wait for the rollout yet: ${next}`);
+    io.printError(`Next: add an application with "convoy create releaseset", then ${next}.`);
+  }
+  if (!wait) return;
+  io.print(await waitForCreated(api, release, { ...options, alternative: "or pass --no-wait" }, io));
+  io.print(await countObjects(api, release));
+}
+
+async function countObjects({ client }: ApiConnection, { metadata }: Release): Promise<string> {
+  const inventory = await client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata);
+  const kinds = Map.groupBy(managedEntries(inventory), ({ kind }) => kind);
+  return `objects: ${[...kinds].map(([kind, entries]) => `${kind}: ${entries.length}`).sort().join(", ")}`;
+}
+
+/** Waits for the root, and lets it share the directory's GitRepository with its children, so that one fetch serves all. */
+async function waitAndAdopt(
+  api: ApiConnection,
+  release: Release,
+  created: string,
+  options: BootstrapOptions,
+  io: CommandIo,
+): Promise<string> {
+  const waiting = { ...options, alternative: "or pass --no-wait" };
+  const result = await waitForCreated(api, release, waiting, io);
+  const target = { resource: RELEASES, namespace: api.namespace, name: release.metadata.name };
+  const repository = await findOwnSource(api, await api.client.get<Release>(RELEASES, target), created);
+  if (!repository) return result;
+  const change = { uid: release.metadata.uid, spec: { source: { git: { repository } } } };
+  const adopted = await waitForCreated(api, await sendPatch<Release>(api.client, target, change, options), waiting, io);
+  io.print(`gitrepository "${repository}" adopted`);
+  io.print(`gitrepository "${created}" ${await deleteUnusedSource(api, created) ? "deleted" : "kept for other users"}`);
+  return adopted;
+}
+
+async function exportObjects(name: string, source: NewSource, options: BootstrapOptions): Promise<string> {
+  const { namespace } = options;
+  if (!namespace) throw new UsageError("Cannot export without --namespace NAME, which the objects refer to");
+  const access = options.rbac ? buildAccess(namespace, options.allNamespaces) : [];
+  const root = { namespace, name };
+  return serializeManifests([
+    ...access.map(({ object }) => object),
+    markAdoptable(source.object, root),
+    await buildRoot(root, source.object.metadata.name, options),
+  ], "yaml");
+}
+
+function describeRoot(
+  api: ApiConnection,
+  name: string,
+  source: NewSource,
+  options: BootstrapOptions,
+  io: CommandIo,
+): NewRelease {
+  const root = { namespace: api.namespace, name };
+  return {
+    name,
+    source: { ...source, object: markAdoptable(source.object, root) },
+    build: async (sourceName) => await buildRoot(root, sourceName!, options) as unknown as Release,
+    describeDifferences,
+    prepare: async () => options.rbac ? await applyAccess(api, options, io.print) : undefined,
+  };
+}
+
+/** Compares only what the flags specify, because the root's own manifest may have added settings. */
+function describeDifferences(existing: Release, release: Release): string | undefined {
+  const { namespace } = existing.metadata;
+  const summarize = ({ hub, cluster, source, render }: Release["spec"]): Record<string, unknown> => ({
+    "hub": hub !== undefined,
+    "cluster": `${cluster.namespace ?? namespace}/${cluster.name}`,
+    "source.git.repository": source.git?.repository,
+    "source.git.path": source.git?.path,
+    "render.targetNamespace": render.targetNamespace,
+    "render.decryption": render.decryption?.secretRef?.name,
+  });
+  const live = summarize(existing.spec);
+  const field = Object.entries(summarize(releaseSpec.parse(release.spec)))
+    .find(([field, value]) => value !== undefined && value !== live[field])?.[0];
+  return field && `spec.${field}`;
+}
+
+/** Creates what is missing. An existing role is not changed, because an administrator may have narrowed it. */
+async function applyAccess(
+  api: ApiConnection,
+  { allNamespaces, dryRun = false }: BootstrapOptions,
+  print: Print,
+): Promise<void> {
+  const { client, namespace } = api;
+  for (const { resource, object } of buildAccess(namespace, allNamespaces)) {
+    const title = `${resource.kind.toLowerCase()} "${object.metadata.name}"`;
+    try {
+      const live = await ignoreNotFound(client.get(resource, object.metadata));
+      // The server checks a binding against its role, which a dry run has not created.
+      const isCheckable = !dryRun || !resource.kind.endsWith("Binding");
+      if (!live && isCheckable) await client.create(resource, object, { fieldManager: FIELD_MANAGER, dryRun });
+      print(`${title} ${live ? "unchanged" : "created"}${dryRun ? " (dry run)" : ""}`);
+    } catch (error) {
+      // A concurrent command may have created it.
+      if (hasReason(error, "AlreadyExists")) {
+        print(`${title} unchanged`);
+        continue;
+      }
+      if (!hasReason(error, "Forbidden")) throw error;
+      throw new Error(
+        `Cannot create ${title}: ${(error as Error).message}. An administrator must run this command, or provide ` +
+          `the ServiceAccount ${HUB_SERVICE_ACCOUNT} with its permissions, after which you can pass --no-rbac`,
+      );
+    }
+  }
+}

@@ -1,0 +1,27 @@
+/** The inputs of the steps that read a Release's cluster. @module */
+import type { Release } from "../../../../shared/api/mod.ts";
+import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
+import type { StoredRender } from "../../../../shared/render/pipeline/mod.ts";
+import type { Uses } from "../../../../shared/release/context.ts";
+import type { PlanContext } from "../types.ts";
+import type { Findings } from "../findings.ts";
+import type { PlannedPeers } from "../planned_peers.ts";
+import type { BaseRender, MergedRender } from "../render_change.ts";
+
+export interface ClusterContext extends PlanContext, Uses<"release" | "target" | "inventory"> {
+  findings: Findings;
+  peers: PlannedPeers;
+}
+
+export interface Rollout {
+  /** The objects of the base, if the Release applies them with the same settings. */
+  baseline: BaseRender | undefined;
+  /** The Release at the base, if it exists. */
+  before: Release | undefined;
+  base: BaseRender | undefined;
+  merged: MergedRender;
+  /** The active Render. */
+  deployed: StoredRender | undefined;
+  /** Returns `merged.applied` with other placeholders and generated values. */
+  probe(): Promise<readonly Unstructured[]>;
+}

@@ -1,0 +1,273 @@
+/** Predicts the rollout from what a cluster runs now to the merged objects. @module */
+import { activeRender, goesToHub } from "../../../../shared/api/mod.ts";
+import { equalJson } from "../../../../shared/base/json/mod.ts";
+import { checkOwnership, OWNER_ANNOTATION } from "../../../../shared/cluster/apply/mod.ts";
+import { keyOf, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import {
+  computeRenderRef,
+  createCounterpartFinder,
+  installState,
+  tryGetRender,
+} from "../../../../shared/render/pipeline/mod.ts";
+import {
+  explainChanges,
+  predictRestart,
+  type RenderHook,
+  selectRolloutHooks,
+} from "../../../../shared/release/diff/mod.ts";
+import { entryId, type EntryKey } from "../../../../shared/status/inventory/mod.ts";
+import { createManifestFinder } from "../../../../shared/hub/mod.ts";
+import { Blocked } from "../../../../shared/release/common/mod.ts";
+import { type ApplyItem, applyOverrides, settingsDigest } from "../../../../shared/release/desired/mod.ts";
+import {
+  BlockedRolloutError,
+  type ObjectPreview,
+  type ObjectsInput,
+} from "../../../../shared/release/preview/object_preview.ts";
+import { previewObjects } from "../../../../shared/release/preview/preview_rollout.ts";
+import { checkEdits } from "../../../../shared/release/changes/fleet_limit.ts";
+import type { ClusterContext, Rollout } from "./cluster_context.ts";
+import { locateManifest, previewCreation } from "./creations.ts";
+import { type Edit, listEdits } from "../diff.ts";
+import { hasNewOverrides, listGuesses } from "../guesses.ts";
+import { reportNewRules } from "./new_rules.ts";
+import type { MergedRender } from "../render_change.ts";
+import { createReportContext } from "./report_context.ts";
+import { type CheckedPreview, type ReportContext, reportPreviews } from "./report_previews.ts";
+import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
+import { mapLimit } from "../../../../shared/base/runtime/mod.ts";
+import { createRenderRedactor } from "../../../../shared/masking/mod.ts";
+import { awaitsNamespace, previewInNewNamespace } from "./new_namespaces.ts";
+import { checkPodSecurity, previewPods, startsPods } from "./pods.ts";
+import { checkPodReferences } from "./pod_references.ts";
+import { checkQuotas } from "./resource_quotas.ts";
+
+type Objects = readonly Unstructured[];
+
+/** The name of a Render that is not stored. */
+export const NEW_RENDER = "planned";
+
+export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Promise<void> {
+  const { release, target, findings, peers } = ctx;
+  const { base, merged, deployed } = rollout;
+  if (listHiddenRenders(ctx, rollout).length > 0 && hasNewOverrides(rollout.before, release)) {
+    return findings.addGap(
+      "Limitation",
+      undefined,
+      "a plan does not apply new mutations or ignore rules to objects with Secret data or generated values",
+    );
+  }
+  const input = await createInput(ctx, rollout);
+  const preview = await tryPreview(input);
+  if (typeof preview === "string") return await reportBlocked(ctx, rollout, input, preview);
+  if (preview.warning) findings.addGap("Limitation", undefined, preview.warning);
+  findings.prediction.holds.push(...preview.holds);
+  findings.addHold(await findFleetHold(ctx, input, preview.items));
+
+  const hooks = listHooks(ctx, input, merged);
+  const started = hooks.filter(({ phase }) => phase !== "OnFailure");
+  for (const { object, phase } of started) findings.add("Hook", await locateManifest(ctx, object), phase);
+  const ids = new Set(preview.items.map(({ id }) => id));
+  const prerequisites = preview.results.flatMap(({ key, live, desired }) =>
+    desired && !live && !ids.has(entryId(key)) ? [desired] : []
+  );
+  // An unchanged upgrade hook has not necessarily run before, so all hooks get a dry run.
+  const created = await mapLimit(
+    [...prerequisites, ...new Set(started.map(({ object }) => object))],
+    (manifest) => previewCreation(ctx, manifest),
+  );
+  const results = (await withholdGuesses(ctx, rollout, preview.results)).map((result) =>
+    ids.has(entryId(result.key)) ? checkClaim(ctx, result) : result
+  );
+
+  const edits = listOwnEdits(ctx, rollout, preview.results.filter(({ key }) => !ids.has(entryId(key))));
+  await reportNewRules(ctx, results, created, { edits, objects: merged.shown });
+  const report = createReportContext(ctx, rollout, input, edits);
+  const findHidden = createManifestFinder(selectHiddenEdits(ctx, rollout, "/spec/template"), release);
+  const findManifest = createManifestFinder([...preview.items, ...started].map(({ object }) => object), release, {
+    hooks: true,
+  });
+  const requests = [...results, ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key))];
+  const checked = await mapLimit(requests, async (result): Promise<CheckedPreview[]> => {
+    const manifest = findManifest(result.key);
+    if (manifest && await awaitsNamespace(report, result)) {
+      return [await previewInNewNamespace(report, result, manifest)];
+    }
+    return startsPods(result, findHidden(result.key) !== undefined)
+      ? [result, await previewPods(report, result)]
+      : [result];
+  });
+  const reported = new Set(results.map(({ key }) => entryId(key)));
+  const withheld = preview.results.map(({ key }) => key).filter((key) => !reported.has(entryId(key)));
+  const weighed = await checkQuotas(report, checked.flat(), withheld);
+  const unresolved = await checkPodReferences(report, rollout, checked.flat());
+  await reportPreviews(report, [...weighed, ...unresolved, ...await checkWithheldPods(report, withheld)]);
+  for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
+    if (result.effect || result.note) continue;
+    findings.prediction.consequences.push(...predictRestart(result, findHidden(result.key) !== undefined));
+  }
+  const notes = base && deployed
+    ? explainChanges(base.shown, merged.shown, {
+      release,
+      ignoreRules: target.ignoreRules,
+      now: input.now,
+      hasDryRun: true,
+    })
+    : [];
+  for (const note of notes) findings.add("Note", note, note.message);
+}
+
+/** Returns a message if the rollout would not start. */
+function tryPreview(input: ObjectsInput): Promise<Awaited<ReturnType<typeof previewObjects>> | string> {
+  return previewObjects(input).catch((error) =>
+    error instanceof BlockedRolloutError ? error.message : Promise.reject(error)
+  );
+}
+
+async function reportBlocked(
+  { findings }: ClusterContext,
+  { baseline }: Rollout,
+  input: Required<ObjectsInput>,
+  message: string,
+): Promise<void> {
+  const atBase = baseline &&
+    await tryPreview({
+      ...input,
+      rendered: { ...input.rendered, objects: baseline.shown },
+      plan: { ...input.plan, isChanged: () => false },
+    });
+  findings.addRejection(undefined, message, { error: typeof atBase === "string" ? atBase : undefined });
+}
+
+/** Uses only the manifests that the author may read, so that the result confirms no guess. */
+async function checkWithheldPods(ctx: ReportContext, keys: readonly EntryKey[]): Promise<CheckedPreview[]> {
+  const findBase = createManifestFinder(ctx.reviewed, ctx.release);
+  const findMerged = createManifestFinder(ctx.shown, ctx.release);
+  const previews = keys.map((key): ObjectPreview => ({ key, live: findBase(key), desired: findMerged(key) }));
+  const results = await mapLimit(
+    previews.filter((one) => startsPods(one)),
+    (workload) => checkPodSecurity(ctx, workload),
+  );
+  return results.filter((result) => result !== undefined);
+}
+
+async function createInput(ctx: ClusterContext, rollout: Rollout): Promise<Required<ObjectsInput>> {
+  const { release, client, target, signal, peers } = ctx;
+  const { before, base, merged: { applied, revision, isExact }, deployed } = rollout;
+  const { status = {}, metadata: { namespace = "", name } } = release;
+  const now = ctx.clock.now();
+  const active = activeRender(status)?.renderRef;
+  const isInstalled = installState(status) === "Installed";
+  const isApplied = isInstalled && status.renderRef === active && status.applyingGeneration === undefined &&
+    !status.observedSince &&
+    (status.appliedSettings ?? settingsDigest(before ?? release)) === settingsDigest(release);
+  const current = isApplied && before && deployed && equalJson(before.spec.drift, release.spec.drift) &&
+    applyOverrides(deployed.objects, before, now);
+  const findCurrent = createCounterpartFinder(!current || current instanceof Blocked ? [] : current.objects);
+  const findHidden = createCounterpartFinder(selectHiddenEdits(ctx, rollout));
+  const isActive = installState(status) !== "Retired" && !applied.some(findHidden) &&
+    computeRenderRef({ namespace, name }, applied) === active;
+  const renders = [
+    { objects: applied, secretInputs: !isExact },
+    { objects: base?.real ?? [] },
+    ...deployed ? [deployed] : [],
+  ];
+  const mask = createRenderRedactor(release, renders);
+  return {
+    release,
+    client,
+    target,
+    signal,
+    now,
+    inventory: ctx.inventory(),
+    rendered: {
+      renderRef: isActive ? active : NEW_RENDER,
+      revision,
+      objects: applied,
+      inputs: "",
+      rollout: 0,
+      notes: [],
+      mask,
+    },
+    deployed: deployed?.objects ?? [],
+    plan: {
+      isChanged: (object) => findHidden(object) !== undefined || !equalJson(findCurrent(object), object),
+      peers: await peers.read(target),
+      artifacts: ctx.artifacts,
+      findGiver: (owner, object) => peers.findGiver(owner, object),
+    },
+  };
+}
+
+/**
+ * Lists the objects in which the change edits a hidden value below `prefix`. They count as changed even if they equal the
+ * deployed ones, because the report would otherwise confirm a guess of such a value.
+ */
+function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): Objects {
+  const findShown = createCounterpartFinder(rollout.base?.shown ?? []);
+  const finders = listHiddenRenders(ctx, rollout).map(createCounterpartFinder);
+  return rollout.merged.candidate.filter((merged) =>
+    finders.flatMap((find) => listGuesses(merged, findShown(merged), find(merged)))
+      .some(([path]) => path.startsWith(prefix))
+  );
+}
+
+/** Lists the edits up to the base separately, so that the change is not compared with real values. */
+function listOwnEdits(
+  { release }: ClusterContext,
+  { base, merged, deployed }: Rollout,
+  prerequisites: readonly ObjectPreview[],
+): Edit[] {
+  const previous = installState(release.status) === "Installed" && deployed?.objects || [];
+  return [
+    ...base ? listEdits(previous, base.real) : [],
+    ...listEdits(base?.shown ?? previous, merged.shown),
+    ...prerequisites.filter(({ key, live, desired }) => key.kind === "Namespace" && live && desired)
+      .map(({ live, desired }) => ({ from: live, to: desired })),
+  ];
+}
+
+function listHooks(
+  { release }: ClusterContext,
+  { inventory, rendered, now }: ObjectsInput,
+  { action }: MergedRender,
+): RenderHook[] {
+  const { renderRef, objects } = rendered;
+  const hooks = selectRolloutHooks(release, inventory, objects, { renderRef, action, isPinned: false }, now);
+  if (renderRef === NEW_RENDER) return hooks;
+  // A rollout during a suspension leaves its PostApply hooks and tests until the Release is resumed.
+  return release.status?.history?.at(-1)?.result === "Suspended"
+    ? hooks.filter(({ phase }) => phase === "PostApply" || phase === "Test")
+    : [];
+}
+
+/** Adds the conflicts that a dry run does not show. */
+function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview): ObjectPreview {
+  const { key, live, desired } = preview;
+  if (!desired || (live && checkOwnership(live, release) !== "none")) return preview;
+  if (live && goesToHub(release, key.group)) {
+    const fix = `to let the Release manage it, annotate it ${OWNER_ANNOTATION}=${keyOf(release)}`;
+    return { key, cause: "Conflict", error: `it exists in the hub, and this Release did not create it; ${fix}` };
+  }
+  const rival = peers.findRival(key);
+  return rival ? { key, cause: "Conflict", error: `Release ${keyOf(rival)} renders it too` } : preview;
+}
+
+/** Returns the message of `spec.hub.maxDelete` for edits that can uninstall Releases. */
+async function findFleetHold(
+  ctx: ClusterContext,
+  { rendered }: ObjectsInput,
+  items: readonly ApplyItem[],
+): Promise<string | undefined> {
+  // A confirmation of the current rollout does not carry over to a new one.
+  const { renders: _, ...status } = ctx.release.status ?? {};
+  const blocked = await checkEdits({
+    ...ctx,
+    status,
+    rendered,
+    renderer: { loadContent: (release, renderRef) => tryGetRender(ctx.client, release.metadata, renderRef) },
+    // The controller renders the edited spec with its real Secrets, which a plan must not do.
+    explainEmptyRender: () => Promise.resolve("has allowEmpty, so this applies if it renders no objects"),
+  }, items);
+  return blocked?.message;
+}

@@ -1,0 +1,96 @@
+/** Selects the step and the revision of an approval, a skip or a waiver, for the server and for its clients. @module */
+import type { StepCheck } from "../../kinds/release_set_check.ts";
+import type { ReleaseSet } from "../../kinds/types.ts";
+import { findSkip, listActivePins, listSteps, type StepRevision } from "./promotion.ts";
+import { canReachStep, describeStep, findStep, getFinalStep, getRevision } from "./set_actions.ts";
+
+type SetState = Pick<ReleaseSet, "spec" | "status">;
+type Selected = { step: number; revision: string | undefined } | string;
+
+export interface ApprovalRequest {
+  step?: number | string | undefined;
+  /** The ID of a revision. */
+  revision?: string | undefined;
+  skip?: boolean | undefined;
+  /** The name of a check. */
+  waive?: string | undefined;
+}
+
+/**
+ * Completes a request with its defaults. A string continues "The ReleaseSet NAME" and explains why it is rejected.
+ * @param now in ms since the epoch
+ */
+export function selectApproval(set: SetState, request: ApprovalRequest, now: number): StepRevision | string {
+  const selected = request.skip || request.waive !== undefined
+    ? selectSkip(set, request, now)
+    : selectStep(set, request);
+  if (typeof selected === "string") return selected;
+  const { step } = selected;
+  const revision = request.revision ?? selected.revision ?? set.status?.revision;
+  if (revision === undefined) return "has no revision yet";
+  const failed = request.skip || request.waive !== undefined ? undefined : findFailedStep(set, revision, step);
+  if (failed) {
+    return `cannot promote revision "${revision}", which has failed in ${describeStep(set, failed)}; ` +
+      "convoy status shows the cause. Approve a fix, or this revision once that step has recovered";
+  }
+  if (request.skip && (getRevision(set, revision)?.passedSteps ?? 0) >= step && !findSkip(set.spec, step, revision)) {
+    return `has no need to skip ${describeStep(set, step)}, which revision "${revision}" has passed`;
+  }
+  if (canReachStep(set, revision, step)) return { step, revision };
+  const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
+  return `is rolling out revision "${next}", not "${revision}"; review it before approving`;
+}
+
+/** Returns the step before `step` in which the revision has failed. */
+function findFailedStep(set: SetState, id: string, step: number): number | undefined {
+  return listSteps(set).slice(getRevision(set, id)?.passedSteps ?? step, step - 1).find((
+    { revision, state, trigger, failedRevision, retrying },
+  ) => failedRevision === id ? !retrying : revision === id && state === "Failed" && trigger === "Promotion")?.step;
+}
+
+function selectStep(set: SetState, request: ApprovalRequest): Selected {
+  const steps = listSteps(set);
+  const waiting = steps.filter(({ state }) => state === "WaitingForApproval");
+  const last = set.spec.approvals?.step;
+  const isRepeat = last !== undefined && last.revision === (request.revision ?? set.status?.revision);
+  if (request.step === undefined && waiting.length === 0 && isRepeat) return last;
+  const reviewed = waiting.filter(({ nextRevision }) => nextRevision === request.revision);
+  const step = request.step === undefined
+    ? selectOnly(set, reviewed.length > 0 ? reviewed : waiting, "waiting for approval")
+    : findStep(set, request.step);
+  if (typeof step === "string") return step;
+  if (step === getFinalStep(set)) return `has only ${step - 1} steps, so step ${step} does not exist`;
+  const earlier = waiting.findLast((status) => status.step < step);
+  return { step, revision: steps[step - 1]?.nextRevision ?? earlier?.nextRevision };
+}
+
+function selectSkip(set: SetState, request: ApprovalRequest, now: number): Selected {
+  const { waive } = request;
+  const findCheck = (step: number): StepCheck | undefined =>
+    set.spec.strategy.steps?.[step - 1]?.checks?.find(({ name }) => name === waive);
+  const steps = listSteps(set);
+  const candidates = steps.filter(({ step }) => waive === undefined || findCheck(step));
+  const active = candidates.filter(({ state }) => !["Pending", "Done", "Pinned"].includes(state));
+  const step = request.step !== undefined
+    ? findStep(set, request.step)
+    : waive === undefined
+    ? selectOnly(set, active, "in progress")
+    : selectOnly(set, active.length > 0 ? active : candidates, `with the check "${waive}"`);
+  if (typeof step === "string") return step;
+  if (waive !== undefined && !findCheck(step)) return `has no check "${waive}" in ${describeStep(set, step)}`;
+  if (listActivePins(set, now).some((pin) => pin.step === step)) {
+    return `has a pin on ${describeStep(set, step)}, which promotes nothing: remove the pin first`;
+  }
+  const { state = "Pending", revision, nextRevision, failedRevision, passed, trigger } = steps[step - 1] ?? {};
+  const current = state === "RolledBack" ? failedRevision : state === "Pending" ? undefined : revision;
+  const isSoaking = findCheck(step)?.when === "Soak" && !passed && trigger === "Promotion";
+  return { step, revision: (isSoaking ? current : undefined) ?? nextRevision ?? current };
+}
+
+function selectOnly(set: SetState, steps: readonly { step: number }[], qualifier: string): number | string {
+  if (steps.length === 0) return `has no step ${qualifier}`;
+  if (steps.length === 1) return steps[0]!.step;
+  return `has several steps ${qualifier}: ${
+    steps.map(({ step }) => describeStep(set, step)).join(", ")
+  }; name one of them`;
+}

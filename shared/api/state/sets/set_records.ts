@@ -1,0 +1,28 @@
+/** Reads what a ReleaseSet has recorded about each of its clusters. @module */
+import type { PassedContent, SetRecord } from "../../kinds/release_set_status.ts";
+import type { Release, ReleaseSet } from "../../kinds/types.ts";
+import { SET_ROLLOUT } from "../../metadata_keys.ts";
+import { parseStepRevision, type StepPin } from "./promotion.ts";
+
+export function findRecord({ status }: Pick<ReleaseSet, "status">, cluster: string): SetRecord | undefined {
+  return status?.records?.find(({ clusters }) => Object.hasOwn(clusters, cluster));
+}
+
+/** Returns why a Release must not start to roll out the spec that its set gave it. */
+export function findSetHold(set: Pick<ReleaseSet, "status">, { metadata, spec }: Release): string | undefined {
+  const { hold } = findRecord(set, spec.cluster.name) ?? {};
+  const update = parseStepRevision(metadata.annotations?.[SET_ROLLOUT]);
+  return update && hold?.revisions.includes(update.revision) ? hold.message : undefined;
+}
+
+/**
+ * Returns the sequence number after which a pin undoes a cluster's passes.
+ * @param sequence that of the pinned revision, which a revert can have raised since it passed
+ */
+export function locatePin(pin: StepPin, passed: readonly PassedContent[], sequence = Infinity): number {
+  return pin.rollbackTo ?? passed.find(({ revision }) => revision === pin.revision)?.last ?? sequence;
+}
+
+export function findLatestPass(passes: readonly (PassedContent | undefined)[]): PassedContent | undefined {
+  return passes.reduce((latest, pass) => pass && pass.last > (latest?.last ?? -1) ? pass : latest, undefined);
+}
