@@ -2,7 +2,7 @@
 import { createReadStream, createWriteStream } from "node:fs";
 import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { splitLines } from "../../shared/kube/client/mod.ts";
+import { streamLines } from "../../shared/kube/client/mod.ts";
 import { syncFolder } from "../storage/mod.ts";
 import { BackupReader } from "./format.ts";
 import type { BackupRecord } from "./record.ts";
@@ -23,7 +23,7 @@ export async function readBackupFile(
   async function* readRecords(): AsyncIterable<BackupRecord> {
     const reader = new BackupReader();
     try {
-      for await (const line of splitLines(readText(path))) {
+      for await (const line of streamLines(readText(path))) {
         const record = reader.read(line);
         if (record) yield record;
       }

@@ -6,7 +6,7 @@ import {
   asObject,
   ensureObject,
   immutable,
-  invalid,
+  invalidField,
   objectAt,
   setDefault,
   setDefaultString,
@@ -139,13 +139,15 @@ export const cronJob: KindStrategy = {
 function validateSchedule(schedule: string): FieldError[] {
   if (/^@(yearly|annually|monthly|weekly|daily|midnight|hourly|every \S+)$/.test(schedule)) return [];
   if (schedule.startsWith("@")) {
-    return [invalid("spec.schedule", schedule, `unrecognized descriptor: ${schedule}`)];
+    return [invalidField("spec.schedule", schedule, `unrecognized descriptor: ${schedule}`)];
   }
   const fields = schedule.trim().split(/\s+/);
   if (fields.length !== 5) {
     const found = `found ${fields.length}: [${fields.join(" ")}]`;
-    return [invalid("spec.schedule", schedule, `expected exactly 5 fields, ${found}`)];
+    return [invalidField("spec.schedule", schedule, `expected exactly 5 fields, ${found}`)];
   }
   const malformed = fields.find((f) => !/^[\w*?,/-]+$/.test(f));
-  return malformed === undefined ? [] : [invalid("spec.schedule", schedule, `failed to parse int from ${malformed}`)];
+  return malformed === undefined
+    ? []
+    : [invalidField("spec.schedule", schedule, `failed to parse int from ${malformed}`)];
 }

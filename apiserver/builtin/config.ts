@@ -16,7 +16,7 @@ import {
   ensureObject,
   forbidden,
   immutable,
-  invalid,
+  invalidField,
   objectAt,
   setDefault,
   setDefaultString,
@@ -94,7 +94,9 @@ function validateDockerConfig(key: string, data: JsonObject): FieldError[] {
   const value = data[key];
   if (value === undefined) return [required(`data[${key}]`)];
   if (typeof value !== "string" || !isBase64(value) || isJsonObject(value)) return [];
-  return [invalid(`data[${key}]`, "<secret contents redacted>", "must be a JSON object, as docker login writes it")];
+  return [
+    invalidField(`data[${key}]`, "<secret contents redacted>", "must be a JSON object, as docker login writes it"),
+  ];
 }
 
 /** Reports whether a base64 string decodes to a JSON object or to null, which kube-apiserver also accepts. */
@@ -174,7 +176,7 @@ export const namespace: KindStrategy = {
     if (!Array.isArray(finalizers) || (old && equalJson(finalizers, objectAt(old, "spec")?.finalizers))) return [];
     const fieldPath = (i: number) => old ? `spec.finalizers[${i}]` : "spec.finalizers";
     return finalizers.slice(0, MAX_ERRORS).map(String).flatMap((name, i) =>
-      [...qualifiedNameErrors(name), ...finalizerErrors(name)].map((detail) => invalid(fieldPath(i), name, detail))
+      [...qualifiedNameErrors(name), ...finalizerErrors(name)].map((detail) => invalidField(fieldPath(i), name, detail))
     );
   },
 };

@@ -2,7 +2,7 @@
 import { equalJson, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { getString } from "../../shared/base/json_fields/mod.ts";
 import { convertEvent, type FieldError, type KindStrategy, qualifiedNameErrors, required } from "../generic/mod.ts";
-import { asObject, immutable, invalid, numberIn, objectAt, setDefault } from "./fields.ts";
+import { asObject, immutable, invalidField, numberIn, objectAt, setDefault } from "./fields.ts";
 
 /** The byte limits for an Event's short fields (reason, action, reportingInstance) and for its message. */
 const MAX_TEXT = 128;
@@ -39,7 +39,7 @@ export const eventsV1Event: KindStrategy = {
 function validateEvent(object: JsonObject, controllerField: string): FieldError[] {
   const namespace = getString(objectAt(object, "metadata"), "namespace");
   const involved = getString(objectAt(object, "involvedObject"), "namespace");
-  const mismatch = [invalid("involvedObject.namespace", involved, "does not match event.namespace")];
+  const mismatch = [invalidField("involvedObject.namespace", involved, "does not match event.namespace")];
   if (!object.eventTime) {
     const matches = involved === "" ? namespace === "" || namespace === "default" : involved === namespace;
     return matches ? [] : mismatch;
@@ -47,7 +47,7 @@ function validateEvent(object: JsonObject, controllerField: string): FieldError[
   const errors = involved === "" && namespace !== "default" && namespace !== "kube-system" ? mismatch : [];
   const controller = getString(object, "reportingComponent");
   if (controller === "") errors.push(required(controllerField));
-  errors.push(...qualifiedNameErrors(controller).map((detail) => invalid(controllerField, controller, detail)));
+  errors.push(...qualifiedNameErrors(controller).map((detail) => invalidField(controllerField, controller, detail)));
   for (const field of ["reportingInstance", "action", "reason"]) {
     if (getString(object, field) === "") errors.push(required(field));
     errors.push(...validateLength(object, field, MAX_TEXT));
@@ -57,14 +57,14 @@ function validateEvent(object: JsonObject, controllerField: string): FieldError[
 
 function validateLength(object: JsonObject, field: string, max: number): FieldError[] {
   const tooLong = new TextEncoder().encode(getString(object, field)).length > max;
-  return tooLong ? [invalid(field, "", `can have at most ${max} characters`)] : [];
+  return tooLong ? [invalidField(field, "", `can have at most ${max} characters`)] : [];
 }
 
 function validateSeries(object: JsonObject): FieldError[] {
   const series = asObject(object.series);
   if (!series) return [];
   return [
-    ...(numberIn(series, "count") < 2 ? [invalid("series.count", "", "should be at least 2")] : []),
+    ...(numberIn(series, "count") < 2 ? [invalidField("series.count", "", "should be at least 2")] : []),
     ...(series.lastObservedTime ? [] : [required("series.lastObservedTime")]),
   ];
 }
@@ -72,7 +72,7 @@ function validateSeries(object: JsonObject): FieldError[] {
 function validateCreate(object: JsonObject): FieldError[] {
   const errors = object.eventTime ? [] : [required("eventTime")];
   const type = getString(object, "type");
-  if (type !== "Normal" && type !== "Warning") errors.push(invalid("type", "", `has invalid value: ${type}`));
+  if (type !== "Normal" && type !== "Warning") errors.push(invalidField("type", "", `has invalid value: ${type}`));
   const source = objectAt(object, "source");
   const set: [field: string, isSet: boolean][] = [
     ["firstTimestamp", Boolean(object.firstTimestamp)],
@@ -80,7 +80,7 @@ function validateCreate(object: JsonObject): FieldError[] {
     ["count", numberIn(object, "count") !== 0],
     ["source", getString(source, "component") !== "" || getString(source, "host") !== ""],
   ];
-  for (const [field, isSet] of set) if (isSet) errors.push(invalid(field, "", "needs to be unset"));
+  for (const [field, isSet] of set) if (isSet) errors.push(invalidField(field, "", "needs to be unset"));
   return errors;
 }
 

@@ -56,17 +56,17 @@ function quote(value: JsonValue | undefined): string {
   return JSON.stringify(value ?? null, (_, v) => typeof v === "bigint" ? Number(v) : v);
 }
 
-export function invalid(field: string, value: JsonValue | undefined, detail: string): FieldError {
+export function invalidField(field: string, value: JsonValue | undefined, detail: string): FieldError {
   return { field, type: "FieldValueInvalid", message: `Invalid value: ${quote(value)}: ${detail}` };
 }
 
 export function validateNonNegative(spec: JsonObject | undefined, ...fields: string[]): FieldError[] {
   return fields.filter((f) => numberIn(spec, f) < 0).map((f) =>
-    invalid(`spec.${f}`, spec![f], "must be greater than or equal to 0")
+    invalidField(`spec.${f}`, spec![f], "must be greater than or equal to 0")
   );
 }
 
-export function notFound(field: string, value: JsonValue): FieldError {
+export function fieldNotFound(field: string, value: JsonValue): FieldError {
   return { field, type: "FieldValueNotFound", message: `Not found: ${quote(value)}` };
 }
 
@@ -85,5 +85,5 @@ export function unsupported(field: string, value: JsonValue | undefined, support
 
 /** Returns a "field is immutable" error if the value changed. Null and unset are treated as equal. */
 export function immutable(field: string, value: JsonValue | undefined, old: JsonValue | undefined): FieldError[] {
-  return equalJson(value ?? null, old ?? null) ? [] : [invalid(field, value ?? null, "field is immutable")];
+  return equalJson(value ?? null, old ?? null) ? [] : [invalidField(field, value ?? null, "field is immutable")];
 }

@@ -6,9 +6,9 @@ import {
   asObject,
   duplicate,
   ensureObject,
-  invalid,
+  fieldNotFound,
+  invalidField,
   listIn,
-  notFound,
   objectAt,
   setDefault,
   setDefaultString,
@@ -157,7 +157,7 @@ function validateContainer(
     if (typeof number !== "number" || number === 0) errors.push(required(`${path}.ports[${i}].containerPort`));
     else if (number < 1 || number > 65535) {
       errors.push(
-        invalid(`${path}.ports[${i}].containerPort`, number, "must be between 1 and 65535, inclusive"),
+        invalidField(`${path}.ports[${i}].containerPort`, number, "must be between 1 and 65535, inclusive"),
       );
     }
     const protocol = getString(port, "protocol");
@@ -168,14 +168,14 @@ function validateContainer(
   getItems(container, "env").forEach((env, i) => {
     if (!getString(env, "name")) errors.push(required(`${path}.env[${i}].name`));
     if (getString(env, "value") && asObject(env.valueFrom)) {
-      errors.push(invalid(`${path}.env[${i}].valueFrom`, "", "may not be specified when `value` is not empty"));
+      errors.push(invalidField(`${path}.env[${i}].valueFrom`, "", "may not be specified when `value` is not empty"));
     }
   });
   getItems(container, "volumeMounts").forEach((mount, i) => {
     const volume = getString(mount, "name");
     if (!volume) errors.push(required(`${path}.volumeMounts[${i}].name`));
     else if (!volumes.has(volume)) {
-      errors.push(notFound(`${path}.volumeMounts[${i}].name`, volume));
+      errors.push(fieldNotFound(`${path}.volumeMounts[${i}].name`, volume));
     }
     if (!getString(mount, "mountPath")) errors.push(required(`${path}.volumeMounts[${i}].mountPath`));
   });
@@ -198,7 +198,7 @@ export function validatePodTemplate(
   const labels = objectAt(template, "metadata", "labels");
   const errors = labelErrors(labels, `${path}.metadata.labels`);
   if (selector === null || (selector && !selectorMatches(selector, labels))) {
-    errors.push(invalid(`${path}.metadata.labels`, labels ?? null, "`selector` does not match template `labels`"));
+    errors.push(invalidField(`${path}.metadata.labels`, labels ?? null, "`selector` does not match template `labels`"));
   }
   errors.push(...validatePodSpec(objectAt(template, "spec"), `${path}.spec`, restart, claims));
   return errors;

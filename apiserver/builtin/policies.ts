@@ -6,7 +6,7 @@ import {
   asObject,
   ensureObject,
   forbidden,
-  invalid,
+  invalidField,
   listIn,
   numberIn,
   objectAt,
@@ -57,7 +57,7 @@ export const roleBinding: KindStrategy = {
       }
     });
     if (old && !equalJson(object.roleRef ?? null, old.roleRef ?? null)) {
-      errors.push(invalid("roleRef", object.roleRef, "cannot change roleRef"));
+      errors.push(invalidField("roleRef", object.roleRef, "cannot change roleRef"));
     }
     return errors;
   },
@@ -73,7 +73,7 @@ export const role: KindStrategy = {
       if (!hasItems(rule, "verbs")) errors.push(required(`${prefix}.verbs`, "verbs must contain at least one value"));
       if (hasItems(rule, "nonResourceURLs")) {
         const reject = (detail: string) =>
-          errors.push(invalid(`${prefix}.nonResourceURLs`, rule.nonResourceURLs!, detail));
+          errors.push(invalidField(`${prefix}.nonResourceURLs`, rule.nonResourceURLs!, detail));
         if (object.kind === "Role") reject("namespaced rules cannot apply to non-resource URLs");
         if (["apiGroups", "resources", "resourceNames"].some((field) => hasItems(rule, field))) {
           reject("rules cannot apply to both regular resources and non-resource URLs");
@@ -95,7 +95,7 @@ export const role: KindStrategy = {
     getItems(aggregation, "clusterRoleSelectors").forEach((selector, i) => {
       const prefix = `aggregationRule.clusterRoleSelectors[${i}]`;
       const found = validateLabelSelector(selector, prefix);
-      if (found.length > 0) errors.push(...found, invalid(prefix, null, "invalid label selector."));
+      if (found.length > 0) errors.push(...found, invalidField(prefix, null, "invalid label selector."));
     });
     return errors;
   },
@@ -107,7 +107,7 @@ export const ingress: KindStrategy = {
     const errors: FieldError[] = [];
     const rules = getItems(spec, "rules");
     if (rules.length === 0 && !asObject(spec?.defaultBackend)) {
-      errors.push(invalid("spec", null, "either `defaultBackend` or `rules` must be specified"));
+      errors.push(invalidField("spec", null, "either `defaultBackend` or `rules` must be specified"));
     }
     rules.forEach((rule, i) => {
       getItems(objectAt(rule, "http"), "paths").forEach((path, j) => {
@@ -117,7 +117,7 @@ export const ingress: KindStrategy = {
         if (!type) errors.push(required(`${prefix}.pathType`, "pathType must be specified"));
         else if (!types.includes(type)) errors.push(unsupported(`${prefix}.pathType`, type, types));
         if (type !== "ImplementationSpecific" && type && !getString(path, "path").startsWith("/")) {
-          errors.push(invalid(`${prefix}.path`, path.path ?? "", "must be an absolute path"));
+          errors.push(invalidField(`${prefix}.path`, path.path ?? "", "must be an absolute path"));
         }
         const backend = objectAt(path, "backend", "service");
         if (backend && !getString(backend, "name")) errors.push(required(`${prefix}.backend.service.name`));
@@ -151,7 +151,7 @@ export const podDisruptionBudget: KindStrategy = {
     const spec = objectAt(object, "spec");
     const isSet = (field: string) => (spec?.[field] ?? null) !== null;
     return isSet("minAvailable") && isSet("maxUnavailable")
-      ? [invalid("spec", spec, "minAvailable and maxUnavailable cannot be both set")]
+      ? [invalidField("spec", spec, "minAvailable and maxUnavailable cannot be both set")]
       : [];
   },
 };
@@ -187,14 +187,14 @@ export const horizontalPodAutoscaler: KindStrategy = {
     const max = numberIn(spec, "maxReplicas");
     if (max < 1) errors.push(required("spec.maxReplicas", "must be set and greater than 0"));
     if (max < numberIn(spec, "minReplicas", 1)) {
-      errors.push(invalid("spec.maxReplicas", max, "must be greater than or equal to `minReplicas`"));
+      errors.push(invalidField("spec.maxReplicas", max, "must be greater than or equal to `minReplicas`"));
     }
     for (const field of ["kind", "name"]) {
       if (!getString(objectAt(spec, "scaleTargetRef"), field)) errors.push(required(`spec.scaleTargetRef.${field}`));
     }
     const apiVersion = getString(objectAt(spec, "scaleTargetRef"), "apiVersion");
     if (!apiVersion) {
-      errors.push(invalid("spec.scaleTargetRef.apiVersion", apiVersion, "apiVersion must specify API group"));
+      errors.push(invalidField("spec.scaleTargetRef.apiVersion", apiVersion, "apiVersion must specify API group"));
     }
     return errors;
   },
@@ -280,10 +280,10 @@ export const lease: KindStrategy = {
     const { leaseDurationSeconds: duration, leaseTransitions: transitions } = spec ?? {};
     return [
       ...(typeof duration === "number" && duration <= 0
-        ? [invalid("spec.leaseDurationSeconds", duration, "must be greater than 0")]
+        ? [invalidField("spec.leaseDurationSeconds", duration, "must be greater than 0")]
         : []),
       ...(typeof transitions === "number" && transitions < 0
-        ? [invalid("spec.leaseTransitions", transitions, "must be greater than or equal to 0")]
+        ? [invalidField("spec.leaseTransitions", transitions, "must be greater than or equal to 0")]
         : []),
     ];
   },

@@ -2,14 +2,14 @@
 import { getItems, getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { type FieldError, labelValueErrors, qualifiedNameErrors, required } from "../generic/mod.ts";
-import { asObject, forbidden, invalid, listIn } from "./fields.ts";
+import { asObject, forbidden, invalidField, listIn } from "./fields.ts";
 
 export function validateLabelSelector(selector: JsonObject, path: string): FieldError[] {
   const errors: FieldError[] = [];
   for (const [key, value] of Object.entries(asObject(selector.matchLabels) ?? {})) {
     const field = `${path}.matchLabels`;
-    errors.push(...qualifiedNameErrors(key).map((detail) => invalid(field, key, detail)));
-    errors.push(...labelValueErrors(String(value)).map((detail) => invalid(field, value, detail)));
+    errors.push(...qualifiedNameErrors(key).map((detail) => invalidField(field, key, detail)));
+    errors.push(...labelValueErrors(String(value)).map((detail) => invalidField(field, value, detail)));
   }
   getItems(selector, "matchExpressions").forEach((expression, i) => {
     errors.push(...validateExpression(expression, `${path}.matchExpressions[${i}]`));
@@ -30,10 +30,12 @@ function validateExpression(expression: JsonObject, path: string): FieldError[] 
     if (values.length > 0) {
       errors.push(forbidden(`${path}.values`, "may not be specified when `operator` is 'Exists' or 'DoesNotExist'"));
     }
-  } else errors.push(invalid(`${path}.operator`, operator, "not a valid selector operator"));
-  errors.push(...qualifiedNameErrors(key).map((detail) => invalid(`${path}.key`, key, detail)));
+  } else errors.push(invalidField(`${path}.operator`, operator, "not a valid selector operator"));
+  errors.push(...qualifiedNameErrors(key).map((detail) => invalidField(`${path}.key`, key, detail)));
   values.forEach((value, i) => {
-    errors.push(...labelValueErrors(String(value)).map((detail) => invalid(`${path}.values[${i}]`, value, detail)));
+    errors.push(
+      ...labelValueErrors(String(value)).map((detail) => invalidField(`${path}.values[${i}]`, value, detail)),
+    );
   });
   return errors;
 }

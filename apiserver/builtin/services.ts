@@ -5,7 +5,7 @@ import { type FieldError, type KindStrategy, required } from "../generic/mod.ts"
 import {
   duplicate,
   ensureObject,
-  invalid,
+  invalidField,
   numberIn,
   objectAt,
   setDefault,
@@ -65,11 +65,11 @@ function validatePorts(spec: JsonObject | undefined): FieldError[] {
     names.add(name);
     const number = numberIn(port, "port");
     if (number < 1 || number > 65535) {
-      errors.push(invalid(`${path}.port`, port.port ?? 0, "must be between 1 and 65535, inclusive"));
+      errors.push(invalidField(`${path}.port`, port.port ?? 0, "must be between 1 and 65535, inclusive"));
     }
     const target = port.targetPort;
     if (typeof target === "number" && (target < 1 || target > 65535)) {
-      errors.push(invalid(`${path}.targetPort`, target, "must be between 1 and 65535, inclusive"));
+      errors.push(invalidField(`${path}.targetPort`, target, "must be between 1 and 65535, inclusive"));
     }
     const protocol = getString(port, "protocol");
     if (!PROTOCOLS.includes(protocol)) errors.push(unsupported(`${path}.protocol`, protocol, PROTOCOLS));
@@ -85,7 +85,7 @@ function validateType(spec: JsonObject | undefined): FieldError[] {
   if (!TYPES.includes(type)) return [unsupported("spec.type", type, TYPES)];
   if (type === "ExternalName" && !getString(spec, "externalName")) return [required("spec.externalName")];
   if (type === "LoadBalancer" && getString(spec, "clusterIP") === "None") {
-    return [invalid("spec.clusterIPs[0]", "None", "may not be set to 'None' for LoadBalancer services")];
+    return [invalidField("spec.clusterIPs[0]", "None", "may not be set to 'None' for LoadBalancer services")];
   }
   return [];
 }
@@ -97,7 +97,7 @@ function validateAddresses(spec: JsonObject | undefined, old: JsonObject | undef
   return equalJson(spec.clusterIPs ?? null, old.clusterIPs ?? null) &&
       getString(spec, "clusterIP") === getString(old, "clusterIP")
     ? []
-    : [invalid("spec.clusterIPs[0]", spec.clusterIPs ?? null, "may not change once set")];
+    : [invalidField("spec.clusterIPs[0]", spec.clusterIPs ?? null, "may not change once set")];
 }
 
 export const endpoints: KindStrategy = {

@@ -7,7 +7,7 @@ import {
   ensureObject,
   forbidden,
   immutable,
-  invalid,
+  invalidField,
   listIn,
   objectAt,
   setDefault,
@@ -22,7 +22,7 @@ function validateSelector(spec: JsonObject | undefined, kind: string): FieldErro
   if (!selector) return [required("spec.selector")];
   const labels = objectAt(selector, "matchLabels");
   if (Object.keys(labels ?? {}).length === 0 && getItems(selector, "matchExpressions").length === 0) {
-    return [invalid("spec.selector", selector, `empty selector is invalid for ${kind}`)];
+    return [invalidField("spec.selector", selector, `empty selector is invalid for ${kind}`)];
   }
   return [];
 }

@@ -4,7 +4,7 @@ import { isObject, type JsonObject, type JsonValue, parseJson, stringifyJson } f
 import { convertEvent, EVENTS_V1 } from "./event_conversion.ts";
 import type { ServedKind, ServedVersion } from "./registry.ts";
 import { applyDefaults } from "./schema/default.ts";
-import { prune } from "./schema/prune.ts";
+import { pruneUnknownFields } from "./schema/prune.ts";
 import type { Storage, StoragePage } from "../storage/mod.ts";
 
 /** The resourceVersion is inserted after this string, which {@link toStored} always writes. */
@@ -114,7 +114,7 @@ export function parseStored(kind: ServedKind, version: ServedVersion, text: stri
   const meta = object.metadata as JsonObject;
   meta.resourceVersion = String(revision);
   if (kind.schemaChanged) {
-    prune(version.node, object, []);
+    pruneUnknownFields(version.node, object, []);
     applyDefaults(version.node, object);
   }
   return object;

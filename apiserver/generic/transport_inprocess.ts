@@ -2,7 +2,7 @@
 import type { ApiHandler, ServerResponse, UserInfo } from "./contract.ts";
 import {
   orAbort,
-  splitLines,
+  streamLines,
   type Transport,
   TransportError,
   type TransportRequest,
@@ -84,7 +84,7 @@ function toTransportResponse(response: ServerResponse, abort: AbortController, d
       return text;
     },
     chunks,
-    lines: (_limit, options) => splitLines(chunks(), undefined, options),
+    lines: (_limit, options) => streamLines(chunks(), undefined, options),
   };
 }
 

@@ -13,7 +13,7 @@ import {
 } from "../storage/mod.ts";
 import { containsEntries, describeSecret, editSecret, type Host } from "./host_objects.ts";
 import { completeKeys, dropExpiredKeys, finishRotation, KEY_TYPES, PROPAGATION_MS, startRotation } from "./rotation.ts";
-import { CA_ENTRY, type Entries, formatKeys, parseKeys, type SharedKeys, SIGNING_ENTRY } from "./shared_keys.ts";
+import { CA_ENTRY, type Entries, parseKeys, type SharedKeys, SIGNING_ENTRY, toSecretEntries } from "./shared_keys.ts";
 
 const ROTATE_ANNOTATION = "convoy.kumodo.io/rotate";
 const ENCRYPTED_PREFIXES = ["/core/secrets/", "/convoy.kumodo.io/renders/", "/convoy.kumodo.io/plans/"];
@@ -93,7 +93,7 @@ export class KeysSecret implements EncryptionFile {
         failure = storage && await findMissingKey(storage, this.codec);
         rejected = secret.entries;
         if (failure) return;
-        await secret.write(formatKeys(keys), {});
+        await secret.write(toSecretEntries(keys), {});
         this.#keys = keys;
       });
     }
@@ -108,7 +108,7 @@ export class KeysSecret implements EncryptionFile {
       const now = clock.now();
       const requested = secret.annotations[ROTATE_ANNOTATION]?.split(",").map((type) => type.trim()) ?? [];
       const isValid = requested.every((type) => KEY_TYPES.includes(type));
-      const current = containsEntries(secret.entries, formatKeys(this.keys))
+      const current = containsEntries(secret.entries, toSecretEntries(this.keys))
         ? this.keys
         : await completeKeys(await parseKeys(secret.entries, this.#source), this.keys, now);
       const rotated = current.rotation
@@ -116,7 +116,7 @@ export class KeysSecret implements EncryptionFile {
         : await startRotation(current, isValid ? requested : [], now);
       const keys = dropExpiredKeys(rotated, maxTokenMs, now);
       // A request stays in place until the pending rotation has finished.
-      await secret.write(formatKeys(keys), isValid && !current.rotation ? { [ROTATE_ANNOTATION]: undefined } : {});
+      await secret.write(toSecretEntries(keys), isValid && !current.rotation ? { [ROTATE_ANNOTATION]: undefined } : {});
       if (!secret.exists) logger.info("Recreated the deleted keys Secret", { name });
       this.#activate(keys);
       if (!isValid) {

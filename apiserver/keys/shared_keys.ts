@@ -72,7 +72,7 @@ export async function parseKeys(entries: Entries, source: string): Promise<Parti
   };
 }
 
-export function formatKeys(keys: SharedKeys): Entries {
+export function toSecretEntries(keys: SharedKeys): Entries {
   // Each key has its own provider, because keys from different origins may have the same name.
   const providers = keys.encryption.keys.map(({ name, secret }) => ({
     aesgcm: { keys: [{ name, secret: secret.toBase64() }] },

@@ -56,7 +56,7 @@ export function readHeaders(request: Incoming): Record<string, string> {
  * @throws StatusError 413 if the body exceeds `limit` bytes, or 408 if it does not arrive within `ms`.
  * @throws ClientDisconnected if the client disconnects.
  */
-export function readBody(
+export function readRequestBody(
   request: Incoming,
   options: { limit: number; ms: number; clock: Clock },
 ): Promise<Buffer | undefined> {
@@ -105,7 +105,10 @@ function isClosed(response: Outgoing): boolean {
 }
 
 /** Discards the request body. Resolves when it ends, after `bytes` bytes or after `ms`, whichever comes first. */
-export function discardBody(request: Incoming, options: { bytes: number; ms: number; clock: Clock }): Promise<void> {
+export function discardRequestBody(
+  request: Incoming,
+  options: { bytes: number; ms: number; clock: Clock },
+): Promise<void> {
   return new Promise((resolve) => {
     let remaining = options.bytes;
     const done = () => {

@@ -22,12 +22,12 @@ import { Connections, getPeer } from "./connections.ts";
 import {
   ClientDisconnected,
   decodeHeader,
-  discardBody,
+  discardRequestBody,
   type Incoming,
   MAX_BODY,
   type Outgoing,
-  readBody,
   readHeaders,
+  readRequestBody,
   toStatusResponse,
   writeBuffered,
   writeStream,
@@ -239,7 +239,7 @@ export class RequestPipeline {
     request.resume();
     if (encoding === undefined && Number(length ?? 0) <= this.limits.body) return;
     this.#closeAfterResponse(response);
-    await discardBody(request, { ...DISCARD_LIMITS, clock: this.clock });
+    await discardRequestBody(request, { ...DISCARD_LIMITS, clock: this.clock });
   }
 
   async #dispatch(
@@ -264,7 +264,7 @@ export class RequestPipeline {
       const timeoutMs = this.#getTimeout(path);
       if (this.options.limiter) slot.release = await this.options.limiter.acquire(user, method, path, abort.signal);
       const limit = await this.options.bodyLimit?.(path) ?? this.limits.body;
-      const body = await readBody(request, { limit, ms: this.limits.bodyMs, clock: this.clock });
+      const body = await readRequestBody(request, { limit, ms: this.limits.bodyMs, clock: this.clock });
       const asJson = body && toJson(body, headers);
       for (const name of Object.keys(headers)) {
         if (name === "authorization" || name.startsWith("impersonate-")) delete headers[name];

@@ -15,7 +15,7 @@ export interface Credentials {
 }
 
 /** Returns undefined if `convoy cluster add` has created no Secret for a Cluster of this name. */
-export async function readCredentials(client: KubeClient, key: ClusterKey): Promise<Credentials | undefined> {
+export async function readClusterCredentials(client: KubeClient, key: ClusterKey): Promise<Credentials | undefined> {
   const secret = await ignoreNotFound(client.get<Secret>(SECRETS, secretMetadata(key)));
   if (!secret || !hasOwnerLabels(secret, key)) return undefined;
   const text = decode(secret, "kubeconfig");

@@ -9,7 +9,7 @@ export interface Destination {
 }
 
 /** Returns the destination as the user wrote it. */
-export function readDestination({ server, name }: Destination = {}): Required<Destination> {
+export function readArgoDestination({ server, name }: Destination = {}): Required<Destination> {
   return {
     server: server === STOPPED_DESTINATION ? undefined : server,
     name: name === STOPPED_DESTINATION ? undefined : name,

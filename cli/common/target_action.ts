@@ -52,7 +52,7 @@ export async function runTargetAction<T extends KubeObject>(
     io.printError(`error: ${title}: ${formatError(error)}`);
   };
   for (const target of targets) {
-    const title = formatTitle(target, selection);
+    const title = formatTargetTitle(target, selection);
     await action.request(target).then(
       (result) => action.wait ? void pending.set(title, result) : succeed(title, result),
       (error) => fail(title, error),
@@ -71,6 +71,6 @@ export async function runTargetAction<T extends KubeObject>(
   throw new ExitCodeError(1, `${targets.length - items.length} of ${targets.length} selected objects failed`);
 }
 
-export function formatTitle({ resource, namespace, name }: Target, { allNamespaces }: Selection): string {
+export function formatTargetTitle({ resource, namespace, name }: Target, { allNamespaces }: Selection): string {
   return `${resource.kind.toLowerCase()} "${allNamespaces ? `${namespace}/` : ""}${name}"`;
 }

@@ -57,7 +57,7 @@ export async function describeClustersElsewhere(
 }
 
 /** Whether an existing source has the URL and the ref of a new one. */
-export function isSameRepository({ spec }: Pick<GitRepository, "spec">, { resource, object }: NewSource): boolean {
+export function hasSameUrlAndRef({ spec }: Pick<GitRepository, "spec">, { resource, object }: NewSource): boolean {
   const wanted = object.spec as Partial<Source["spec"]>;
   const normalize = (url = ""): string => url.replace(resource.kind === "GitRepository" ? /(\.git)?\/*$/ : /\/*$/, "");
   return normalize(spec.url) === normalize(wanted.url) && equalJson(spec.ref ?? {}, wanted.ref ?? {});
@@ -77,7 +77,7 @@ export async function findMatchingSource(
   const { name } = object.metadata;
   const matches = ({ metadata, spec }: Source): boolean =>
     !metadata.deletionTimestamp && !metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] && !spec.suspend &&
-    isSameRepository({ spec }, { resource, object }) &&
+    hasSameUrlAndRef({ spec }, { resource, object }) &&
     !spec.include && !spec.exclude && (!wanted.insecure || spec.insecure) &&
     (!wanted.secretRef || spec.secretRef?.name === wanted.secretRef.name);
   const sources = await Array.fromAsync(listAll<Source>(client, resource, { namespace }));

@@ -52,13 +52,13 @@ export function getGroupKind(object: JsonObject): string {
 }
 
 /** Returns the name and namespace of an object. Each is "" if it is unset. */
-export function getKey({ metadata }: JsonObject): { namespace: string; name: string } {
+export function getNamespacedName({ metadata }: JsonObject): { namespace: string; name: string } {
   const { namespace, name } = isObject(metadata) ? metadata : {} as JsonObject;
   return { namespace: String(namespace ?? ""), name: String(name ?? "") };
 }
 
 /** Reads files, folders and `-` for standard input. @throws UsageError if a path does not exist */
-export async function readFiles(paths: readonly string[], engines: () => Engines): Promise<Input> {
+export async function readInputFiles(paths: readonly string[], engines: () => Engines): Promise<Input> {
   const objects: InputObject[] = [];
   const errors: string[] = [];
   const folders = new Set<string>();
@@ -129,7 +129,7 @@ function listManifests(folder: string, errors: string[]): string[] {
 }
 
 /** Lists the objects of these kinds in all namespaces. It sends only GET requests. */
-export async function readCluster(
+export async function listClusterObjects(
   { kinds, listSecrets }: {
     kinds: readonly GroupKind[];
     listSecrets?(objects: readonly JsonObject[]): { namespace: string; name: string }[];

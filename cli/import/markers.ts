@@ -111,7 +111,7 @@ function locateMarkers(text: string): LocatedMarker[] {
     const fallback = { document: documents.findLastIndex(({ line }) => line <= marker.line), path: [] };
     return (fields.length > 0 ? fields : [fallback]).map(({ document, path }) => {
       const owner = enterLists(documents[Math.max(document, 0)]?.value ?? null, path);
-      return { ...marker, ...owner, scalar, field: formatPath(owner.path), value: scalar?.text ?? "" };
+      return { ...marker, ...owner, scalar, field: formatMarkerPath(owner.path), value: scalar?.text ?? "" };
     });
   });
 }
@@ -139,7 +139,7 @@ function enterLists(object: JsonValue, path: FieldPath): { object: JsonValue; pa
   return Array.isArray(items) ? enterLists(items[path[1] as number]!, path.slice(2)) : { object, path };
 }
 
-export function formatPath(path: FieldPath): string {
+export function formatMarkerPath(path: FieldPath): string {
   return path.map((key) => typeof key === "number" ? `[${key}]` : /^[\w-]+$/.test(key) ? `.${key}` : `["${key}"]`)
     .join("").replace(/^\./, "");
 }

@@ -4,8 +4,8 @@ import type { InputObject } from "./checkout.ts";
 import type { Conversion } from "./conversion.ts";
 import { maskCredentials } from "./credentials.ts";
 import type { Remark } from "./fields.ts";
-import { getKey } from "./input.ts";
-import { type Finding, type Impact, summarize } from "./summary.ts";
+import { getNamespacedName } from "./input.ts";
+import { type Finding, type Impact, summarizeFindings } from "./summary.ts";
 import { createRedactor } from "../../shared/masking/mod.ts";
 
 /** Each finding has a line of the form `LOCATION: KIND NAMESPACE/NAME: CATEGORY: TEXT`. A summary follows them. */
@@ -71,7 +71,7 @@ export class Report {
     const mask = createRedactor({ hasSecretInputs: false, secrets: this.#masked });
     const hide = (text: string): string => maskCredentials(mask(text));
     // The summary shortens texts, so they are masked before it could cut a secret in two.
-    const summary = summarize([
+    const summary = summarizeFindings([
       ...this.#findings.map((finding) => ({
         ...finding,
         text: hide(finding.text),
@@ -95,7 +95,7 @@ export class Report {
 }
 
 function describe({ object, location }: InputObject, cluster: string | undefined): string {
-  const { namespace, name } = getKey(object);
+  const { namespace, name } = getNamespacedName(object);
   return `${location}: ${object.kind} ${namespace && `${namespace}/`}${name}${cluster ? ` (${cluster})` : ""}`;
 }
 

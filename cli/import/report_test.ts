@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { application, documents, importFiles, importObjects } from "../../tests/support/import/argocd.ts";
 import { configMap } from "../../tests/harness/manifests.ts";
-import { summarize } from "./summary.ts";
+import { summarizeFindings } from "./summary.ts";
 
 const FILES = { "argocd.yaml": documents(application("web")), "web/a.yaml": configMap("a", {}) };
 const BROKEN_APPLICATION = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nspec: [";
@@ -45,7 +45,7 @@ Deno.test("the report ends with each cause once, and its number of objects", asy
 
 Deno.test("what can delete data comes first, and only minor causes are left out", () => {
   const words = ["one", "two", "three", "four", "five"];
-  const lines = summarize([
+  const lines = summarizeFindings([
     ...words.flatMap((text) => (["Minor", "Deployment"] as const).map((section) => ({ section, text, subject: "a" }))),
     ...["shop/a", "shop/b"].map((subject) => ({ section: "DataLoss" as const, text: `deletes ${subject}`, subject })),
   ]);

@@ -39,7 +39,7 @@ const NAME = /"[^"]*"|\S*(?:[\d/_]|\w[-.A-Z]\w)\S*/g;
 const DETAILS = / \[.*\]$/;
 
 /** Returns one line for each cause, below the heading of its section. */
-export function summarize(findings: readonly Finding[]): string[] {
+export function summarizeFindings(findings: readonly Finding[]): string[] {
   return Object.entries(SECTIONS).flatMap(([section, title]) => {
     const causes = [...Map.groupBy(findings.filter((one) => one.section === section), identifyCause).values()]
       .map((group) => ({ group, count: new Set(group.map(({ subject }) => subject)).size }))

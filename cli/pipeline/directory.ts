@@ -10,7 +10,7 @@ import type { KubeObject } from "../../shared/kube/client/mod.ts";
 import type { NewObject } from "../create/objects.ts";
 import { readObjectFiles } from "../local/object_files.ts";
 import type { Checkout } from "../plan/checkout.ts";
-import { listFiles, mayDefineConvoyObjects } from "../validate/input_files.ts";
+import { listManifestFiles, mayDefineConvoyObjects } from "../validate/input_files.ts";
 import { requireNotIgnored } from "./workspace.ts";
 
 export interface Manifest {
@@ -46,7 +46,7 @@ export class RootDirectory {
     const stats = lstatSync(folder, { throwIfNoEntry: false });
     if (stats && !stats.isDirectory()) throw new Error(`Cannot write to ${path}: it is not a directory`);
     const definitions: Definition[] = [];
-    for (const file of listFiles(stats ? [folder] : [], [])) {
+    for (const file of listManifestFiles(stats ? [folder] : [], [])) {
       const items = await readObjectFiles([file]).catch((error) => {
         if (mayDefineConvoyObjects(file)) throw error;
         return [];

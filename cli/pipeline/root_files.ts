@@ -19,7 +19,7 @@ import { isSameRepository } from "../plan/remotes.ts";
 import { agrees, type FileChange, type Manifest, RootDirectory } from "./directory.ts";
 import { getAdoptable } from "./hub_checks.ts";
 import { checkRepository, type Repository, type RepositoryFlags } from "./repository.ts";
-import { readRemoteUrl, resolvePath } from "./workspace.ts";
+import { readRemoteUrl, resolveCheckoutPath } from "./workspace.ts";
 
 export interface RootFlags extends BootstrapFlags, RepositoryFlags {
   rbac: boolean;
@@ -49,7 +49,7 @@ export async function planRoot(
   const liveRoot = await getAdoptable<Release>(api, RELEASES, name, name);
   const path = flags.path === undefined
     ? liveRoot?.spec.source.git?.path ?? "hub"
-    : resolvePath(checkout, "--path", flags.path);
+    : resolveCheckoutPath(checkout, "--path", flags.path);
   if (path === "." && !liveRoot) {
     throw new UsageError("Cannot use the whole repository as --path: applications need a place outside that directory");
   }

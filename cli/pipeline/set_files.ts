@@ -6,7 +6,7 @@ import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { UsageError } from "../common/output.ts";
 import { buildRelease, type NewObject, type ReleaseFlags, toObject } from "../create/objects.ts";
 import { hasKustomization, type Manifest, type RootDirectory } from "./directory.ts";
-import { isInside, requireNotIgnored, resolvePath } from "./workspace.ts";
+import { isInside, requireNotIgnored, resolveCheckoutPath } from "./workspace.ts";
 
 export interface SetFlags extends Omit<ReleaseFlags, "createNamespace"> {
   /** In the order of promotion. */
@@ -45,8 +45,8 @@ export async function locateFiles(
   flags: SetFlags,
   report: (text: string) => void,
 ): Promise<ApplicationFiles> {
-  const path = flags.path && resolvePath(checkout, "--path", flags.path);
-  const values = flags.values.map((file) => resolvePath(checkout, "--values", file));
+  const path = flags.path && resolveCheckoutPath(checkout, "--path", flags.path);
+  const values = flags.values.map((file) => resolveCheckoutPath(checkout, "--values", file));
   const expand = (
     path: string,
   ): string[] => [...new Set(flags.cluster.map((name) => path.replace(CLUSTER_NAME, name)))];

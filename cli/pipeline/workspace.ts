@@ -59,7 +59,7 @@ export function readUsername(remote: string): string | undefined {
  * Converts a flag to a path from the top of the checkout. It is relative to the working directory if it starts with
  * `./` or `../`, or if it exists there.
  */
-export function resolvePath({ root }: Checkout, flag: string, path: string): string {
+export function resolveCheckoutPath({ root }: Checkout, flag: string, path: string): string {
   if (path === "") throw new UsageError(`Cannot use an empty ${flag}: pass a value, or omit the flag`);
   const isLocal = isAbsolute(path) || /^\.\.?(\/|$)/.test(path) || existsSync(path);
   const absolute = isLocal ? resolve(path) : resolve(root, path);

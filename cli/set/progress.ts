@@ -117,7 +117,7 @@ export function describeOtherRevisions(set: ReleaseSet, id: string, step: number
 }
 
 /** Returns why the revision has failed in the first step that it has not passed. */
-export function findFailure(set: ReleaseSet, id: string, step: number): string | undefined {
+export function findRevisionFailure(set: ReleaseSet, id: string, step: number): string | undefined {
   const failure = findStepFailure(set, id, step);
   return failure && formatFailure(failure);
 }

@@ -28,7 +28,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { describeUnhealthy } from "../wait/warnings.ts";
+import { listHealthWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { waitForEnvironments } from "./environments.ts";
 import { checkSetHealth } from "./health.ts";
@@ -76,7 +76,7 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
   } else {
-    for (const text of [...result.warnings, ...describeUnhealthy(relevant)]) options.report(`warning: ${text}`);
+    for (const text of [...result.warnings, ...listHealthWarnings(relevant)]) options.report(`warning: ${text}`);
   }
   const held = relevant.filter((release) => !isReached(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0) {

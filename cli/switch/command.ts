@@ -15,7 +15,7 @@ import {
 } from "../common/targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { formatPlan, toReport } from "./format_plan.ts";
-import { createPlan, type Plan } from "./plan.ts";
+import { createSwitchPlan, type Plan } from "./plan.ts";
 import { runPlan } from "./run_plan.ts";
 import { type SiteOptions, Sites } from "./sites.ts";
 
@@ -70,7 +70,7 @@ async function runSwitch(args: string[], options: Options, io: CommandIo): Promi
   const action = options.back ? "Back" : options.finish ? "Finish" : "Switch";
   await withConnection(options, io.clock, async (api) => {
     using sites = new Sites(api, options);
-    const plan = await createPlan(api, sites, await readReleases(api, selection), action, options.reason);
+    const plan = await createSwitchPlan(api, sites, await readReleases(api, selection), action, options.reason);
     if (!options.dryRun) io.printError(formatPlan(plan));
     else if (format === "text") io.print(formatPlan(plan));
     try {

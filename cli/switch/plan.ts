@@ -48,7 +48,7 @@ const PLANNERS: Record<Action, (planning: Planning) => Promise<UnitPlan>> = {
   Finish: planFinish,
 };
 
-export async function createPlan(
+export async function createSwitchPlan(
   api: ApiConnection,
   sites: Sites,
   selected: Release[],

@@ -24,7 +24,7 @@ import {
 import { releasePath } from "../commands/common/shared.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
-import { evaluateRollout } from "../wait/evaluate.ts";
+import { evaluateRolloutWait } from "../wait/evaluate.ts";
 import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
 import { planObserveOnly } from "./observe_only.ts";
@@ -176,7 +176,7 @@ function awaitRollout(api: ApiConnection, release: Release, reason: string | und
           ? current.status?.history?.at(-1)?.renderRef
           : undefined;
         const carried = await addUnrecordedCommits(api.client, current, source, { signal });
-        const progress = evaluateRollout(carried, source, { revision, isSynced: true });
+        const progress = evaluateRolloutWait(carried, source, { revision, isSynced: true });
         return "done" in progress ? { done: true } : progress;
       }
       const difference = await findDifference(api, current);

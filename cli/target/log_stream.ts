@@ -1,7 +1,7 @@
 /** Reads the lines of a container's log. @module */
 import type { LogQuery } from "../../shared/api/live/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { splitLines, TransportError } from "../../shared/kube/client/mod.ts";
+import { streamLines, TransportError } from "../../shared/kube/client/mod.ts";
 
 type Lines = AsyncIterable<string>;
 
@@ -13,7 +13,7 @@ const TIMESTAMP = /^\d{4}-\d\d-\d\dT\S+ /;
 /** Yields the lines of a log, including empty ones. @throws TransportError */
 export function splitLog(chunks: AsyncIterable<string>): Lines {
   const error = (): Error => new TransportError(`a line exceeds the limit of ${MAX_LINE_MIB} MiB`);
-  return splitLines(chunks, { max: MAX_LINE_MIB * 2 ** 20, error }, { keepEmpty: true });
+  return streamLines(chunks, { max: MAX_LINE_MIB * 2 ** 20, error }, { keepEmpty: true });
 }
 
 /**

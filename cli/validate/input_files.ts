@@ -23,7 +23,7 @@ const SKIPPED_FOLDERS = [".git", "node_modules"];
 const MANIFEST_NAME = /\.(ya?ml|json)$|^Kustomization$/i;
 
 /** Lists the named files and the manifests below the named folders, each once. @throws UsageError */
-export function listFiles(paths: readonly string[], excluded: readonly string[]): string[] {
+export function listManifestFiles(paths: readonly string[], excluded: readonly string[]): string[] {
   const identify = (path: string): string => existsSync(path) ? realpathSync(path) : path;
   const seen = new Set(excluded.map(identify));
   function visit(path: string, isNamed: boolean): string[] {

@@ -4,7 +4,7 @@ import { dirname, resolve } from "node:path";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { createEngines, type Engines, MissingRemoteError, RenderError } from "../../shared/render/pipeline/mod.ts";
-import { findChart, type InputFile, listFiles, mayDefineConvoyObjects, readInputFile } from "./input_files.ts";
+import { findChart, type InputFile, listManifestFiles, mayDefineConvoyObjects, readInputFile } from "./input_files.ts";
 import { buildKustomization, findKustomizations, type Kustomization } from "./kustomizations.ts";
 import { describeObject, type FieldProblem, isMeantForConvoy } from "./object_type.ts";
 import { Validator } from "./validator.ts";
@@ -34,7 +34,7 @@ export async function validateFiles(
   excluded: readonly string[],
   clock: Clock,
 ): Promise<ValidationReport> {
-  const files = listFiles(paths, excluded);
+  const files = listManifestFiles(paths, excluded);
   const named = new Set(paths).intersection(new Set(files));
   await using run = new ValidationRun(clock);
   for (const kustomization of findKustomizations(files, [...named])) await run.build(kustomization);

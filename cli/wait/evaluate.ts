@@ -51,7 +51,7 @@ interface Observation extends Expectation {
 type FetchedInput = Input & { source: SourceState | undefined };
 
 /** Conditions count only once they describe the current spec, the last sync request and the expected revision. */
-export function evaluateRollout(
+export function evaluateRolloutWait(
   release: Release,
   sources: Sources | undefined,
   expected: Expectation,

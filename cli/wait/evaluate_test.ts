@@ -1,7 +1,7 @@
 /** Tests Release states that are too short-lived to observe reliably in a running system. */
 import assert from "node:assert/strict";
 import { matchesRevision, type Release, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
-import { evaluateRollout, type Expectation } from "./evaluate.ts";
+import { evaluateRolloutWait, type Expectation } from "./evaluate.ts";
 import type { SourceState } from "./sources.ts";
 
 const OLD = `main@sha1:${"a".repeat(40)}`;
@@ -36,11 +36,15 @@ function evaluate(state: State, expected: Expectation = {}): string {
     },
   } as unknown as Release;
   const source = { title: "GitRepository apps", revision: OLD, object: { spec: {} }, ...state.source } as SourceState;
-  const result = evaluateRollout(release, { generators: new Map(), states: new Map([["revision", source]]) }, expected);
+  const result = evaluateRolloutWait(
+    release,
+    { generators: new Map(), states: new Map([["revision", source]]) },
+    expected,
+  );
   return "failed" in result ? result.failed : Object.keys(result)[0]!;
 }
 
-Deno.test("evaluateRollout(): results that predate the spec, the sync request or the revision do not count", () => {
+Deno.test("evaluateRolloutWait(): results that predate the spec, the sync request or the revision do not count", () => {
   assert.equal(evaluate({}), "done");
   for (const old of [{}, { rollout: "False Failed" }, { applied: "False RenderFailed" }]) {
     assert.equal(evaluate({ ...old, metadata: { generation: 2 } }), "pending");
@@ -53,17 +57,17 @@ Deno.test("evaluateRollout(): results that predate the spec, the sync request or
   }
 });
 
-Deno.test("evaluateRollout(): names the cause of a delay", () => {
+Deno.test("evaluateRolloutWait(): names the cause of a delay", () => {
   const delayed = { type: "Delayed", status: "True", reason: "WaitingForWorker", message: "busy" };
   const applied = { type: "Applied", status: "True", reason: "Applied", message: "", observedGeneration: 1 };
   for (const conditions of [[delayed], [applied, delayed]]) {
     const metadata = { name: "web", generation: 1, annotations: { [SYNC_REQUESTED_AT]: "now" } };
     const release = { metadata, spec: { source: {} }, status: { conditions } } as unknown as Release;
-    assert.match(JSON.stringify(evaluateRollout(release, undefined, {})), /"pending":.*WaitingForWorker: busy/);
+    assert.match(JSON.stringify(evaluateRolloutWait(release, undefined, {})), /"pending":.*WaitingForWorker: busy/);
   }
 });
 
-Deno.test("evaluateRollout(): fails when waiting cannot help", () => {
+Deno.test("evaluateRolloutWait(): fails when waiting cannot help", () => {
   assert.match(evaluate({ applied: "Unknown Suspended" }), /not applied: Suspended/);
   assert.match(evaluate({ spec: { desiredState: "Suspended" } }), /scaled to zero/);
   assert.match(

@@ -28,7 +28,7 @@ import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import { ignoreForbidden, ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
-import { evaluateRollout, type Expectation } from "./evaluate.ts";
+import { evaluateRolloutWait, type Expectation } from "./evaluate.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { addUnrecordedCommits, areTwins, readSources, type Sources } from "./sources.ts";
 import { readWarnings } from "./warnings.ts";
@@ -73,7 +73,7 @@ export function waitForRollout(
     wasAttempted ||= isAttempted;
     const replaced = options.evaluateFirst?.(release);
     const result = replaced ??
-      evaluateRollout(release, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
+      evaluateRolloutWait(release, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
     if (!("done" in result)) return result;
     const family = replaced
       ? { children: [], waits: [] }
@@ -144,7 +144,7 @@ async function checkChildren(
       const behind = twins.find((twin) => parseCommit(twin.revision) !== parseCommit(shared!.revision));
       const progress = behind && revision === undefined
         ? { pending: `${behind.title} is at another commit than ${shared!.title}` }
-        : evaluateRollout(carried, sources, { revision });
+        : evaluateRolloutWait(carried, sources, { revision });
       if ("failed" in progress) return progress;
       if ("pending" in progress) pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
     }

@@ -14,7 +14,7 @@ export function readWarnings(release: Release, children: readonly Release[]): st
 }
 
 /** Returns one warning for all unhealthy Releases of a set, or none. */
-export function describeUnhealthy(members: readonly Release[]): string[] {
+export function listHealthWarnings(members: readonly Release[]): string[] {
   const unhealthy = members.filter((release) => describeCurrentProblem(release, "Healthy"));
   if (unhealthy.length === 0) return [];
   const names = formatNames(unhealthy.map(({ metadata }) => metadata.name));

@@ -18,7 +18,7 @@ import { type Informer, keyOf, StatusError } from "../../shared/kube/client/mod.
 import { type Enqueue, runController } from "../../shared/kube/controller/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { WriteThroughCache } from "../../shared/status/release/mod.ts";
-import { findUntracked } from "./find_untracked.ts";
+import { findUntrackedOnCluster } from "./find_untracked.ts";
 import { isUnapproved } from "./status.ts";
 import { UntrackedScanner } from "./untracked_scanner.ts";
 import { BY_CLUSTER, ClusterReconciler } from "./reconcile.ts";
@@ -45,7 +45,7 @@ export const clusterRole: Role = {
       clock: ctx.clock,
       clusters,
       search: async ({ metadata: { namespace = "", name } }, signal) =>
-        findUntracked({ ...ctx, releases, inventories }, await ctx.targets.get(namespace, name), signal),
+        findUntrackedOnCluster({ ...ctx, releases, inventories }, await ctx.targets.get(namespace, name), signal),
       onResult: (key) => queue?.add(key),
     });
     const reconciler = new ClusterReconciler({

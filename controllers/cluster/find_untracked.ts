@@ -28,7 +28,7 @@ interface SearchDeps {
 }
 
 /** @throws TargetError, TransportError when the target cannot be reached */
-export async function findUntracked(
+export async function findUntrackedOnCluster(
   deps: SearchDeps,
   target: Target,
   signal: AbortSignal,

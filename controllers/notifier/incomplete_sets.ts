@@ -8,7 +8,7 @@ import {
   type Release,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { hasExpression } from "../../shared/api/releaseset/mod.ts";
+import { hasSetExpression } from "../../shared/api/releaseset/mod.ts";
 import { isCurrent } from "../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { releaseName } from "../../shared/hub/mod.ts";
@@ -94,7 +94,9 @@ function mayUse(set: ReleaseSet, isFollowed: IsFollowed): boolean {
   const specs = [template.spec, ...overrides.map(({ spec }) => spec)] as (Partial<Release["spec"]> | undefined)[];
   const namespaces = specs.map((spec) => spec?.source?.namespace);
   const mayFollow = (name: string): boolean =>
-    namespaces.some((namespace) => hasExpression(name) || hasExpression(namespace) || isFollowed(namespace, name));
+    namespaces.some((namespace) =>
+      hasSetExpression(name) || hasSetExpression(namespace) || isFollowed(namespace, name)
+    );
   if (specs.flatMap(listRepositories).some(mayFollow)) return true;
   return readsSpecs(set) &&
     (!isCurrent(set.status, set) ||

@@ -1,6 +1,6 @@
 /** Predicts the names and labels of a ReleaseSet's Releases from its spec, because its status may be behind. @module */
 import { matchesLabels, type Notification, RELEASE_SET, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
-import { hasExpression } from "../../shared/api/releaseset/mod.ts";
+import { hasSetExpression } from "../../shared/api/releaseset/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { releaseName, setLabel } from "../../shared/hub/mod.ts";
 import type { DesiredRelease, HubView } from "../../shared/releaseset/resolve/mod.ts";
@@ -31,7 +31,7 @@ export function maySelect(
   { cluster, item, content }: DesiredRelease,
 ): boolean {
   const own = "digest" in content ? content.labels : set.spec.template.metadata?.labels ?? {};
-  if (notification.spec.releases?.selector && Object.values(own).some(hasExpression)) return true;
+  if (notification.spec.releases?.selector && Object.values(own).some(hasSetExpression)) return true;
   const name = releaseName(set.metadata.name, cluster.metadata.name, item);
   const labels = { ...own, [RELEASE_SET]: setLabel(set.metadata.name), ...(item && { [SET_ITEM]: item }) };
   return isSelected(notification, { metadata: { name, labels } });
@@ -43,6 +43,6 @@ export function maySelectSet({ spec: { releases } }: Notification, { metadata, s
   if (names?.some((name) => name.startsWith(`${metadata.name}-`))) return true;
   if (!selector) return !names;
   const labels = { ...spec.template.metadata?.labels, [RELEASE_SET]: setLabel(metadata.name) };
-  return Object.values(labels).some(hasExpression) || JSON.stringify(selector).includes(SET_ITEM) ||
+  return Object.values(labels).some(hasSetExpression) || JSON.stringify(selector).includes(SET_ITEM) ||
     matchesLabels(selector, labels);
 }

@@ -7,7 +7,7 @@ import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import { planEndedRemoval, planEnvironments } from "./environments/plan.ts";
-import { describeUnconfirmed, hasEnded } from "../../shared/releaseset/removal/environments.ts";
+import { describeUnconfirmed, hasEnvironmentEnded } from "../../shared/releaseset/removal/environments.ts";
 import { Fleet } from "./fleet.ts";
 import { checkClusterGrant, listMembers } from "./indexes.ts";
 import type { Pass } from "./load.ts";
@@ -105,7 +105,8 @@ export function observeFleet(
   };
   // The current inputs yield the same Releases as the newest revision, and also know the latest commit.
   const revisions = inputs ? new Map(loaded).set(ids[0]!, inputs.candidate) : loaded;
-  const isEnded = inputs && ((release: Release) => hasEnded(set, inputs, release, findCluster.bind(undefined, deps)));
+  const isEnded = inputs &&
+    ((release: Release) => hasEnvironmentEnded(set, inputs, release, findCluster.bind(undefined, deps)));
   return new Fleet(input, revisions, repositories, isEnded, progress);
 }
 

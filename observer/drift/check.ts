@@ -13,7 +13,7 @@ import {
   findAddedPaths,
   findDriftAuthors,
   findOverwrittenPaths,
-  findSkip,
+  findSkipMarker,
   formatOwner,
   getLive,
   ignoresDrift,
@@ -122,7 +122,7 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
     if (owner === "other") {
       return { finding: { state: "Unknown", message: `the object belongs to Release ${formatOwner(live)}` }, version };
     }
-    const isExempt = input.isObserved ? findSkip(desired, live) : ignoresDrift(desired, live);
+    const isExempt = input.isObserved ? findSkipMarker(desired, live) : ignoresDrift(desired, live);
     const pods = keepsPodsRunning(input.resource) ? readWantedPods(live as Unstructured & JsonObject) : undefined;
     const compared = pods && { template: pods.template };
     if (isExempt) return { finding: { state: "InSync", ...compared }, version, unlabeled };

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import type { Release } from "../../shared/api/mod.ts";
 import { canonicalJson } from "../../shared/base/json/mod.ts";
 import { backoffDelay, inParallel } from "../../shared/base/runtime/mod.ts";
-import { applyOverrides, findSkip, MutationError } from "../../shared/cluster/apply/mod.ts";
+import { applyOverrides, findSkipMarker, MutationError } from "../../shared/cluster/apply/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
 import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
@@ -128,7 +128,7 @@ export class DriftChecks {
     const desired = await this.#loadDesired(release, entry, resource ?? { namespaced: entry.namespace !== "" });
     const observed = view.lookup(entry);
     const cached = observed.kind === "object" ? observed.object : undefined;
-    if (typeof desired !== "string" && findSkip(desired.rendered)) {
+    if (typeof desired !== "string" && findSkipMarker(desired.rendered)) {
       // An excluded object is in sync even if the object or its kind does not exist.
       cacheResult({ state: "InSync" }, cached?.metadata.resourceVersion);
       return Infinity;
@@ -200,7 +200,7 @@ export class DriftChecks {
     state.drift = await checkWaitingEntry(entry, async (renderRef) => {
       const desired = await this.#loadDesired(release, { ...entry, renderRef }, { namespaced: entry.namespace !== "" });
       if (typeof desired === "string") return undefined;
-      if (findSkip(desired.rendered)) return { state: "InSync" };
+      if (findSkipMarker(desired.rendered)) return { state: "InSync" };
       const result = resource && await this.#compare(ctx, entry, { resource, ...desired, cached });
       return result && "finding" in result ? result.finding : undefined;
     });

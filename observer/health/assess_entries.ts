@@ -20,7 +20,7 @@ import {
 } from "../../shared/status/inventory/mod.ts";
 import type { KubeClient, Unstructured } from "../../shared/kube/client/mod.ts";
 import { type ClusterView, findManifest, isApplied, type Observation } from "../live/mod.ts";
-import { findSkip } from "../../shared/cluster/apply/mod.ts";
+import { findSkipMarker } from "../../shared/cluster/apply/mod.ts";
 import { getRender, RenderStoreError, runsToCompletion } from "../../shared/render/pipeline/mod.ts";
 import type { HealthCache } from "./cache.ts";
 import { observeEntry } from "./observe.ts";
@@ -202,7 +202,7 @@ export async function markExcluded(
       },
     );
     const manifest = render && findManifest(render, entry, release, { namespaced: entry.namespace !== "" });
-    const skip = manifest && findSkip(manifest);
+    const skip = manifest && findSkipMarker(manifest);
     if (!skip) continue;
     const message = `not applied: its manifest has ${skip.marker}`;
     Object.assign(assessed, {

@@ -2,7 +2,7 @@
 import type { Release } from "../../shared/api/mod.ts";
 import { isTracing, recordSpan } from "../../shared/base/tracing/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { describeChange, getRolloutKey } from "../../shared/release/diff/mod.ts";
+import { getChangeTrace, getRolloutKey } from "../../shared/release/diff/mod.ts";
 import type { ConditionResult, HealthSummary } from "../../shared/status/release/mod.ts";
 
 /** A change of health later than this after a successful rollout is not part of its trace. */
@@ -34,7 +34,7 @@ export class HealthSpans {
     if (isOver && now - Date.parse(rollout.finishedAt ?? rollout.startedAt) > SETTLE_MS) return;
     const stored = findCondition(conditions, "Healthy");
     if (assessedRenderRef === condition.renderRef && stored?.status === condition.status) return;
-    const { trace, attributes } = describeChange(release, history);
+    const { trace, attributes } = getChangeTrace(release, history);
     const counts = Object.entries(summary).map(([state, count]) => [`convoy.health.${state}`, count]);
     recordSpan({
       name: "health",

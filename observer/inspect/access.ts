@@ -38,7 +38,7 @@ export interface Inspection extends InspectDeps {
 }
 
 /** @throws TargetError if the Cluster is not granted, missing, suspended or misconfigured */
-export async function connect(
+export async function connectForReading(
   deps: InspectDeps,
   release: Release,
   slots: Semaphore,

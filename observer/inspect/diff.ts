@@ -11,11 +11,11 @@ import {
   OWNER_LABEL,
 } from "../../shared/cluster/apply/mod.ts";
 import {
-  describeRender,
   type DiffSide,
   formatChanges,
   formatDiff,
   type ReportEntry,
+  toDiffSide,
 } from "../../shared/cluster/diff/mod.ts";
 import { isOwned, listByNamespace } from "../../shared/cluster/inspect/mod.ts";
 import { withClient } from "../../shared/cluster/target/mod.ts";
@@ -54,7 +54,7 @@ export async function inspectDiff(
   const unsettled = objects.filter((object) => !settled.has(object));
   const { hasForeign, ...content } = await compareOwned(
     { ...inspection, inventory: omitEntries(inventory, new Set(settled.values())) },
-    { ...describeRender({ renderRef, revision }), objects: unsettled, renderRef },
+    { ...toDiffSide({ renderRef, revision }), objects: unsettled, renderRef },
     mask,
     { isDrift, isInventoryOnly: isDrift || query.inventoryOnly === true },
   );

@@ -15,7 +15,7 @@ import { TargetError } from "../../shared/cluster/target/mod.ts";
 import { DiscoveryError, failure, ignoreNotFound, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { TransientError } from "../../shared/kube/controller/mod.ts";
 import type { InspectHandler, InspectRequest, InspectResponse, RoleContext } from "../../shared/role/mod.ts";
-import { connect, type InspectDeps, type Inspection } from "./access.ts";
+import { connectForReading, type InspectDeps, type Inspection } from "./access.ts";
 import { inspectDiff } from "./diff.ts";
 import { InspectLimits } from "./limits.ts";
 import { inspectLog } from "./log.ts";
@@ -57,7 +57,13 @@ export function createInspectHandler(
       const inventory = await ignoreNotFound(
         client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name }, { signal }),
       );
-      const inspection = { ...deps, release, inventory, signal, ...await connect(deps, release, slots, signal) };
+      const inspection = {
+        ...deps,
+        release,
+        inventory,
+        signal,
+        ...await connectForReading(deps, release, slots, signal),
+      };
       const masks = subresource === "log" ? undefined : await deps.loadMasks(release, inventory);
       const response = await respond(inspection).catch(async (error) => {
         if (!(error instanceof StatusError) || signal.aborted) throw error;

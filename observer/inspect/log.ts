@@ -6,7 +6,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { impersonation } from "../../shared/cluster/apply/mod.ts";
 import { PODS } from "../../shared/cluster/health/mod.ts";
-import { describeNode, findOwnedObject, listRoots, openLog, truncateLines } from "../../shared/cluster/inspect/mod.ts";
+import { findOwnedObject, listRoots, openLog, toLiveNode, truncateLines } from "../../shared/cluster/inspect/mod.ts";
 import { requireGrant } from "../../shared/cluster/target/mod.ts";
 import { failure, ignoreNotFound, isOlder, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { entryId } from "../../shared/status/inventory/mod.ts";
@@ -28,7 +28,7 @@ export async function inspectLog(
   const key = { group: "", kind: "Pod", namespace: query.namespace, name: query.pod };
   const owned = await findOwnedObject(reader, release, listRoots(inventory), key, inspection.signal);
   if (!owned) throw notOwned(release, key);
-  const pod = describeNode(owned.chain[0]!, clock.now());
+  const pod = toLiveNode(owned.chain[0]!, clock.now());
   const names = pod.containers!.map(({ name }) => name);
   const container = query.container || pod.defaultContainer || "";
   if (!names.includes(container)) {

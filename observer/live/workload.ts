@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { getField, getItems, getNumber, getString } from "../../shared/base/json_fields/mod.ts";
-import { formatSelector, PODS } from "../../shared/cluster/health/mod.ts";
+import { formatPodSelector, PODS } from "../../shared/cluster/health/mod.ts";
 import type { KubeClient, KubeList, Unstructured } from "../../shared/kube/client/mod.ts";
 import { type PodSample, samplePod } from "./pod_sample.ts";
 
@@ -57,7 +57,7 @@ function digest(value: JsonValue): string {
 export async function listPods(client: KubeClient, workload: LiveObject, signal: AbortSignal): Promise<PodSample[]> {
   if (workload.kind === "Pod") return [samplePod(workload)];
   const { namespace = "" } = workload.metadata;
-  const options = { namespace, labelSelector: formatSelector(workload), limit: PAGE_SIZE, signal };
+  const options = { namespace, labelSelector: formatPodSelector(workload), limit: PAGE_SIZE, signal };
   const samples: PodSample[] = [];
   let next: string | undefined;
   do {

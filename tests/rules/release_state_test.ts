@@ -6,7 +6,7 @@ import { withStaleColumns } from "../../apiserver/middleware/stale_results.ts";
 import { createTableFormat } from "../../apiserver/ui/app/fleet/model.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../cli/explain/release_report.ts";
 import { allConditionsTrue } from "../../cli/demo/live_table.ts";
-import { evaluateRollout } from "../../cli/wait/evaluate.ts";
+import { evaluateRolloutWait } from "../../cli/wait/evaluate.ts";
 import { readSources } from "../../cli/wait/sources.ts";
 import { exportReleaseConditions } from "../../controllers/common/mod.ts";
 import { type CommitInputs, planCommitStatus } from "../../controllers/notifier/commit_state.ts";
@@ -127,7 +127,7 @@ async function readDecisions(release: Release, heartbeats: HeartbeatMonitor, rev
     reached ?? "waits",
     member.isHeld ? "Held" : member.health + (isRolledOut ? "+" : ""),
     update?.commit.state ?? "none",
-    Object.keys(evaluateRollout(release, source, {}))[0],
+    Object.keys(evaluateRolloutWait(release, source, {}))[0],
     assess(release, { now: Date.parse(TIME) + 3_600_000 }).state,
   ].join(" ");
 }
@@ -317,7 +317,7 @@ Deno.test("no reader takes the results of the previous Render for a success whil
 
 Deno.test("convoy wait does not accept a stopped Release while a newer Render waits for a sync", () => {
   const release = createRelease(STATES["scaled to zero, with a Render that waits for a sync"]![0]);
-  assert.match(JSON.stringify(evaluateRollout(release, undefined, { revision: OLD })), /failed.*scaled to zero/);
+  assert.match(JSON.stringify(evaluateRolloutWait(release, undefined, { revision: OLD })), /failed.*scaled to zero/);
 });
 
 Deno.test("convoy status suggests a rollback for a failed upgrade, but not for a failed rollback", () => {

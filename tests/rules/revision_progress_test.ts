@@ -1,6 +1,6 @@
 /** Passes a new revision of every kind of input, in every state, to every reader. */
 import assert from "node:assert/strict";
-import { evaluateRollout } from "../../cli/wait/evaluate.ts";
+import { evaluateRolloutWait } from "../../cli/wait/evaluate.ts";
 import { readSources } from "../../cli/wait/sources.ts";
 import { type CommitInputs, planCommitStatus } from "../../controllers/notifier/commit_state.ts";
 import { type Notification, type Release, releaseSpec, requestedImage } from "../../shared/api/mod.ts";
@@ -201,7 +201,7 @@ async function readResults(name: InputKind, situation: Situation): Promise<Resul
   const input = listInputs(release, hub).find(({ kind }) => kind === name)!;
 
   const sources = await readSources(client, release);
-  const wait = (revision?: string): string => Object.keys(evaluateRollout(release, sources, { revision }))[0]!;
+  const wait = (revision?: string): string => Object.keys(evaluateRolloutWait(release, sources, { revision }))[0]!;
   if (name !== "Source") assert.equal(wait(FIXED), wait(), "the revision of the source skips no other input");
   const named = wait(kind.format(NEW));
 

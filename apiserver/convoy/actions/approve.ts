@@ -11,7 +11,7 @@ import {
 } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
-import { type FieldReader, readBody } from "./body.ts";
+import { type FieldReader, readActionBody } from "./body.ts";
 import { readStep, setConflict } from "./set_step.ts";
 
 interface ApproveRequest extends ApprovalRequest {
@@ -32,7 +32,7 @@ type Author = Pick<StepApproval, "by" | "at" | "reason">;
 export const approve: ActionHandler = {
   methods: ["POST"],
   run(ctx) {
-    const request = readBody({ ...ctx, body: ctx.body ?? {} }, readRequest, "ReleaseSet");
+    const request = readActionBody({ ...ctx, body: ctx.body ?? {} }, readRequest, "ReleaseSet");
     const { reason } = request;
     const author: Author = { by: ctx.user.name, at: rfc3339(ctx.now), ...reason !== undefined && { reason } };
     return ctx.modify((object) => {

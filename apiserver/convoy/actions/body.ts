@@ -124,7 +124,7 @@ function formatSuggestion(candidate: string, allowed: readonly string[]): string
 }
 
 /** Parses the request body with `read`. @throws StatusError 400 if it is not an object, 422 for invalid fields */
-export function readBody<T>(ctx: ActionContext, read: (fields: FieldReader) => T, kind = "Release"): T {
+export function readActionBody<T>(ctx: ActionContext, read: (fields: FieldReader) => T, kind = "Release"): T {
   if (!isObject(ctx.body)) throw badRequest("the request body must be a JSON object");
   const fields = new FieldReader(ctx.body);
   const result = read(fields);

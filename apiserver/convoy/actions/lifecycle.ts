@@ -5,7 +5,7 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
-import { invalidRequest, readBody } from "./body.ts";
+import { invalidRequest, readActionBody } from "./body.ts";
 import { ensureSpec, requestRestart, requestSync } from "./requested_at.ts";
 
 const ACTIONS = ["Restart", "Suspend", "Resume", "Rollback", "Retire"] as const;
@@ -20,7 +20,7 @@ const DESIRED_STATES: Readonly<Record<string, string>> = { Suspend: "Suspended",
 export const lifecycle: ActionHandler = {
   methods: ["POST"],
   run(ctx) {
-    const { action, id, reason, expected, workload } = readBody(ctx, (fields) => ({
+    const { action, id, reason, expected, workload } = readActionBody(ctx, (fields) => ({
       action: fields.enum("action", ACTIONS)!,
       id: fields.text("id", { max: 128 }),
       reason: fields.text("reason"),

@@ -4,7 +4,7 @@ import { objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler, FieldError } from "../../generic/mod.ts";
-import { FieldReader, readBody } from "./body.ts";
+import { FieldReader, readActionBody } from "./body.ts";
 import { ensureSpec, requestSync, setChangeReason } from "./requested_at.ts";
 
 const MAX_MUTATIONS = 100;
@@ -29,7 +29,7 @@ export const mutations: ActionHandler = {
         setChangeReason(release, ctx.query.get("reason"));
       });
     }
-    const { requested, keepOthers } = readBody(ctx, (fields) => ({
+    const { requested, keepOthers } = readActionBody(ctx, (fields) => ({
       requested: readMutations(fields, ctx.now),
       keepOthers: fields.boolean("keepOthers"),
     }));

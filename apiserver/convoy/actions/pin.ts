@@ -5,7 +5,7 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
-import { invalidRequest, readBody } from "./body.ts";
+import { invalidRequest, readActionBody } from "./body.ts";
 import { ensureSpec, requestSync, setChangeReason } from "./requested_at.ts";
 
 const MAX_LISTED_REVISIONS = 5;
@@ -35,7 +35,7 @@ export const pin: ActionHandler = {
         setChangeReason(release, ctx.query.get("reason"));
       });
     }
-    const request = readBody(ctx, (fields) => {
+    const request = readActionBody(ctx, (fields) => {
       fields.oneOf("renderRef", "revision");
       const renderRef = fields.text("renderRef");
       if (renderRef !== undefined && !RENDER_NAME.test(renderRef)) {

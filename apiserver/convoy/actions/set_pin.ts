@@ -4,7 +4,7 @@ import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import { getFinalStep, getRevision, planRollback, type StepPin } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
-import { type FieldReader, invalidRequest, readBody } from "./body.ts";
+import { type FieldReader, invalidRequest, readActionBody } from "./body.ts";
 import { readStep, resolveStep, setConflict } from "./set_step.ts";
 
 const MAX_LISTED_REVISIONS = 5;
@@ -26,7 +26,7 @@ export const setPin: ActionHandler = {
         if (reason) set.metadata.annotations = { ...set.metadata.annotations, [CHANGE_REASON]: reason };
       });
     }
-    const { step, rollback, ...request } = readBody(ctx, (fields) => readRequest(fields, ctx.now), "ReleaseSet");
+    const { step, rollback, ...request } = readActionBody(ctx, (fields) => readRequest(fields, ctx.now), "ReleaseSet");
     return ctx.modify((object) => {
       const set = object as unknown as ReleaseSet;
       requireRetained(set, request.revision);

@@ -8,14 +8,14 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
-import { readBody } from "./body.ts";
+import { readActionBody } from "./body.ts";
 import { nextRequestTime, setChangeReason } from "./requested_at.ts";
 
 /** The optional body is `{fetch?, retry?, reason?}`. `fetch` and `retry` default to true. `status.lastSyncRequest` acknowledges the request. */
 export const setSync: ActionHandler = {
   methods: ["POST"],
   run(ctx) {
-    const { fetch = true, retry = true, reason } = readBody(
+    const { fetch = true, retry = true, reason } = readActionBody(
       { ...ctx, body: ctx.body ?? {} },
       (fields) => ({ fetch: fields.boolean("fetch"), retry: fields.boolean("retry"), reason: fields.text("reason") }),
       "ReleaseSet",

@@ -13,7 +13,7 @@ import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
-import { readBody } from "./body.ts";
+import { readActionBody } from "./body.ts";
 import { requestSync, setChangeReason } from "./requested_at.ts";
 
 /**
@@ -24,7 +24,7 @@ import { requestSync, setChangeReason } from "./requested_at.ts";
 export const sync: ActionHandler = {
   methods: ["POST"],
   run(ctx) {
-    const request = ctx.body === undefined ? undefined : readBody(ctx, (fields) => {
+    const request = ctx.body === undefined ? undefined : readActionBody(ctx, (fields) => {
       const reason = fields.text("reason");
       const renderRef = fields.text("renderRef", { max: 253 });
       const confirms = fields.raw("prune") !== undefined && fields.enum("prune", ["confirm"]) !== undefined;

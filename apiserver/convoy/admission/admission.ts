@@ -10,7 +10,7 @@ import { attributeRequests } from "./attribution.ts";
 import { recordChanges } from "./changes.ts";
 import { isNewlyApplied, warnAboutDroppedNulls } from "./dropped_nulls.ts";
 import { admitFreeze, type FreezeDeps } from "./freeze.ts";
-import { checkGrants } from "./grants.ts";
+import { warnAboutGrants } from "./grants.ts";
 import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
 import { requirePermissions } from "./permissions.ts";
@@ -79,7 +79,7 @@ export async function openAdmission(
       }
     }
     if (kind !== "Release") return;
-    for (const warning of await checkGrants(storage, namespace, object)) warnOnSuccess?.(warning);
+    for (const warning of await warnAboutGrants(storage, namespace, object)) warnOnSuccess?.(warning);
     const entry = toIndexedRelease(object, namespace);
     const duplicate = entry && index.findDuplicate(entry);
     if (duplicate !== undefined) {

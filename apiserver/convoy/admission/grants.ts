@@ -15,7 +15,7 @@ import { type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
 
 /** Returns the warnings for references to other namespaces. They never reveal whether an object in another namespace exists. */
-export async function checkGrants(storage: Storage, namespace: string, object: JsonObject): Promise<string[]> {
+export async function warnAboutGrants(storage: Storage, namespace: string, object: JsonObject): Promise<string[]> {
   const { cluster, source, serviceAccountName, render, images, hub } = object["spec"] as Partial<Release["spec"]> ?? {};
   const parsed = releaseSpec.safeParse({ cluster, source, serviceAccountName, images, hub });
   // Validation reports an invalid spec.

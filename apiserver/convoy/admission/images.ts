@@ -1,6 +1,6 @@
 /** Validates the combinations of fields in `spec.images`. Type errors are left to the schema. @module */
 import { RE2JS } from "re2js";
-import { hasExpression } from "../../../shared/api/releaseset/mod.ts";
+import { hasSetExpression } from "../../../shared/api/releaseset/mod.ts";
 import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { isValuePath } from "../../../shared/render/pipeline/mod.ts";
@@ -35,7 +35,7 @@ export function checkImageVariables(spec: JsonValue, path: string): FieldError[]
 /** The result of an expression is checked when the set writes the Release. */
 function blankExpressions(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return value.map(blankExpressions);
-  if (!isObject(value)) return hasExpression(value) ? "" : value;
+  if (!isObject(value)) return hasSetExpression(value) ? "" : value;
   return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, blankExpressions(child)]));
 }
 

@@ -1,5 +1,5 @@
 /** Keeps a user from reading or using a Secret through Convoy that they may not read themselves. @module */
-import { hasExpression } from "../../../shared/api/releaseset/mod.ts";
+import { hasSetExpression } from "../../../shared/api/releaseset/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { getObject, getString, objectItems } from "../../../shared/base/json_fields/mod.ts";
 import type { Permission } from "./permissions.ts";
@@ -42,14 +42,14 @@ function listSecrets(kind: string, spec: JsonObject): Map<string, string> {
   const found = new Map<string, string>();
   const add = (ref: JsonValue | undefined, field: string): void => {
     const name = isObject(ref) ? getString(ref, "name") : "";
-    if (name) found.set(hasExpression(name) ? "" : name, field);
+    if (name) found.set(hasSetExpression(name) ? "" : name, field);
   };
   const addRelease = (release: JsonObject, path: string): void => {
     const render = getObject(release, "render");
     for (const [section, list] of [["helm", "valuesFrom"], ["substitute", "variablesFrom"]] as const) {
       for (const from of objectItems(getObject(render, section)[list])) {
         // A Secret on the target cluster is read with the Release's permissions there, like a chart's lookup.
-        if ((from["kind"] === "Secret" || hasExpression(from["kind"])) && !isOnTarget(from)) {
+        if ((from["kind"] === "Secret" || hasSetExpression(from["kind"])) && !isOnTarget(from)) {
           add(from, `${path}.render.${section}.${list}`);
         }
       }

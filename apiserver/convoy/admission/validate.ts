@@ -17,7 +17,7 @@ import { healthRuleError } from "../../../shared/cluster/health/mod.ts";
 import { asArray, getObject } from "../../../shared/base/json_fields/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
 import {
-  hasExpression,
+  hasSetExpression,
   usesExpressions,
   validateOverride,
   validateWindow,
@@ -143,7 +143,7 @@ export function createValidator(
     for (const [path, check] of checks) {
       visitChanged(object, old, path.split("."), "", (value, field) => {
         // The result of an expression is checked when the set writes the Release.
-        if (!(isExpanded && field.startsWith("spec.template.") && hasExpression(value))) {
+        if (!(isExpanded && field.startsWith("spec.template.") && hasSetExpression(value))) {
           errors.push(...check(value, field));
         }
       });

@@ -6,7 +6,7 @@ import { INSPECT_SECRET, INSPECT_SERVER_NAME, type InspectKeys, parseInspectKeys
 import { generatePeerCertificates } from "../../serving/mod.ts";
 
 /** Returns the keys, and creates their Secret if it is missing. Concurrent callers get the same keys. @throws StatusError 503 */
-export async function ensureKeys(client: KubeClient, namespace: string): Promise<InspectKeys> {
+export async function ensureInspectKeys(client: KubeClient, namespace: string): Promise<InspectKeys> {
   const key = { namespace, name: INSPECT_SECRET };
   async function create(): Promise<Secret> {
     const { caPem, server, client: peer } = await generatePeerCertificates(INSPECT_SERVER_NAME, "convoy-apiserver");

@@ -14,7 +14,7 @@ import {
 } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
 import { negotiateFormat } from "../renders/output_format.ts";
-import { ensureKeys } from "./ensure_keys.ts";
+import { ensureInspectKeys } from "./ensure_keys.ts";
 import { forward, type ForwardedResponse, type ForwardOptions } from "./forward.ts";
 
 /** The interval at which the credentials and the permission for an open log are checked. */
@@ -37,7 +37,7 @@ export function withLiveReads(
 ): Record<string, ReadHandler> {
   const forwarding: ForwardOptions = {
     ...options,
-    ensureKeys: () => ensureKeys(createKubeClient(inProcessTransport(api(), LOOPBACK_USER)), systemNamespace),
+    ensureKeys: () => ensureInspectKeys(createKubeClient(inProcessTransport(api(), LOOPBACK_USER)), systemNamespace),
   };
   const diff = reads["diff"]!;
   return {

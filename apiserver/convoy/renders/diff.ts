@@ -12,7 +12,7 @@ import {
   VERSION,
 } from "../../../shared/api/mod.ts";
 import { listImageChanges, readAwaitedRevision } from "../../../shared/api/preview/mod.ts";
-import { describeRender, type DiffRemarks, type DiffSide, formatDiff } from "../../../shared/cluster/diff/mod.ts";
+import { type DiffRemarks, type DiffSide, formatDiff, toDiffSide } from "../../../shared/cluster/diff/mod.ts";
 import { hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import {
@@ -59,7 +59,7 @@ export async function respondWithDiff(
   if (detail !== null && (!["true", "summary"].includes(detail) || format !== "json")) {
     throw badRequest('review: must be "true" or "summary", and needs the JSON format');
   }
-  const describe = (side: RenderSide): RenderSide & DiffSide => ({ ...side, ...describeRender(side) });
+  const describe = (side: RenderSide): RenderSide & DiffSide => ({ ...side, ...toDiffSide(side) });
   const content = compareRenders(release, describe(from), describe(to));
   const check = createDiffCheck(authorizer, user);
   const mayDiff = ({ metadata }: Release) => check(RELEASES.plural, metadata.namespace, metadata.name);

@@ -7,9 +7,9 @@ import type { InventoryEntry, Release, ReleaseInventory } from "../../../shared/
 import {
   changedFields,
   describeCluster,
-  describeRender,
   formatDiff,
   type ReportEntry,
+  toDiffSide,
 } from "../../../shared/cluster/diff/mod.ts";
 import {
   entryId,
@@ -65,7 +65,7 @@ export async function respondWithLiveDiff(
   if (!inventory) to.origin = { ...to.origin, unchecked: true };
   // Objects that are missing from the cluster do not count as live.
   const total = managed.length - entries.filter((e) => e.change === "Removed").length;
-  const content = { from: describeRender(from), to, changes: [], withheld: entries, total, remarks: { addedFields } };
+  const content = { from: toDiffSide(from), to, changes: [], withheld: entries, total, remarks: { addedFields } };
   return await streamResponse(format, formatDiff(release, content, format));
 }
 

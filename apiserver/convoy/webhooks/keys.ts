@@ -18,7 +18,7 @@ interface WebhookKeys {
 const secretsPath = (namespace: string): string => `/api/v1/namespaces/${namespace}/secrets`;
 
 /** Creates the webhook Secret with random values, unless this or another API server has already created it. */
-export async function ensureKeys(api: ApiHandler, namespace: string): Promise<void> {
+export async function ensureWebhookKeys(api: ApiHandler, namespace: string): Promise<void> {
   const toBase64 = (value: string) => Buffer.from(value).toString("base64");
   const secret: Secret = {
     apiVersion: "v1",

@@ -9,12 +9,12 @@ import type { Clock, Logger, Metrics } from "../../../shared/base/runtime/mod.ts
 import type { ApiHandler, ServerRequest } from "../../generic/mod.ts";
 import { follow, type Storage } from "../../storage/mod.ts";
 import { nextRequestTime } from "../actions/requested_at.ts";
-import { ensureKeys, readKeys, WEBHOOK_SECRET } from "./keys.ts";
-import { readBody, readPush } from "./push.ts";
+import { ensureWebhookKeys, readKeys, WEBHOOK_SECRET } from "./keys.ts";
+import { parseWebhookBody, readPush } from "./push.ts";
 import { RegistryIndex } from "./registries.ts";
 import { readRegistryPush } from "./registry_push.ts";
 import { RepositoryIndex } from "./repositories.ts";
-import { constantTimeEqual, verifySignature } from "./signature.ts";
+import { constantTimeEqual, verifyWebhookSignature } from "./signature.ts";
 import { sendLoopback } from "../../serving/mod.ts";
 
 const PREFIX = "/hook/";
@@ -48,7 +48,9 @@ export async function openWebhookReceiver(
 ): Promise<WebhookReceiver> {
   const { api, systemNamespace, clock, metrics, logger } = options;
   // An unreadable Secret, for example after an encryption key was lost, must not prevent the server from starting.
-  await ensureKeys(api, systemNamespace).catch((error) => logger.error("Cannot set up the webhook Secret", error));
+  await ensureWebhookKeys(api, systemNamespace).catch((error) =>
+    logger.error("Cannot set up the webhook Secret", error)
+  );
   const repositories = new RepositoryIndex();
   const registries = { ociregistries: new RegistryIndex(), helmregistries: new RegistryIndex() };
   const stops: (() => void)[] = [];
@@ -75,7 +77,7 @@ export async function openWebhookReceiver(
     if (!keys) return [404, "unknown", "Webhook not found"];
     if (request.method !== "POST") return [405, "invalid", "Only POST is allowed"];
     const { headers, body = "" } = request;
-    const signature = verifySignature(headers, body, keys.secret, clock.now());
+    const signature = verifyWebhookSignature(headers, body, keys.secret, clock.now());
     const hint = `set the webhook's secret to the value of key "secret" in Secret ${systemNamespace}/${WEBHOOK_SECRET}`;
     if (signature === "invalid") return [401, "refused", `Invalid signature or token: ${hint}`];
     if (signature === "expired") {
@@ -85,7 +87,10 @@ export async function openWebhookReceiver(
     if (signature === "unsigned") return [401, "refused", `The request is not signed: ${hint}`];
     let payload: JsonObject;
     try {
-      payload = readBody(typeof body === "string" ? body : new TextDecoder().decode(body), headers["content-type"]);
+      payload = parseWebhookBody(
+        typeof body === "string" ? body : new TextDecoder().decode(body),
+        headers["content-type"],
+      );
     } catch (error) {
       if (error instanceof RangeError) return [413, "invalid", error.message];
       return [400, "invalid", "The request body is not a JSON object"];

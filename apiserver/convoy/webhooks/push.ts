@@ -20,7 +20,7 @@ const MAX_VALUES = 1_000_000;
  * Parses a JSON body, or a form with JSON in its `payload` field.
  * @throws SyntaxError if the body is invalid, or RangeError if it has too many values
  */
-export function readBody(text: string, contentType: string | undefined): JsonObject {
+export function parseWebhookBody(text: string, contentType: string | undefined): JsonObject {
   const json = readJsonText(text, contentType);
   for (let values = 0, separator = /[,[{]/g; separator.test(json);) {
     if (++values > MAX_VALUES) throw new RangeError(`The request body exceeds the limit of ${MAX_VALUES} values`);

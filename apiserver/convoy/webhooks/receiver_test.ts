@@ -19,7 +19,7 @@ import { eventually } from "../../../tests/support/base/mod.ts";
 import { withServer } from "../../../tests/support/apiserver/server.ts";
 import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
 import { readPush } from "./push.ts";
-import { verifySignature } from "./signature.ts";
+import { verifyWebhookSignature } from "./signature.ts";
 import {
   bitbucketCloud,
   bitbucketDataCenter,
@@ -183,7 +183,7 @@ test("rejects a signed GitLab request that was replayed or has a different key, 
     "webhook-signature": "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=",
   };
   const verify = (now: number) =>
-    verifySignature(known, '{"test": 2432232314}', "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", now);
+    verifyWebhookSignature(known, '{"test": 2432232314}', "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", now);
   assert.deepEqual([verify(1614265330_000), verify(1614265631_000)], ["valid", "expired"]);
   assert.match(await fixture.call(call), /^200 No GitRepository matches/);
   const rotating = { ...headers, "webhook-signature": `v1,AAAA v1a,${signature.slice(3)} ${signature}` };

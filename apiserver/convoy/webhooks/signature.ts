@@ -37,7 +37,7 @@ export function constantTimeEqual(a: string, b: string): boolean {
  * fetch. Unsigned requests from a Git provider are rejected so that a missing secret is noticed.
  * @returns `expired` if the signature is valid but its timestamp suggests a replay
  */
-export function verifySignature(
+export function verifyWebhookSignature(
   headers: Readonly<Record<string, string>>,
   body: Uint8Array | string,
   secret: string,

@@ -9,7 +9,7 @@ import { badRequest, methodNotAllowed } from "../errors.ts";
 import { GoJsonError } from "../codec/go_json.ts";
 import type { RequestInfo } from "../request_info.ts";
 import { jsonResponse } from "../codec/responses.ts";
-import { trackManagedFields, updateObject, type WriteHost, type WriteRequest } from "./write.ts";
+import { trackManagedFields, updateStoredObject, type WriteHost, type WriteRequest } from "./write.ts";
 
 export async function runAction(
   host: WriteHost,
@@ -40,7 +40,7 @@ export async function runAction(
 }
 
 async function modify(host: WriteHost, req: WriteRequest, change: (object: JsonObject) => void): Promise<JsonObject> {
-  const written = await updateObject(host, req, {
+  const written = await updateStoredObject(host, req, {
     change(live) {
       const next = cloneJson(live);
       change(next);

@@ -14,7 +14,7 @@ import { findConversionError } from "../schema/go_convert.ts";
 import { getGoSchema } from "../schema/go_schema.ts";
 import { DecodeError, formatNonObjectError, goValueName, normalizeBuiltin } from "../schema/normalize_builtin.ts";
 import { normalizeObjectMeta } from "../schema/normalize_metadata.ts";
-import { prune, pruneNulls } from "../schema/prune.ts";
+import { pruneNulls, pruneUnknownFields } from "../schema/prune.ts";
 
 /** Longer lists of unknown fields are left unsorted, since the warnings are truncated anyway. */
 const MAX_SORTED = 10_000;
@@ -226,7 +226,7 @@ function pruneCustom(served: ServedResource, value: JsonObject, unknown: string[
   // The metadata has already been normalized.
   const { metadata, ...rest } = value;
   const pruned: string[] = [];
-  prune(served.version.node, rest, pruned);
+  pruneUnknownFields(served.version.node, rest, pruned);
   for (const path of pruned.length > MAX_SORTED ? pruned : pruned.sort()) unknown.push(path);
   coerceEmbedded(served.version.node, rest, unknown, "", merged);
   for (const key of Object.keys(value)) if (key !== "metadata" && !Object.hasOwn(rest, key)) delete value[key];

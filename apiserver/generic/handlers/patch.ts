@@ -26,9 +26,9 @@ import { findTimeError } from "../schema/time.ts";
 import { getMetaString } from "../stored.ts";
 import {
   type Change,
-  createObject,
+  storeNewObject,
   trackManagedFields,
-  updateObject,
+  updateStoredObject,
   type WriteHost,
   type WriteRequest,
   type WriteResult,
@@ -123,7 +123,7 @@ export function patchObject(
 ): Promise<WriteResult> {
   const { served } = req;
   let parsedBody: ParsedPatch | undefined;
-  return updateObject(host, req, {
+  return updateStoredObject(host, req, {
     change(live, now): Change {
       // Parse the patch only now, so a missing object is reported before a malformed patch.
       const patch = parsedBody ??= parsePatch(type, text, served, req.query.fieldValidation);
@@ -218,7 +218,7 @@ function invalidPatchError(value: string, detail: string) {
  * @param authorizeCreate Throws unless the user may create a missing object. Undefined for subresources, which cannot
  * create objects.
  */
-export function applyObject(
+export function handleApply(
   host: WriteHost,
   req: WriteRequest,
   text: string,
@@ -252,7 +252,7 @@ export function applyObject(
     checkObjectName(object, req.name);
     return object;
   };
-  return updateObject(host, req, {
+  return updateStoredObject(host, req, {
     change: (live, now): Change => ({ next: merge(live, now), mayDropManagedFields: false }),
     readOnly: true,
     ...(authorizeCreate
@@ -260,7 +260,7 @@ export function applyObject(
         async create(): Promise<WriteResult> {
           await authorizeCreate();
           const object = merge(undefined, rfc3339(host.clock.now()));
-          return await createObject(host, req, object, "apply");
+          return await storeNewObject(host, req, object, "apply");
         },
       }
       : {}),

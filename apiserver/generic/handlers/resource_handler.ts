@@ -12,7 +12,7 @@ import { runAction } from "./action.ts";
 import { supportsDeleteCollection } from "../discovery/discovery.ts";
 import { deleteCollection } from "./delete_collection.ts";
 import { checkRoute, negotiate, type ResponseFormat, ROUTE_MEDIA_TYPES } from "../codec/negotiate.ts";
-import { applyObject, parsePatchType, patchObject } from "./patch.ts";
+import { handleApply, parsePatchType, patchObject } from "./patch.ts";
 import { type OptionsKind, parseWriteQuery } from "./query_options.ts";
 import { getStored, listObjects, serializeObject } from "./read.ts";
 import type { Registry, ServedResource } from "../registry.ts";
@@ -25,9 +25,9 @@ import { parseIncludeObject, partialMetadata, serializeTable, serializeTableRow 
 import { pathSegmentErrors } from "../validation/names.ts";
 import { watch, type WatchHost } from "./watch.ts";
 import {
-  createObject,
+  storeNewObject,
   trackManagedFields,
-  updateObject,
+  updateStoredObject,
   type WriteHost,
   type WriteRequest,
   type WriteResult,
@@ -239,7 +239,7 @@ class ResourceRequest {
     }
     dedupeOwnerReferences(decoded.object, this.#warnings, false);
     req.name = getMetaString(decoded.object, "name");
-    return this.#buildWriteResponse(await createObject(this.host, req, decoded.object, "create"), format);
+    return this.#buildWriteResponse(await storeNewObject(this.host, req, decoded.object, "create"), format);
   }
 
   /** Reports strict decoding errors first, and then an apiVersion mismatch. @throws StatusError 400 */
@@ -274,7 +274,7 @@ class ResourceRequest {
     dedupeOwnerReferences(first.object, this.#warnings, false);
     const uid = getMetaString(first.object, "uid");
     let used = false;
-    const written = await updateObject(host, req, {
+    const written = await updateStoredObject(host, req, {
       ...(uid ? { uid } : {}),
       change: (live, now) => {
         // Each attempt mutates the object, so a retry has to decode the body again.
@@ -294,7 +294,7 @@ class ResourceRequest {
             await authorize(host.authorizer, this.request.user, { ...info, verb: "create" });
             const { object } = used ? decodeBody(served, text, requestFormat, req.query.fieldValidation) : first;
             used = true;
-            return await createObject(host, req, object, "update");
+            return await storeNewObject(host, req, object, "update");
           },
         }
         : {}),
@@ -311,7 +311,7 @@ class ResourceRequest {
     if (info.subresource === "scale") return jsonResponse(200, await writeScale(host, req, type, text), format);
     const authorizeCreate = () => authorize(host.authorizer, this.request.user, { ...info, verb: "create" });
     const written = type === "apply"
-      ? await applyObject(host, req, text, info.subresource === "" ? authorizeCreate : undefined)
+      ? await handleApply(host, req, text, info.subresource === "" ? authorizeCreate : undefined)
       : await patchObject(host, req, type, text);
     return this.#buildWriteResponse(written, format);
   }

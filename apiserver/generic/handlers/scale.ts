@@ -12,14 +12,14 @@ import { decodeObject } from "./decode.ts";
 import { parseApplyBody, parseJsonBody } from "../codec/body.ts";
 import { badRequest, failure, internal } from "../errors.ts";
 import { GoJsonError } from "../codec/go_json.ts";
-import { applyObject, parsePatch, type PatchType } from "./patch.ts";
+import { handleApply, parsePatch, type PatchType } from "./patch.ts";
 import { formatNonObjectError } from "../schema/normalize_builtin.ts";
 import type { ServedResource } from "../registry.ts";
 import { ensureMetadata, getMetaString } from "../stored.ts";
 import {
   type Change,
   trackManagedFields,
-  updateObject,
+  updateStoredObject,
   type WriteHost,
   type WriteRequest,
   type WriteResult,
@@ -88,7 +88,7 @@ export async function writeScale(
   if (type === "apply") return buildScale(paths, (await applyScale(host, req, paths, text)).object);
   const patch = type ? parsePatch(type, text, served, req.query.fieldValidation) : undefined;
   const put = patch ? undefined : parseScale(text);
-  const written = await updateObject(host, req, {
+  const written = await updateStoredObject(host, req, {
     change(live, now): Change {
       const scale = patch ? patch.run(buildScale(paths, live)).value : put!;
       if (!isObject(scale)) {
@@ -157,5 +157,5 @@ function applyScale(host: WriteHost, req: WriteRequest, paths: Paths, text: stri
   const replicas = isObject(config.spec) ? config.spec.replicas : undefined;
   const body: JsonObject = { apiVersion: served.version.apiVersion, kind: served.kind.def.kind, metadata: { name } };
   if (replicas !== undefined) setAt(body, paths.specReplicasPath, replicas);
-  return applyObject(host, req, stringifyJson(body), undefined);
+  return handleApply(host, req, stringifyJson(body), undefined);
 }

@@ -143,7 +143,7 @@ export function trackManagedFields(
  * @param operation The type of request. Only a create rejects an object that has a resourceVersion.
  * @throws StatusError
  */
-export async function createObject(
+export async function storeNewObject(
   host: WriteHost,
   req: WriteRequest,
   object: JsonObject,
@@ -269,7 +269,7 @@ interface UpdateObjectOptions {
 }
 
 /** Updates an object with compare-and-swap. Retries on conflict unless the request sets a resourceVersion. */
-export async function updateObject(
+export async function updateStoredObject(
   host: WriteHost,
   req: WriteRequest,
   options: UpdateObjectOptions,

@@ -11,12 +11,12 @@ const EMBEDDED = new Set(["apiVersion", "kind", "metadata"]);
  * `x-kubernetes-preserve-unknown-fields`, undeclared fields are preserved, but declared fields are still pruned.
  * Frozen values come from a stored object, and are skipped here and in {@link pruneNulls}.
  */
-export function prune(node: SchemaNode | undefined, value: JsonValue, dropped: string[], path = ""): void {
+export function pruneUnknownFields(node: SchemaNode | undefined, value: JsonValue, dropped: string[], path = ""): void {
   if (!node || node.kind === "any" || Object.isFrozen(value) || typeof value !== "object" || value === null) return;
   if (Array.isArray(value)) {
     value.forEach((v, i) => {
       if (node.kind !== "list") pruneAll(v, dropped, indexPath(path, i));
-      else if (node.element) prune(node.element, v, dropped, indexPath(path, i));
+      else if (node.element) pruneUnknownFields(node.element, v, dropped, indexPath(path, i));
     });
     return;
   }
@@ -29,7 +29,7 @@ export function prune(node: SchemaNode | undefined, value: JsonValue, dropped: s
     return pruneAll(value, dropped, path);
   }
   if (node.kind === "map") {
-    for (const key of Object.keys(value)) prune(node.element, value[key]!, dropped, childPath(path, key));
+    for (const key of Object.keys(value)) pruneUnknownFields(node.element, value[key]!, dropped, childPath(path, key));
     return;
   }
   if (node.kind !== "struct") return;
@@ -39,9 +39,10 @@ export function prune(node: SchemaNode | undefined, value: JsonValue, dropped: s
     if (field && typeof value[key] !== "object") continue;
     // The metadata of an embedded resource is decoded separately.
     if (embedded && key === "metadata") continue;
-    if (field) prune(field, value[key]!, dropped, childPath(path, key));
-    else if (node.element && additionalProperties) prune(node.element, value[key]!, dropped, childPath(path, key));
-    else if (!node.preserveUnknown && !(embedded && EMBEDDED.has(key))) {
+    if (field) pruneUnknownFields(field, value[key]!, dropped, childPath(path, key));
+    else if (node.element && additionalProperties) {
+      pruneUnknownFields(node.element, value[key]!, dropped, childPath(path, key));
+    } else if (!node.preserveUnknown && !(embedded && EMBEDDED.has(key))) {
       delete value[key];
       dropped.push(childPath(path, key));
     }

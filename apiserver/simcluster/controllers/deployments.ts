@@ -12,7 +12,7 @@ import {
   getNamespace,
   getNumber,
   getUid,
-  requeueDelay,
+  timeUntilRolloutEnds,
   trackRollout,
 } from "./fields.ts";
 
@@ -32,7 +32,7 @@ export const deployments: SimController = {
     const rollout = trackRollout(object, getObject(spec, "template"), replicas, settled, ctx);
     await ctx.store.writeStatus(RESOURCES.Deployment, object, deploymentStatus(object, rollout, ctx.now));
     if (ctx.children) await syncReplicaSets(object, rollout, ctx);
-    return requeueDelay(rollout, ctx.now);
+    return timeUntilRolloutEnds(rollout, ctx.now);
   },
 };
 

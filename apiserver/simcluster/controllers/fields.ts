@@ -154,7 +154,7 @@ export function countReady({ replicas, disrupted }: Rollout): number {
 }
 
 /** Returns the ms until the rollout becomes ready or exceeds its deadline, or undefined if neither is pending. */
-export function requeueDelay(rollout: Rollout, now: number): number | undefined {
+export function timeUntilRolloutEnds(rollout: Rollout, now: number): number | undefined {
   if (rollout.crash) return rollout.complete || now >= rollout.deadlineAt ? undefined : rollout.deadlineAt - now;
   return now >= rollout.readyAt ? undefined : rollout.readyAt - now;
 }

@@ -11,7 +11,7 @@ import {
   getNumber,
   getUid,
   hashSuffix,
-  requeueDelay,
+  timeUntilRolloutEnds,
   trackRollout,
 } from "./fields.ts";
 import { podNames, syncPods } from "./pods.ts";
@@ -74,7 +74,7 @@ export const statefulSets: SimController = {
     await ctx.store.writeStatus(RESOURCES.StatefulSet, object, status);
     if (ctx.children && !rollout.crash && !isOnDelete) await removeOutdatedPods(object, update, ctx, partition);
     if (ctx.children) await syncOrdinals(object, template, replicas, update, ctx);
-    return requeueDelay({ ...rollout, deadlineAt: 0 }, ctx.now);
+    return timeUntilRolloutEnds({ ...rollout, deadlineAt: 0 }, ctx.now);
   },
 };
 
@@ -165,7 +165,7 @@ export const daemonSets: SimController = {
         getObject(pod, "spec")["nodeName"] = getName(nodes[names.indexOf(name)]!);
       });
     }
-    return requeueDelay({ ...rollout, deadlineAt: 0 }, ctx.now);
+    return timeUntilRolloutEnds({ ...rollout, deadlineAt: 0 }, ctx.now);
   },
 };
 
@@ -188,7 +188,7 @@ function createReplicaController(resource: SimController["resource"]): SimContro
         observedGeneration: getGeneration(object),
       });
       if (ctx.children) await syncPods(object, template, podNames(object, replicas), ctx);
-      return requeueDelay({ ...rollout, deadlineAt: 0 }, ctx.now);
+      return timeUntilRolloutEnds({ ...rollout, deadlineAt: 0 }, ctx.now);
     },
   };
 }

@@ -10,8 +10,8 @@ import {
   isTooLarge,
   REQUEST_OVERHEAD_BYTES,
   throwUnavailable,
-  tooLarge,
   unavailable,
+  valueTooLarge,
 } from "./errors.ts";
 import type { Compare, RangeRequestSchema, RangeResponse, TxnRequest, TxnResponse } from "./gen/etcd.ts";
 import { Leases } from "./leases.ts";
@@ -151,7 +151,7 @@ export class EtcdBulk {
     try {
       response = await this.#transact(request);
     } catch (error) {
-      throw isTooLarge(error) ? tooLarge(key, bytes.length, this.#maxBytes) : error;
+      throw isTooLarge(error) ? valueTooLarge(key, bytes.length, this.#maxBytes) : error;
     }
     if (response.succeeded) return;
     const kv = getCurrentValue(response);

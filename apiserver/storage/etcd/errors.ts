@@ -88,11 +88,11 @@ function matches(error: unknown, pattern: RegExp): boolean {
 }
 
 export function checkRequestSize(key: string, value: Uint8Array, limit: number): void {
-  if (value.length + key.length + REQUEST_OVERHEAD_BYTES > limit) throw tooLarge(key, value.length, limit);
+  if (value.length + key.length + REQUEST_OVERHEAD_BYTES > limit) throw valueTooLarge(key, value.length, limit);
 }
 
 /** Returns the error for a value that exceeds Convoy's request size `limit`, or that etcd rejected as too large. */
-export function tooLarge(key: string, bytes: number, limit: number): StorageTooLarge {
+export function valueTooLarge(key: string, bytes: number, limit: number): StorageTooLarge {
   const reason = bytes + REQUEST_OVERHEAD_BYTES + key.length > limit
     ? `the encoded object is ${bytes} bytes, and etcd requests are limited to ${limit} bytes (--etcd-max-request-bytes)`
     : `the encoded object is ${bytes} bytes, which etcd rejected as too large although --etcd-max-request-bytes is ${limit}`;

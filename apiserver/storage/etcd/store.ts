@@ -31,8 +31,8 @@ import {
   isQuotaExceeded,
   isTooLarge,
   throwUnavailable,
-  tooLarge,
   unavailable,
+  valueTooLarge,
 } from "./errors.ts";
 import { EtcdFeed } from "./feed.ts";
 import type { TxnRequest } from "./gen/etcd.ts";
@@ -360,7 +360,7 @@ export class EtcdStorage implements Storage {
       return { succeeded: value.succeeded, lost, revision, current };
     } catch (error) {
       if (error instanceof StorageClosed || error instanceof StorageUnavailable) throw error;
-      if (isTooLarge(error)) throw tooLarge(key, getValueSize(request), this.#maxBytes);
+      if (isTooLarge(error)) throw valueTooLarge(key, getValueSize(request), this.#maxBytes);
       throw unavailable(error);
     }
   }

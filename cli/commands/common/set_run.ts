@@ -5,7 +5,7 @@ import type { ChangeOptions } from "./change.ts";
 import type { CommandIo } from "./shared.ts";
 import { type ApiConnection, withConnection } from "../../common/connect.ts";
 import { parseFormat } from "../../common/output.ts";
-import { formatTitle, runTargetAction } from "../../common/target_action.ts";
+import { formatTargetTitle, runTargetAction } from "../../common/target_action.ts";
 import { isSingleName, type Selection } from "../../common/targets.ts";
 import { parseTimeout } from "../../wait/poll.ts";
 import type { StepOptions } from "../../set/selection.ts";
@@ -46,7 +46,7 @@ export async function runSetRequest(
       io,
       async request(target) {
         const { client } = api;
-        const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;
+        const prefix = isSingleName(selection) ? "" : `${formatTargetTitle(target, selection)}: `;
         const report = (text: string): void => io.printError(prefix + text);
         const result = await request(await client.get<ReleaseSet>(RELEASE_SETS, target), {
           api,

@@ -28,7 +28,7 @@ import {
   type SetRequestResult,
   warnIfPaused,
 } from "../common/set_run.ts";
-import { findFailure } from "../../set/progress.ts";
+import { findRevisionFailure } from "../../set/progress.ts";
 import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../../set/selection.ts";
 import { waitForUnmatchedDeletion } from "../../set/unmatched.ts";
 import { waitForSet } from "../../set/wait.ts";
@@ -249,7 +249,7 @@ function warnIfHeld(
   }
   const unpassed = listSteps(set).slice(getRevision(set, revision)?.passedSteps ?? step, step - 1)[0];
   if (unpassed) {
-    const failure = findFailure(set, revision, unpassed.step);
+    const failure = findRevisionFailure(set, revision, unpassed.step);
     const earlier = describeStep(set, unpassed.step);
     report(
       failure

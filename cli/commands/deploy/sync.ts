@@ -18,7 +18,7 @@ import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../../set/selection.ts";
 import { MemberFetcher, syncRepositories, syncSets } from "./set_sync.ts";
-import { formatTitle, runTargetAction } from "../../common/target_action.ts";
+import { formatTargetTitle, runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../../common/targets.ts";
 import { isMovingName } from "../../wait/revision.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
@@ -110,7 +110,7 @@ export function addSync(program: Command, io: CommandIo): void {
               options,
               io.printError,
             );
-            const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;
+            const prefix = isSingleName(selection) ? "" : `${formatTargetTitle(target, selection)}: `;
             for (const warning of warningsFor(requested, revision)) io.printError(`warning: ${prefix}${warning}`);
             if (options.dryRun && format === "name") await printRequestPreview(api, requested, io);
             if (options.dryRun && pendingFetchRequest(requested)) {

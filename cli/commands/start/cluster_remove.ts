@@ -12,7 +12,7 @@ import {
 } from "../../../shared/kube/client/mod.ts";
 import { type ClusterKey, planDelete } from "../../cluster/changes.ts";
 import { findTargetContext, guessTargetContext } from "../../cluster/context.ts";
-import { type Credentials, findSharers, readCredentials } from "../../cluster/removal.ts";
+import { type Credentials, findSharers, readClusterCredentials } from "../../cluster/removal.ts";
 import { listAccess, readClusterId } from "../../cluster/target.ts";
 import { type ApiConnection, createClient, withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
@@ -80,7 +80,7 @@ async function removeCluster(
   io: CommandIo,
 ): Promise<void> {
   const title = `Cluster ${keyOf({ metadata: key })}`;
-  const credentials = await readCredentials(client, key);
+  const credentials = await readClusterCredentials(client, key);
   // The Secret is deleted last, so that the command can finish after an interruption.
   const read = client.get<Cluster>(CLUSTERS, key);
   const cluster = credentials ? await ignoreNotFound(read) : await read;

@@ -14,7 +14,7 @@ import { equalJson } from "../../../shared/base/json/mod.ts";
 import { OWNER_LABEL } from "../../../shared/cluster/target/mod.ts";
 import { hasReason, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
-import { describeClustersElsewhere, findMatchingSource, isSameRepository } from "../../create/existing.ts";
+import { describeClustersElsewhere, findMatchingSource, hasSameUrlAndRef } from "../../create/existing.ts";
 import type { NewSource } from "../../create/objects.ts";
 import { parseTimeout } from "../../wait/poll.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
@@ -121,7 +121,7 @@ async function checkExisting(
 
   const live = differsInSource && await ignoreNotFound(client.get<GitRepository>(current.resource, current));
   const { secretRef } = source?.object.spec ?? {};
-  const fix = live && secretRef && isSameRepository(live, source) && !equalJson(live.spec.secretRef, secretRef)
+  const fix = live && secretRef && hasSameUrlAndRef(live, source) && !equalJson(live.spec.secretRef, secretRef)
     ? `The Secret belongs on its source. Run this, and then repeat the command: kubectl patch ` +
       `${current.resource.plural}.${current.resource.group} ${current.name} -n ${namespace} --type merge ` +
       `-p '${JSON.stringify({ spec: { secretRef } })}'`

@@ -5,7 +5,7 @@ import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { argocd } from "../../import/argocd/mod.ts";
 import { flux } from "../../import/flux/mod.ts";
 import { Importer, type ImportOptions, type Tool } from "../../import/importer.ts";
-import { readCluster, readFiles } from "../../import/input.ts";
+import { listClusterObjects, readInputFiles } from "../../import/input.ts";
 import { Validator } from "../../validate/validator.ts";
 import { ExitCodeError, serializeManifests, UsageError } from "../../common/output.ts";
 import type { CommandIo } from "../common/shared.ts";
@@ -63,8 +63,8 @@ async function runImport(tool: Tool, options: CommandOptions, { print, printErro
   const validator = new Validator(clock);
   try {
     const input = options.filename.length > 0
-      ? await readFiles(options.filename, () => engines ??= createEngines({ workers: 1 }))
-      : await readCluster(tool, options, clock);
+      ? await readInputFiles(options.filename, () => engines ??= createEngines({ workers: 1 }))
+      : await listClusterObjects(tool, options, clock);
     const importer = new Importer(input, options, validator);
     const { report } = importer;
     for (const message of input.errors) report.addUnreadable(message);

@@ -1,6 +1,6 @@
 /** Separates an app of apps from its children, which become Releases of their own. @module */
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import { GROUP, KINDS } from "./kinds.ts";
 import type { InputObject } from "../checkout.ts";
 
@@ -31,7 +31,7 @@ export function removeChildren(
   for (const kind of KINDS) {
     const patterns: string[] = [];
     for (const { object } of children.filter(({ object }) => object.kind === kind)) {
-      const name = getKey(object).name.slice(start, -end! || undefined).replaceAll(".", "[.]");
+      const name = getNamespacedName(object).name.slice(start, -end! || undefined).replaceAll(".", "[.]");
       const last = patterns.at(-1);
       if (last && last.length + name.length < MAX_PATTERN_LENGTH) patterns[patterns.length - 1] += `|${name}`;
       else patterns.push(name);

@@ -4,7 +4,7 @@ import type { Conversion } from "../conversion.ts";
 import { removeCredentials } from "../credentials.ts";
 import type { Fields } from "../fields.ts";
 import { createName, Names } from "../names.ts";
-import { findEntry, ignoreSecretType, readEntry, SECRET_TYPE_LABEL } from "./secret_data.ts";
+import { findSecretKey, ignoreSecretType, readEntry, SECRET_TYPE_LABEL } from "./secret_data.ts";
 import type { Destination } from "../../common/argocd_destination.ts";
 
 export const IN_CLUSTER = { name: "in-cluster", server: "https://kubernetes.default.svc" };
@@ -41,14 +41,16 @@ export class Clusters {
     const secret = conversion.fields;
     ignoreSecretType(secret);
     const server = normalize(
-      readEntry(secret, "server") ?? findEntry(secret, "server").fail("", "is missing or encrypted"),
+      readEntry(secret, "server") ?? findSecretKey(secret, "server").fail("", "is missing or encrypted"),
     );
     const argoName = readEntry(secret, "name") ?? getHost(server);
     const isLocal = server === IN_CLUSTER.server;
     const name = isLocal ? this.local.name : this.#names.claim(server, argoName);
-    for (const key of ["config", "shard", "clusterResources"]) findEntry(secret, key).ignore("");
+    for (const key of ["config", "shard", "clusterResources"]) findSecretKey(secret, key).ignore("");
     for (const key of ["namespaces", "project"]) {
-      if (readEntry(secret, key)) findEntry(secret, key).drop("", "RESTRICTION LOST: limit the Cluster with a Grant");
+      if (readEntry(secret, key)) {
+        findSecretKey(secret, key).drop("", "RESTRICTION LOST: limit the Cluster with a Grant");
+      }
     }
     const metadata = conversion.copyMetadata() as Partial<Pick<KnownCluster, "labels" | "annotations">>;
     // ApplicationSets often select clusters by this label.

@@ -3,7 +3,7 @@ import { cloneJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Conversion, OutputObject } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import type { Importer } from "../importer.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import type { InputObject } from "../checkout.ts";
 import type { Marker } from "../markers.ts";
 import { Names } from "../names.ts";
@@ -13,7 +13,7 @@ import { convertApplicationSet } from "./application_set/mod.ts";
 import { Clusters } from "./clusters.ts";
 import type { ArgoContext, Settings } from "./context.ts";
 import { Discovery, type Entry } from "./discovery.ts";
-import { applyStatus, isSyncedAndEmpty } from "./live_status.ts";
+import { isSyncedAndEmpty, useApplicationStatus } from "./live_status.ts";
 import { getConfigurationType } from "./kinds.ts";
 import { LocalFolders } from "./local_folders.ts";
 import { convertProject, type UsedSource } from "./project.ts";
@@ -76,7 +76,7 @@ export class Converter {
     }
     for (const entry of entries.filter(({ object }) => object.kind === "AppProject")) {
       await this.#convert(entry, (conversion) => {
-        const { name } = getKey(entry.object);
+        const { name } = getNamespacedName(entry.object);
         const sources = [...this.#sourcesByProject.get(name)?.values() ?? []];
         convertProject(conversion, this.#claimName(entry), this.#clusters, sources);
       });
@@ -171,12 +171,12 @@ export class Converter {
     const { fields, outputs } = conversion;
     const owner = findApplicationSet(entry.object);
     const sets = owner
-      ? this.#discovery.find({ kind: "ApplicationSet", metadata: { ...getKey(entry.object), name: owner } })
+      ? this.#discovery.find({ kind: "ApplicationSet", metadata: { ...getNamespacedName(entry.object), name: owner } })
       : [];
     if (sets.some((set) => this.#results.get(set))) {
       fields.ignore("");
       reportDeleteHooks(conversion, [], this.#folders);
-      applyStatus(fields, []);
+      useApplicationStatus(fields, []);
       if (isSyncedAndEmpty(fields) && !fields.peek("spec.syncPolicy.automated.allowEmpty")) conversion.noteEmpty();
       return conversion.note(`replaced by the ReleaseSet for ApplicationSet ${owner}`, "Minor");
     }
@@ -262,7 +262,7 @@ export class Converter {
   }
 
   #claimName(entry: Entry): string {
-    const { name } = getKey(entry.object);
+    const { name } = getNamespacedName(entry.object);
     return (entry.object.kind === "AppProject" ? this.#projectNames : this.importer.names).claim(
       getIdentity(entry),
       name,
@@ -285,7 +285,7 @@ function pauseOutputs(conversion: Conversion, cause: string): void {
 }
 
 function getIdentity({ object }: Entry): string {
-  const { namespace, name } = getKey(object);
+  const { namespace, name } = getNamespacedName(object);
   return `${object.kind}/${namespace}/${name}`;
 }
 

@@ -6,11 +6,11 @@ import { RenderError, type RenderSettings } from "../../../shared/render/pipelin
 import { type BuiltFolder, describePath, type InputObject, isEmptyBuild, isWithin } from "../checkout.ts";
 import { ConversionError, Fields } from "../fields.ts";
 import type { Importer } from "../importer.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import { isRemote } from "../local_kustomization.ts";
 import { previewApplication } from "./application/application.ts";
 import { getConfigurationType, isReplaced } from "./kinds.ts";
-import { findKustomization, isFile, readYamlMap } from "./local_files.ts";
+import { findKustomizationPath, isFile, readYamlMap } from "./local_files.ts";
 import type { LocalFolders } from "./local_folders.ts";
 import type { ConvertedSource } from "./context.ts";
 import { Clusters } from "./clusters.ts";
@@ -18,7 +18,7 @@ import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 import { Conversion } from "../conversion.ts";
 import { Names } from "../names.ts";
 import { Listings } from "../listings.ts";
-import { hasPlaceholder } from "./placeholders.ts";
+import { hasGeneratedValue } from "./placeholders.ts";
 import { previewApplicationSet } from "./application_set/preview.ts";
 
 interface FoundObject extends InputObject {
@@ -112,7 +112,7 @@ export class Discovery {
       const item = rendered ? withNamespace(rendered, candidate.item.object) : candidate.item;
       const reached: Build[] = [];
       const known = this.entries.length;
-      if (!getKey(item.object).name) this.importer.report.addFailure(item, "metadata.name is not set");
+      if (!getNamespacedName(item.object).name) this.importer.report.addFailure(item, "metadata.name is not set");
       else await this.#add(item, reached);
       visited.push(...reached.map((build) => ({ ...build, origin: rendered ? undefined : candidate.root })));
       const omission = listings.explainOmission(candidate.root.path, reached.map(({ folder }) => folder));
@@ -143,7 +143,7 @@ export class Discovery {
     if (!holdsApplications) {
       // Only emptiness matters here. Names do not affect it, and unknown values leave it open.
       const byValues = new Map(renders.map((one) => [canonicalJson(listValues(one)), one]));
-      renders = [...byValues.values()].filter((one) => !hasPlaceholder(listValues(one)));
+      renders = [...byValues.values()].filter((one) => !hasGeneratedValue(listValues(one)));
     } else if (renders.length === 0) renders = [render];
     const exact = renders.filter((one) => equalJson(listValues(one), listValues(render)));
     const results: (BuiltFolder | RenderError)[] = [];
@@ -162,16 +162,16 @@ export class Discovery {
     const unbuilt = written.filter(({ object }) => !built.some((item) => hasSameName(item.object, object)));
     const byContent = [...built, ...unbuilt].map((item) => {
       const { data, stringData, spec } = item.object;
-      return [canonicalJson([getKey(item.object).name, data, stringData, spec]), item] as const;
+      return [canonicalJson([getNamespacedName(item.object).name, data, stringData, spec]), item] as const;
     });
     return [...new Map(byContent).values()];
   }
 
   /** Returns the definitions of an object. A missing namespace matches any, because a parent or kubectl supplies it. */
   find(object: JsonObject): Entry[] {
-    const { namespace, name } = getKey(object);
+    const { namespace, name } = getNamespacedName(object);
     return (this.#index.get(`${object.kind}/${name}`) ?? [])
-      .filter((entry) => !namespace || [namespace, ""].includes(getKey(entry.object).namespace));
+      .filter((entry) => !namespace || [namespace, ""].includes(getNamespacedName(entry.object).namespace));
   }
 
   async #findRoots(): Promise<Root[]> {
@@ -186,9 +186,9 @@ export class Discovery {
     const written = input.objects.filter(({ object }) => isReplaced(object));
     const roots: Root[] = [];
     const isStray = (path: string): boolean =>
-      buildable.some((folder) => folder !== path && isWithin(path, folder) && findKustomization(folder));
+      buildable.some((folder) => folder !== path && isWithin(path, folder) && findKustomizationPath(folder));
     for (const path of buildable) {
-      const file = findKustomization(path);
+      const file = findKustomizationPath(path);
       const isComponent = file && readYamlMap(file)?.kind === "Component";
       if (referenced.has(path) || !this.folders.mayHoldApplications(path)) continue;
       const result = await this.#build(path, { type: file ? "Kustomize" : "Helm" });
@@ -219,7 +219,7 @@ export class Discovery {
     if (existing) return existing;
     const entry: Entry = { ...item, contents: new Map() };
     const isVariant = others.length > 0;
-    const key = `${item.object.kind}/${getKey(item.object).name}`;
+    const key = `${item.object.kind}/${getNamespacedName(item.object).name}`;
     this.#index.set(key, [...this.#index.get(key) ?? [], entry]);
     this.entries.push(entry);
     if (!isVariant) this.#noteUnseenSources(entry);
@@ -234,7 +234,7 @@ export class Discovery {
       const children: Entry[] = [];
       for (const child of result.objects.filter(({ object }) => isReplaced(object))) {
         // The conversion of the set reports a child that depends on unknown values.
-        if (hasPlaceholder([child.object.spec, getKey(child.object).name])) continue;
+        if (hasGeneratedValue([child.object.spec, getNamespacedName(child.object).name])) continue;
         children.push(await this.#add(withNamespace(child, application), visited));
       }
       const hasOthers = result.skipped.length > 0 || result.objects.length > children.length;
@@ -254,7 +254,8 @@ export class Discovery {
       if (isLocal && typeof path === "string" && !this.folders.find(String(repoURL), path)) {
         report.addNote(entry, `the path ${path} is not in the local repository, so its Release may fail`);
       } else if (
-        !isLocal && (chart === "argocd-apps" || (path && namespace === (getKey(entry.object).namespace || "argocd")))
+        !isLocal &&
+        (chart === "argocd-apps" || (path && namespace === (getNamespacedName(entry.object).namespace || "argocd")))
       ) {
         report.addNote(
           entry,
@@ -362,15 +363,16 @@ function isFragment({ kind, spec }: JsonObject): boolean {
 }
 
 function hasSameName(a: JsonObject, b: JsonObject): boolean {
-  return a.kind === b.kind && getKey(a).name === getKey(b).name;
+  return a.kind === b.kind && getNamespacedName(a).name === getNamespacedName(b).name;
 }
 
 /** Puts a child without a namespace in its parent's destination namespace. */
 function withNamespace(child: InputObject, parent: JsonObject): InputObject {
-  const namespace = getKey(child.object).namespace || new Fields(parent).string("spec.destination.namespace");
+  const namespace = getNamespacedName(child.object).namespace ||
+    new Fields(parent).string("spec.destination.namespace");
   const metadata = {
     ...child.object.metadata as JsonObject,
-    ...(namespace && !hasPlaceholder(namespace) && { namespace }),
+    ...(namespace && !hasGeneratedValue(namespace) && { namespace }),
   };
   return { ...child, object: { ...child.object, metadata } };
 }

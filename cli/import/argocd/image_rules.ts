@@ -2,7 +2,7 @@
 import { matchesLabels } from "../../../shared/api/mod.ts";
 import type { Fields } from "../fields.ts";
 import { readSelector, type Selector } from "./selector.ts";
-import { hasPlaceholder } from "./placeholders.ts";
+import { hasGeneratedValue } from "./placeholders.ts";
 import { Match, matchPattern } from "./patterns.ts";
 import { compact, isSet } from "./values.ts";
 
@@ -107,7 +107,7 @@ export function findRules(metadata: Fields, refs: readonly ApplicationRef[]): Im
       ...Object.keys(selector.matchLabels ?? {}),
       ...selector.matchExpressions?.map(({ key }) => key) ?? [],
     ];
-    const varies = labels.some(([key, value]) => keys.includes(key) && hasPlaceholder(value));
+    const varies = labels.some(([key, value]) => keys.includes(key) && hasGeneratedValue(value));
     const byLabels = varies ? Match.Some : matchesLabels(selector, Object.fromEntries(labels)) ? Match.All : Match.None;
     return Math.min(byLabels, matchPattern(pattern, metadata.requireString("name")));
   };

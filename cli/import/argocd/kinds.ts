@@ -1,6 +1,6 @@
 /** Recognizes Argo CD's objects. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { getGroupKind, getKey } from "../input.ts";
+import { getGroupKind, getNamespacedName } from "../input.ts";
 import { UPDATER_GROUP } from "./image_rules.ts";
 import { SECRET_TYPE_LABEL } from "./secret_data.ts";
 
@@ -17,7 +17,7 @@ export function isReplaced(object: JsonObject): boolean {
 /** Returns what an object configures in Argo CD: `settings`, `updater`, or the type of a Secret. */
 export function getConfigurationType(object: JsonObject): string | undefined {
   if (getGroupKind(object) === "/ConfigMap") {
-    return [SETTINGS, PARAMETERS].includes(getKey(object).name) ? "settings" : undefined;
+    return [SETTINGS, PARAMETERS].includes(getNamespacedName(object).name) ? "settings" : undefined;
   }
   if (getGroupKind(object) === `${UPDATER_GROUP}/ImageUpdater`) return "updater";
   const type = (object.metadata as { labels?: JsonObject } | null | undefined)?.labels?.[SECRET_TYPE_LABEL];

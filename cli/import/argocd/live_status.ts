@@ -23,7 +23,7 @@ export function isSyncedAndEmpty(application: Fields): boolean {
 }
 
 /** Removes the objects that Argo CD excludes from the Releases' renders, and reports what a takeover would change. */
-export function applyStatus(application: Fields, specs: readonly JsonObject[]): void {
+export function useApplicationStatus(application: Fields, specs: readonly JsonObject[]): void {
   const status = application.at("status");
   if (status.string("sync.status") === "OutOfSync") {
     status.note("", "it is OutOfSync, so the takeover deploys changes that Argo CD has not: check convoy diff");

@@ -7,7 +7,7 @@ import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
 import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 
 /** Returns the path of the folder's kustomization file, if it has one. */
-export function findKustomization(folder: string): string | undefined {
+export function findKustomizationPath(folder: string): string | undefined {
   return ["kustomization.yaml", "kustomization.yml", "Kustomization"].map((name) => join(folder, name)).find(isFile);
 }
 
@@ -38,10 +38,10 @@ export function parseEmbedded(value: JsonValue | undefined): JsonValue | undefin
 }
 
 /** Returns a file, or the files at any depth of a folder. */
-export function listFiles(path: string): string[] {
+export function listFilesBelow(path: string): string[] {
   return isFile(path)
     ? [path]
-    : listEntries(path).flatMap((entry) => entry.isFolder ? listFiles(entry.path) : entry.path);
+    : listEntries(path).flatMap((entry) => entry.isFolder ? listFilesBelow(entry.path) : entry.path);
 }
 
 /** An unreadable file or folder counts as empty, because reading the input reports it. */

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { type Checkout, isWithin, normalizeGitUrl } from "../checkout.ts";
-import { findKustomization, isFile, listEntries, listFiles, readText, readYamlMap } from "./local_files.ts";
+import { findKustomizationPath, isFile, listEntries, listFilesBelow, readText, readYamlMap } from "./local_files.ts";
 
 /** Matches block and flow YAML, JSON, and templates, but not a reference such as a patch's target alone. */
 const DECLARES_KIND = /\bkind"?:\s*["']?(Application|ApplicationSet|AppProject)\b/;
@@ -58,11 +58,11 @@ export class LocalFolders {
 
   /** Returns the kustomizations and charts at or below a folder. */
   listBuildable(folder: string): string[] {
-    if (findKustomization(folder) === undefined && isFile(join(folder, "Chart.yaml"))) return [folder];
+    if (findKustomizationPath(folder) === undefined && isFile(join(folder, "Chart.yaml"))) return [folder];
     const children = listEntries(folder).filter((entry) => entry.isFolder).flatMap(({ path }) =>
       this.listBuildable(path)
     );
-    return findKustomization(folder) ? [folder, ...children] : children;
+    return findKustomizationPath(folder) ? [folder, ...children] : children;
   }
 
   readReferences(folder: string): References {
@@ -70,7 +70,7 @@ export class LocalFolders {
     if (references) return references;
     // Stored first, so that a cycle ends.
     this.#references.set(folder, references = { resources: new Set(), patches: new Set(), absent: new Set() });
-    const file = findKustomization(folder);
+    const file = findKustomizationPath(folder);
     const content = (file && readYamlMap(file)) || {};
     const { absent } = references;
     const listPaths = (...keys: string[]): string[] =>
@@ -100,9 +100,9 @@ export class LocalFolders {
   /** Returns the manifests and templates that a folder may render. It builds nothing. */
   listManifests(folder: string): string[] {
     const { resources, patches } = this.readReferences(folder);
-    const files = findKustomization(folder)
-      ? [folder, ...resources, ...patches].map((path) => findKustomization(path) ?? path).filter(isFile)
-      : listFiles(folder);
+    const files = findKustomizationPath(folder)
+      ? [folder, ...resources, ...patches].map((path) => findKustomizationPath(path) ?? path).filter(isFile)
+      : listFilesBelow(folder);
     return files.filter((file) => MANIFEST.test(file));
   }
 
@@ -113,14 +113,14 @@ export class LocalFolders {
 
   /** Whether a folder's kustomization, or one that it references, has `helmCharts`. */
   hasHelmCharts(folder: string): boolean {
-    return [folder, ...this.readReferences(folder).resources].map(findKustomization)
+    return [folder, ...this.readReferences(folder).resources].map(findKustomizationPath)
       .some((file) => file && /^helmCharts:/m.test(readText(file)));
   }
 
   /** Returns the values files in the `helmCharts` of a folder's kustomization, and of those that it references. */
   listValuesFiles(folder: string): string[] {
     return [folder, ...this.readReferences(folder).resources].flatMap((path) => {
-      const file = findKustomization(path);
+      const file = findKustomizationPath(path);
       const charts = file ? [readYamlMap(file)?.helmCharts].flat().filter(isObject) : [];
       return charts.flatMap((chart) => [chart.valuesFile, chart.additionalValuesFiles].flat())
         .filter((name) => typeof name === "string").map((name) => resolve(path, name));
@@ -138,7 +138,7 @@ export class LocalFolders {
       const text = MANIFEST.test(path) ? readText(path) : "";
       return DECLARES_VERSION.test(text) && DECLARES_KIND.test(text);
     }
-    if (!findKustomization(path)) return listEntries(path).some((entry) => this.mayHoldApplications(entry.path));
+    if (!findKustomizationPath(path)) return listEntries(path).some((entry) => this.mayHoldApplications(entry.path));
     return [...this.readReferences(path).resources].some((file) => isFile(file) && this.mayHoldApplications(file));
   }
 }

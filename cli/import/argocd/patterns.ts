@@ -1,5 +1,5 @@
 /** Matches Argo CD's glob patterns against text that an ApplicationSet may generate. @module */
-import { hasPlaceholder } from "./placeholders.ts";
+import { hasGeneratedValue } from "./placeholders.ts";
 
 /** Whether something holds for all, some or none of the Applications of a template. `Some` also stands for unknown. */
 export const Match = { None: 0, Some: 1, All: 2 } as const;
@@ -13,7 +13,7 @@ export function matchPattern(pattern: string, text: string): number {
   } catch {
     return Match.Some;
   }
-  if (!hasPlaceholder(text)) return isMatch ? Match.All : Match.None;
+  if (!hasGeneratedValue(text)) return isMatch ? Match.All : Match.None;
   if (isMatch && !/[?[]/.test(pattern)) return Match.All;
   const fixed = text.split(/zq\d+qz/);
   const literals = pattern.split(/[*?[\]{}\\]/);

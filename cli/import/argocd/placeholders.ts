@@ -28,9 +28,9 @@ export interface Expression {
 
 const PLACEHOLDER = /zq(\d+)qz/g;
 
-export function hasPlaceholder(value: unknown): boolean {
+export function hasGeneratedValue(value: unknown): boolean {
   if (typeof value === "string") return /zq\d+qz/.test(value);
-  return typeof value === "object" && value !== null && Object.entries(value).flat().some(hasPlaceholder);
+  return typeof value === "object" && value !== null && Object.entries(value).flat().some(hasGeneratedValue);
 }
 
 export function quote(text: string): string {
@@ -38,7 +38,7 @@ export function quote(text: string): string {
 }
 
 /** Returns the expression that reads a key of a CEL map. */
-export function select(map: string, key: string): Expression {
+export function selectKey(map: string, key: string): Expression {
   const isWord = /^[a-z_]\w*$/i.test(key) && !RESERVED.test(key);
   return { cel: isWord ? `${map}.${key}` : `${map}[${quote(key)}]`, optional: `${map}[?${quote(key)}]` };
 }
@@ -81,7 +81,7 @@ export class Placeholders {
   toTemplate(value: JsonValue): JsonValue {
     if (Array.isArray(value)) return value.map((item) => this.toTemplate(item));
     if (isObject(value)) {
-      if (hasPlaceholder(Object.keys(value))) throw new NeedsExpansion("a map key is a template");
+      if (hasGeneratedValue(Object.keys(value))) throw new NeedsExpansion("a map key is a template");
       return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.toTemplate(item)]));
     }
     if (typeof value !== "string") return value;

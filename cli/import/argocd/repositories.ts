@@ -2,7 +2,7 @@
 import type { Conversion, SourceKind, Spec } from "../conversion.ts";
 import { removeCredentials } from "../credentials.ts";
 import type { Fields } from "../fields.ts";
-import { findEntry, ignoreSecretType, readEntry } from "./secret_data.ts";
+import { findSecretKey, ignoreSecretType, readEntry } from "./secret_data.ts";
 
 /** Convoy's key for each of Argo CD's. */
 const CREDENTIAL_KEYS = Object.entries({
@@ -36,22 +36,24 @@ export class Repositories {
   read(secret: Fields, isPrefix: boolean): void {
     ignoreSecretType(secret);
     secret.ignore("metadata");
-    const url = readEntry(secret, "url") ?? findEntry(secret, "url").fail("", "is missing or encrypted");
-    for (const key of ["name", "type", "enableOCI"]) findEntry(secret, key).ignore("");
+    const url = readEntry(secret, "url") ?? findSecretKey(secret, "url").fail("", "is missing or encrypted");
+    for (const key of ["name", "type", "enableOCI"]) findSecretKey(secret, key).ignore("");
     const dropIfTrue = (key: string, reason: string): void => {
-      if (readEntry(secret, key) === "true") findEntry(secret, key).drop("", reason);
+      if (readEntry(secret, key) === "true") findSecretKey(secret, key).drop("", reason);
     };
     dropIfTrue("insecure", "Convoy always verifies the server: add ca.crt or known_hosts to the source's Secret");
     dropIfTrue("enableLfs", "Convoy does not fetch Git LFS content");
     const project = readEntry(secret, "project");
-    if (project) findEntry(secret, "project").drop("", "RESTRICTION LOST: every Release of the namespace can use it");
+    if (project) {
+      findSecretKey(secret, "project").drop("", "RESTRICTION LOST: every Release of the namespace can use it");
+    }
     this.#all.push({
       namespace: secret.string("metadata.namespace") ?? "argocd",
       name: secret.requireString("metadata.name"),
       url: normalize(url),
       isPrefix,
       project,
-      keys: CREDENTIAL_KEYS.filter(([key]) => findEntry(secret, key).value()),
+      keys: CREDENTIAL_KEYS.filter(([key]) => findSecretKey(secret, key).value()),
       isPlainHttp: readEntry(secret, "insecureOCIForceHttp") === "true",
     });
   }

@@ -6,7 +6,7 @@ import type { Fields } from "../fields.ts";
 export const SECRET_TYPE_LABEL = "argocd.argoproj.io/secret-type";
 
 /** Returns the position of a key, in `stringData` if it is there. */
-export function findEntry(secret: Fields, key: string): Fields {
+export function findSecretKey(secret: Fields, key: string): Fields {
   const plain = secret.at("stringData").key(key);
   const encoded = secret.at("data").key(key);
   if (plain.has()) encoded.ignore("");
@@ -15,7 +15,7 @@ export function findEntry(secret: Fields, key: string): Fields {
 
 /** Returns the text of a key, or undefined if it is missing, empty, not text or encrypted with SOPS. */
 export function readEntry(secret: Fields, key: string): string | undefined {
-  const entry = findEntry(secret, key);
+  const entry = findSecretKey(secret, key);
   const value = String(entry.value() ?? "");
   if (value.startsWith("ENC[")) return undefined;
   return (entry.path.startsWith("data") ? tryDecodeText(Buffer.from(value, "base64")) : value)?.trim() || undefined;

@@ -1,7 +1,7 @@
 /** Reports Argo CD's configuration that is in the input, but is not converted. @module */
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import type { Importer } from "../importer.ts";
-import { getGroupKind, getKey } from "../input.ts";
+import { getGroupKind, getNamespacedName } from "../input.ts";
 import type { Impact } from "../summary.ts";
 import { SECRET_TYPE_LABEL } from "./secret_data.ts";
 import { isSet } from "./values.ts";
@@ -23,7 +23,8 @@ export const UNREAD_CONFIG_MAPS: readonly string[] = [...CONFIG_MAPS.keys()];
 export function reportUnreadObjects({ input, report }: Importer): void {
   for (const item of input.objects) {
     const { object } = item;
-    const [advice, impact] = getGroupKind(object) === "/ConfigMap" && CONFIG_MAPS.get(getKey(object).name) || [];
+    const [advice, impact] = getGroupKind(object) === "/ConfigMap" && CONFIG_MAPS.get(getNamespacedName(object).name) ||
+      [];
     if (advice && isSet(new Fields(object), "data")) {
       report.addNote(item, `it is not converted: ${advice}`, undefined, impact);
     } else if (/.Secret$/.test(String(object.kind)) && stringifyJson(object.spec ?? "").includes(SECRET_TYPE_LABEL)) {

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { InputObject } from "../checkout.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import { isInstallationId } from "./controllers.ts";
 import { deploys, FLUX_GROUPS, type FluxCluster, type FluxNode, isFluxObject } from "./objects.ts";
 
@@ -15,7 +15,7 @@ export function listSubstitutedSecrets(objects: readonly JsonObject[]): { namesp
   return objects.filter(isFluxObject).flatMap((object) => {
     const from = getField(object, "spec", "postBuild", "substituteFrom");
     return (Array.isArray(from) ? from : []).filter((item) => getField(item, "kind") === "Secret")
-      .map((item) => ({ namespace: getKey(object).namespace, name: String(getField(item, "name")) }));
+      .map((item) => ({ namespace: getNamespacedName(object).namespace, name: String(getField(item, "name")) }));
   });
 }
 
@@ -29,7 +29,7 @@ export function linkAppliedObjects(cluster: FluxCluster, input: readonly InputOb
   ) => !parent);
   const secrets = new Map(
     input.filter(({ object }) => object.kind === "Secret").map(({ object }) => {
-      const { namespace, name } = getKey(object);
+      const { namespace, name } = getNamespacedName(object);
       return [`${namespace}/${name}`, readValues(object)];
     }),
   );

@@ -7,7 +7,7 @@ import { resolvePath } from "../../../shared/render/artifact/mod.ts";
 import { KUSTOMIZATION_NAMES, type ManifestFile } from "../../../shared/render/pipeline/mod.ts";
 import type { BuiltFolder, Checkout, InputObject } from "../checkout.ts";
 import { ConversionError, Fields } from "../fields.ts";
-import { readImages, readPatches, readStrings } from "./overlay.ts";
+import { convertOverlayImages, readPatches, readStrings } from "./overlay.ts";
 
 const ORIGIN = "config.kubernetes.io/origin";
 
@@ -38,7 +38,7 @@ export async function buildLikeFlux(
   const original = file ? await parseKustomization(file) : { resources: listResources(checkout, path, isIncluded) };
   const existing = (field: string): JsonValue[] => Array.isArray(original[field]) ? original[field] : [];
   const images = new Map(existing("images").filter(isObject).map((image) => [image.name, image]));
-  for (const image of readImages(spec)) {
+  for (const image of convertOverlayImages(spec)) {
     const { newName, newTag, digest } = images.get(image.name) ?? {};
     images.set(image.name, { newName, ...(!image.newTag && !image.digest && { newTag, digest }), ...image } as never);
   }

@@ -1,7 +1,7 @@
 /** Recognizes the objects of Flux's installation, and reads the flags of its controllers. @module */
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
-import { getGroupKind, getKey } from "../input.ts";
+import { getGroupKind, getNamespacedName } from "../input.ts";
 import type { Report } from "../report.ts";
 import { deploys, type FluxCluster, isFluxObject } from "./objects.ts";
 
@@ -32,13 +32,13 @@ export function isInstallationId(id: string): boolean {
 }
 
 export function isInstallationObject(object: JsonObject): boolean {
-  const { namespace, name } = getKey(object);
+  const { namespace, name } = getNamespacedName(object);
   return isInstallationId(`${namespace}_${name}_${getGroupKind(object).replace("/", "_")}`);
 }
 
 /** Whether an object is the Deployment of one of Flux's controllers or their shards, in any namespace. */
 export function isControllerDeployment(object: JsonObject): boolean {
-  return object.kind === "Deployment" && CONTROLLER_NAME.test(getKey(object).name);
+  return object.kind === "Deployment" && CONTROLLER_NAME.test(getNamespacedName(object).name);
 }
 
 /** `flux bootstrap` and `flux install` set this label on all objects of the installation. */
@@ -49,7 +49,7 @@ export function isFluxController(object: JsonObject): boolean {
 
 /** Records the flags of a controller's Deployment, or those that a FluxInstance sets. Other objects are ignored. */
 export function readController(cluster: FluxCluster, object: JsonObject): void {
-  const { name } = getKey(object);
+  const { name } = getNamespacedName(object);
   if (object.kind === "Deployment" && CONTROLLER_KINDS.has(name)) {
     addFlags(cluster, name, stringifyJson(object.spec ?? null).replace(/("--[\w-]+)","(?!-)/g, "$1="));
   }

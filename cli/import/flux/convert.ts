@@ -14,7 +14,7 @@ import { convertAlerts } from "./notifications.ts";
 import { type ConvertNode, deploys, FLUX_NAMESPACE, type FluxCluster, type FluxNode } from "./objects.ts";
 import { DEFAULT_CLUSTER, type ReleaseContext } from "./release.ts";
 import { type ConvertedSource, convertSource } from "./sources.ts";
-import { applyStatus } from "./status.ts";
+import { useFluxStatus } from "./status.ts";
 import { Tracer } from "./trace.ts";
 import { ReleaseFolders } from "../release_folders.ts";
 import { isEmptyBuild } from "../checkout.ts";
@@ -134,7 +134,7 @@ class Converter {
       getFolderSource: (folder) => this.#getFolderSource(node, conversion, folder),
     };
     const release = await (isChart ? convertHelmRelease : convertKustomization)(context);
-    applyStatus(node, release, conversion);
+    useFluxStatus(node, release, conversion);
     const substitute = (release.render as Spec | undefined)?.substitute as Spec | undefined;
     if (substitute && hasStrictSubstitutions(node.cluster)) substitute.strict = undefined;
     const images = this.#images.get(node.cluster)?.listImages(node, conversion);

@@ -1,7 +1,7 @@
 /** Converts the order that Flux enforces to `dependsOn`. @module */
 import type { Spec } from "../conversion.ts";
 import type { Fields } from "../fields.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import { skipsWait } from "./helm_release.ts";
 import { isOmitted } from "./kustomization.ts";
 import { deploys, type FluxNode } from "./objects.ts";
@@ -42,7 +42,7 @@ export async function convertDependencies(node: FluxNode, spec: Fields, findRele
       const name = check.string("name");
       const checked = deploys({ kind }) && node.cluster.nodes.get(other.readReference(check));
       if (checked) await addReady(checked);
-      else if (other.content?.objects.some((o) => o.kind === kind && getKey(o).name === name) ?? true) {
+      else if (other.content?.objects.some((o) => o.kind === kind && getNamespacedName(o).name === name) ?? true) {
         until = "Healthy";
       } // An object that is not in the folder comes from a chart.
       else for (const child of children.filter(({ kind }) => kind === "HelmRelease")) await addReady(child);

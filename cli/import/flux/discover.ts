@@ -6,7 +6,7 @@ import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { UsageError } from "../../common/output.ts";
 import { type Checkout, type InputObject, isWithin } from "../checkout.ts";
 import type { Importer } from "../importer.ts";
-import { getGroupKind, getKey, type Input } from "../input.ts";
+import { getGroupKind, getNamespacedName, type Input } from "../input.ts";
 import { linkAppliedObjects } from "./applied.ts";
 import { buildLikeFlux, findKustomization } from "./build.ts";
 import { readController } from "./controllers.ts";
@@ -132,7 +132,7 @@ export async function discover(
 }
 
 function getId({ object }: InputObject): string {
-  return `${object.kind} ${getKey(object).namespace}/${getKey(object).name}`;
+  return `${object.kind} ${getNamespacedName(object).namespace}/${getNamespacedName(object).name}`;
 }
 
 /** Returns the objects that `.sourceignore` excludes, unless an argument of -f names an excluded path with them. */
@@ -207,9 +207,9 @@ function isFragment(object: JsonObject): boolean {
 async function createRoot({ checkout, path, root, source }: EntryPoint, cluster: FluxCluster): Promise<FluxNode> {
   const { objects } = await buildLikeFlux(checkout, path, undefined, (file) => !/(^|\/)\./.test(file));
   const found = objects.find(({ object }) =>
-    isFluxObject(object) && object.kind === "Kustomization" && getKey(object).name === root
+    isFluxObject(object) && object.kind === "Kustomization" && getNamespacedName(object).name === root
   );
-  const metadata = { name: source ? getKey(source.object).name : root, namespace: FLUX_NAMESPACE };
+  const metadata = { name: source ? getNamespacedName(source.object).name : root, namespace: FLUX_NAMESPACE };
   const spec = { path, prune: true, sourceRef: { kind: source?.object.kind ?? "GitRepository", name: metadata.name } };
   const implied = { apiVersion: "kustomize.toolkit.fluxcd.io/v1", kind: "Kustomization", metadata, spec };
   const node = new FluxNode(found ?? { object: implied, location: checkout.describe(path) }, cluster);
@@ -270,7 +270,7 @@ function listPatchFiles(objects: readonly InputObject[]): Set<string> {
 /** Gives an object the namespace of the closest kustomization that sets one. */
 async function withNamespace(input: InputObject, checkouts: readonly Checkout[]): Promise<InputObject> {
   const checkout = checkouts.find(({ root }) => input.file?.startsWith(`${root}/`));
-  if (!checkout || getKey(input.object).namespace || !isObject(input.object.metadata)) return input;
+  if (!checkout || getNamespacedName(input.object).namespace || !isObject(input.object.metadata)) return input;
   for (let folder = relative(checkout.root, input.file!); folder !== ".";) {
     folder = dirname(folder);
     const data = await findKustomization(checkout, folder)?.read();

@@ -7,7 +7,7 @@ import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
 import { resolvePath } from "../../../shared/render/artifact/mod.ts";
 import { cleanPath } from "../../../shared/render/pipeline/mod.ts";
 import type { Checkout, InputObject } from "../checkout.ts";
-import { getGroupKind, getKey, type Input } from "../input.ts";
+import { getGroupKind, getNamespacedName, type Input } from "../input.ts";
 import { findKustomization } from "./build.ts";
 import { toSourcePath } from "./locate.ts";
 import { FLUX_NAMESPACE, isFluxObject } from "./objects.ts";
@@ -54,7 +54,7 @@ export async function findEntryPoints(
   });
   for (const { object, location, checkout, path: file, isIgnored } of located) {
     const path = getField(object, "spec", "path");
-    const { name } = getKey(object);
+    const { name } = getNamespacedName(object);
     const sync = await findSync(object, checkout, dirname(file));
     if (sync) {
       const folder = toSourcePath(String(sync.path));

@@ -2,7 +2,7 @@
 import { isObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { hasHashSuffix, removeHashSuffix } from "../../../shared/render/inputs/mod.ts";
 import type { Spec } from "../conversion.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import type { FindRelease } from "./dependencies.ts";
 import type { FluxNode } from "./objects.ts";
 import type { ReleaseContext } from "./release.ts";
@@ -141,8 +141,13 @@ function findGenerated(
   if (!hasHashSuffix(name)) return undefined;
   for (let generator = node.parent; generator; generator = generator.parent) {
     const objects = (generator.content?.objects ?? [])
-      .filter((object) => ["ConfigMap", "Secret"].includes(object.kind as string) && getKey(object).name === name)
-      .map((object) => ({ kind: object.kind as string, clusterNamespace: getKey(object).namespace || node.namespace }));
+      .filter((object) =>
+        ["ConfigMap", "Secret"].includes(object.kind as string) && getNamespacedName(object).name === name
+      )
+      .map((object) => ({
+        kind: object.kind as string,
+        clusterNamespace: getNamespacedName(object).namespace || node.namespace,
+      }));
     const found = objects.find(({ clusterNamespace }) => clusterNamespace === node.namespace) ?? objects[0];
     if (found) return { generator, ...found };
   }
@@ -155,7 +160,7 @@ function findGenerated(
  */
 function findGenerator({ parent }: FluxNode, entry: Entry): FluxNode | undefined {
   const hasObject = parent?.content?.objects.some((object) => {
-    const { namespace, name } = getKey(object);
+    const { namespace, name } = getNamespacedName(object);
     return object.kind === entry.kind && name === entry.name && (!namespace || namespace === entry.clusterNamespace);
   });
   return hasObject ? parent : parent && findGenerator(parent, entry);

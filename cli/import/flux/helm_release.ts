@@ -6,8 +6,14 @@ import { type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, Fields } from "../fields.ts";
 import { readSourcePath } from "./locate.ts";
 import type { FluxNode } from "./objects.ts";
-import { readImages, readPatches } from "./overlay.ts";
-import { readCluster, readDriftIgnore, readHealthRules, readServiceAccount, type ReleaseContext } from "./release.ts";
+import { convertOverlayImages, readPatches } from "./overlay.ts";
+import {
+  convertHealthRules,
+  convertTargetCluster,
+  readDriftIgnore,
+  readServiceAccount,
+  type ReleaseContext,
+} from "./release.ts";
 import { readVerify } from "./sources.ts";
 
 const MAX_RELEASE_NAME = 53;
@@ -49,7 +55,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
     conversion.remind("Convoy retries a failed install without uninstalling it first");
   }
   return {
-    cluster: readCluster(context),
+    cluster: convertTargetCluster(context),
     source: chart.source,
     render: {
       type: "Helm",
@@ -65,7 +71,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
       substitute: node.substitute,
       kustomize: unlessEmpty({
         patches: unlessEmpty(renderers.flatMap(readPatches)),
-        images: unlessEmpty(renderers.flatMap(readImages)),
+        images: unlessEmpty(renderers.flatMap(convertOverlayImages)),
       }),
       commonLabels: spec.stringMap("commonMetadata.labels"),
       commonAnnotations: spec.stringMap("commonMetadata.annotations"),
@@ -82,7 +88,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
       ignore: readDriftIgnore(spec.items("driftDetection.ignore")),
     },
     // A parent's expressions also apply to the objects of a chart, if its healthChecks name them.
-    healthRules: unlessEmpty([...readHealthRules(spec), ...listInheritedRules(node)]),
+    healthRules: unlessEmpty([...convertHealthRules(spec), ...listInheritedRules(node)]),
     ...(installsFlux && { suspend: true, prune: false, deletionPolicy: "Orphan" }),
   };
 }
@@ -97,7 +103,7 @@ export function readHookPolicy(spec: Fields): Spec {
 function listInheritedRules({ parent }: FluxNode): Spec[] {
   if (!parent) return [];
   const checked = parent.spec.items("healthChecks").map((check) => check.string("kind"));
-  return readHealthRules(parent.spec).filter(({ kind }) => checked.includes(kind as string));
+  return convertHealthRules(parent.spec).filter(({ kind }) => checked.includes(kind as string));
 }
 
 async function readChart(context: ReleaseContext): Promise<Chart> {

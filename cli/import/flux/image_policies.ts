@@ -8,7 +8,7 @@ import { ConversionError, type Fields } from "../fields.ts";
 import { findCheckout, readBranch, readSourcePath, toSourcePath } from "./locate.ts";
 import type { FluxCluster, FluxNode } from "./objects.ts";
 import { readStrings } from "./overlay.ts";
-import { readCredentials } from "./sources.ts";
+import { convertCredentials } from "./sources.ts";
 import type { Trace } from "./trace.ts";
 
 export interface Policy {
@@ -77,7 +77,7 @@ export function readRegistry(node: FluxNode, conversion: Conversion): Spec & { u
     url: `oci://${normalizeImageName(spec.requireString("image")).split("/")[0]}`,
     ...readStrings(spec, ["interval", "timeout"]),
     insecure: spec.boolean("insecure") || undefined,
-    secretRef: readCredentials(node, conversion),
+    secretRef: convertCredentials(node, conversion),
   };
 }
 

@@ -4,7 +4,7 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { normalizeImageName } from "../../../shared/render/pipeline/mod.ts";
 import type { Spec } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
-import { formatPath } from "../markers.ts";
+import { formatMarkerPath } from "../markers.ts";
 import type { Policy } from "./image_policies.ts";
 import { type FileMarker, listStrings, removeVersion, type Tracer, type Use } from "./trace.ts";
 
@@ -34,7 +34,7 @@ export function findTarget(use: Use, policy: Policy, converted: ReadonlySet<File
       return marker.part ? `{${marker.part}}` : policy.hasDigest ? "{tag}@{digest}" : "{tag}";
     });
   const { node, object, path } = use;
-  const field = formatPath(path);
+  const field = formatMarkerPath(path);
   const format = toFormat(use.text);
   if (!format) throw new ConversionError("its value is transformed, or combined with a marker that is not converted");
   if (object && isImageField(use)) return findContainers(use, format, policy, toFormat, tracer);

@@ -4,8 +4,8 @@ import { describePath } from "../checkout.ts";
 import { type Conversion, type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import type { Importer } from "../importer.ts";
-import { getKey } from "../input.ts";
-import { formatPath } from "../markers.ts";
+import { getNamespacedName } from "../input.ts";
+import { formatMarkerPath } from "../markers.ts";
 import { Names } from "../names.ts";
 import type { Impact } from "../summary.ts";
 import {
@@ -223,5 +223,5 @@ function locate({ marker }: Trace): string {
 }
 
 function describeUse({ object, path }: Use): string {
-  return `"${formatPath(path)}"${object ? ` of ${object.kind} ${getKey(object).name}` : ""}`;
+  return `"${formatMarkerPath(path)}"${object ? ` of ${object.kind} ${getNamespacedName(object).name}` : ""}`;
 }

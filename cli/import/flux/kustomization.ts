@@ -7,13 +7,19 @@ import { formatNames } from "../../../shared/base/format/mod.ts";
 import { parseDuration } from "../../../shared/api/mod.ts";
 import { type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, type Fields } from "../fields.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import { findKustomization, readComponents } from "./build.ts";
 import { readSourcePath } from "./locate.ts";
 import { type Content, deploys, FLUX_GROUPS, FLUX_NAMESPACE, type FluxNode } from "./objects.ts";
-import { type Patch, readImages, readPatches, readStrings } from "./overlay.ts";
-import { readCluster, readDriftIgnore, readHealthRules, readServiceAccount, type ReleaseContext } from "./release.ts";
-import { readSecret } from "./sources.ts";
+import { convertOverlayImages, type Patch, readPatches, readStrings } from "./overlay.ts";
+import {
+  convertHealthRules,
+  convertTargetCluster,
+  readDriftIgnore,
+  readServiceAccount,
+  type ReleaseContext,
+} from "./release.ts";
+import { convertSecretRef } from "./sources.ts";
 import { readPostBuild } from "./variables.ts";
 
 const DELETE = "{apiVersion: v1, kind: Any, metadata: {name: any}, $patch: delete}";
@@ -78,7 +84,7 @@ export async function convertKustomization(context: ReleaseContext): Promise<Spe
   spec.drop("retryInterval", "Convoy retries with its own backoff", "Minor");
   readHealthChecks(node, spec);
   return {
-    cluster: readCluster(context),
+    cluster: convertTargetCluster(context),
     source,
     render: unlessEmpty({
       ...render,
@@ -93,7 +99,7 @@ export async function convertKustomization(context: ReleaseContext): Promise<Spe
     prune,
     deletionPolicy: policy === "Orphan" || (policy === "MirrorPrune" && !prune) ? "Orphan" : "Delete",
     drift: { mode: "Correct", ignore: readDriftIgnore(spec.items("ignore")) },
-    healthRules: unlessEmpty(readHealthRules(spec)),
+    healthRules: unlessEmpty(convertHealthRules(spec)),
   };
 }
 
@@ -122,7 +128,7 @@ function readHealthChecks({ content, children }: FluxNode, spec: Fields): void {
   for (const check of spec.items("healthChecks")) {
     const kind = check.string("kind");
     const name = check.string("name");
-    const isOwn = content?.objects.some((object) => object.kind === kind && getKey(object).name === name);
+    const isOwn = content?.objects.some((object) => object.kind === kind && getNamespacedName(object).name === name);
     if (mayBeAnywhere || isOwn || deploys({ kind })) check.value();
     else check.drop("", `"${kind} ${name}" is not in the folder, and a Release checks only its own objects`);
   }
@@ -156,7 +162,7 @@ function readOverlay(spec: Fields, { content, children, key }: FluxNode): Spec |
   const overlay = {
     ...readStrings(spec, ["namePrefix", "nameSuffix"]),
     components: unlessEmpty(readComponents(spec, content?.folder)),
-    images: unlessEmpty(readImages(spec)),
+    images: unlessEmpty(convertOverlayImages(spec)),
   };
   // With plain manifests, the overlay takes effect only if patches is set.
   return patches.length > 0 || unlessEmpty(overlay) ? { ...overlay, patches } : undefined;
@@ -174,7 +180,7 @@ function readDecryption({ node, conversion, spec }: ReleaseContext): Spec | unde
   if (!spec.has("decryption")) return undefined;
   if (spec.requireString("decryption.provider") !== "sops") spec.fail("decryption.provider", "it must be sops");
   if (spec.has("decryption.secretRef")) {
-    return { secretRef: readSecret(node, conversion, spec.at("decryption.secretRef")) };
+    return { secretRef: convertSecretRef(node, conversion, spec.at("decryption.secretRef")) };
   }
   conversion.remind("decryption without a Secret needs the sops program enabled in Convoy, with access to the keys");
   return {};
@@ -226,5 +232,5 @@ async function compareWithFlux(folder: NonNullable<Content["folder"]>, render: R
 }
 
 function listObjects(objects: readonly JsonObject[]): string {
-  return formatNames(objects.map((object) => `${object.kind} ${getKey(object).name}`), 3);
+  return formatNames(objects.map((object) => `${object.kind} ${getNamespacedName(object).name}`), 3);
 }

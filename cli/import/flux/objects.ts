@@ -4,7 +4,7 @@ import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Checkout, InputObject } from "../checkout.ts";
 import type { Conversion } from "../conversion.ts";
 import { Fields } from "../fields.ts";
-import { getGroupKind, getKey, type GroupKind } from "../input.ts";
+import { getGroupKind, getNamespacedName, type GroupKind } from "../input.ts";
 
 export const FLUX_NAMESPACE = "flux-system";
 
@@ -101,7 +101,7 @@ export class FluxNode implements InputObject {
   omission: string | undefined;
 
   constructor({ object, location, file }: InputObject, readonly cluster: FluxCluster) {
-    const { namespace, name } = getKey(object);
+    const { namespace, name } = getNamespacedName(object);
     this.object = object;
     this.location = location;
     if (file) this.file = file;

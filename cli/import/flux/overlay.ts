@@ -19,7 +19,7 @@ export function readPatches(spec: Fields): Patch[] {
   ];
 }
 
-export function readImages(spec: Fields): NonNullable<Overlay["images"]> {
+export function convertOverlayImages(spec: Fields): NonNullable<Overlay["images"]> {
   return spec.items("images").map((item) => {
     // A digest selects the image, whatever the tag is.
     if (item.has("digest")) item.drop("newTag", "the digest is used without the tag");

@@ -6,7 +6,7 @@ import { createName } from "../names.ts";
 import type { SourcePath } from "./locate.ts";
 import type { FluxNode } from "./objects.ts";
 import { readStrings } from "./overlay.ts";
-import { type ConvertedSource, readSecret } from "./sources.ts";
+import { type ConvertedSource, convertSecretRef } from "./sources.ts";
 
 export const DEFAULT_CLUSTER = "default";
 
@@ -23,11 +23,11 @@ export interface ReleaseContext {
 }
 
 /** Returns the target Cluster. For `spec.kubeConfig`, it adds one. */
-export function readCluster({ node, conversion, spec }: ReleaseContext): Spec {
+export function convertTargetCluster({ node, conversion, spec }: ReleaseContext): Spec {
   if (!spec.has("kubeConfig")) return { ...parseReference(node.cluster.target ?? DEFAULT_CLUSTER) };
   const reference = spec.at("kubeConfig.secretRef");
   if (!reference.has()) spec.fail("kubeConfig", "only secretRef is supported: store a kubeconfig in a Secret");
-  const { name: secret } = readSecret(node, conversion, reference);
+  const { name: secret } = convertSecretRef(node, conversion, reference);
   const key = reference.string("key");
   if (!key) conversion.note("its Cluster reads the Secret's key value; correct that if the key is value.yaml");
   const name = createName([secret, key]);
@@ -68,7 +68,7 @@ export function readDriftIgnore(rules: readonly Fields[]): Spec[] | undefined {
 /** A string, or a top-level field of the object, which Flux provides as a variable. */
 const CEL_TOKEN = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(?<![\w.?])(apiVersion|kind|metadata|spec|status|data)\b/g;
 
-export function readHealthRules(spec: Fields): Spec[] {
+export function convertHealthRules(spec: Fields): Spec[] {
   return spec.items("healthCheckExprs").map((rule) => {
     const [progressing, failed, healthy] = ["inProgress", "failed", "current"].map((key) =>
       rule.string(key)?.trim().replace(CEL_TOKEN, (token, field) => field ? `object.${field}` : token)

@@ -35,7 +35,7 @@ export async function convertSource(
     url: spec.requireString("url"),
     ...readStrings(spec, ["interval", "timeout"]),
     suspend: spec.boolean("suspend") || undefined,
-    secretRef: readCredentials(node, conversion),
+    secretRef: convertCredentials(node, conversion),
   };
   if (node.kind === "GitRepository") {
     if (spec.has("include")) spec.fail("include", "Convoy cannot combine repositories: use submodules instead");
@@ -49,7 +49,10 @@ export async function convertSource(
       exclude: unlessEmpty(exclude),
       recurseSubmodules: spec.boolean("recurseSubmodules") || undefined,
       verify: spec.has("verify")
-        ? { mode: spec.string("verify.mode"), secretRef: readSecret(node, conversion, spec.at("verify.secretRef")) }
+        ? {
+          mode: spec.string("verify.mode"),
+          secretRef: convertSecretRef(node, conversion, spec.at("verify.secretRef")),
+        }
         : undefined,
     };
     return { kind: "GitRepository", spec: { ...common, ...git } };
@@ -99,13 +102,13 @@ function readFirst(ref: Fields, keys: readonly string[]): Spec | undefined {
   return first && Object.fromEntries([first]);
 }
 
-export function readSecret(node: FluxNode, conversion: Conversion, reference: Fields): { name: string } {
+export function convertSecretRef(node: FluxNode, conversion: Conversion, reference: Fields): { name: string } {
   const origin = { namespace: node.namespace, name: reference.requireString("name"), cluster: node.cluster.name };
   return { name: conversion.needSecret(origin) };
 }
 
 /** Convoy reads the login and the certificates from one Secret. */
-export function readCredentials(node: FluxNode, conversion: Conversion): { name: string } | undefined {
+export function convertCredentials(node: FluxNode, conversion: Conversion): { name: string } | undefined {
   const spec = conversion.fields.at("spec");
   const provider = spec.string("provider") ?? "generic";
   // Convoy recognizes a GitHub App by the keys of its Secret.
@@ -114,7 +117,7 @@ export function readCredentials(node: FluxNode, conversion: Conversion): { name:
   }
   const field = ["secretRef", "certSecretRef"].find((field) => spec.has(field));
   if (field === "secretRef") spec.drop("certSecretRef", "add its keys to the copy of the Secret in secretRef");
-  return field === undefined ? undefined : readSecret(node, conversion, spec.at(field));
+  return field === undefined ? undefined : convertSecretRef(node, conversion, spec.at(field));
 }
 
 /** Converts the cosign settings of a chart or an artifact. */
@@ -122,7 +125,7 @@ export function readVerify(node: FluxNode, conversion: Conversion, verify: Field
   if (!verify.has()) return undefined;
   const isCosign = (verify.string("provider") ?? "cosign") === "cosign";
   if (isCosign && verify.has("secretRef")) {
-    return { mode: "key", secretRef: readSecret(node, conversion, verify.at("secretRef")) };
+    return { mode: "key", secretRef: convertSecretRef(node, conversion, verify.at("secretRef")) };
   }
   const identities = verify.items("matchOIDCIdentity")
     .map((item) => ({ issuer: toGlob(item.requireString("issuer")), subject: toGlob(item.requireString("subject")) }));

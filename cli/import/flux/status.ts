@@ -4,7 +4,7 @@ import { Fields } from "../fields.ts";
 import type { FluxNode } from "./objects.ts";
 
 /** Corrects the spec of a Release, and reports why its first rollout may change more than the owner. */
-export function applyStatus(node: FluxNode, release: Spec, conversion: Conversion): void {
+export function useFluxStatus(node: FluxNode, release: Spec, conversion: Conversion): void {
   const status = new Fields(node.object).at("status");
   const ready = status.items("conditions").find((condition) => condition.peek("type") === "Ready");
   const [latest] = status.items("history");

@@ -10,7 +10,7 @@ import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { expandLists } from "../../local/object_files.ts";
 import type { Checkout } from "../checkout.ts";
 import type { Importer } from "../importer.ts";
-import { getKey, type Input } from "../input.ts";
+import { getNamespacedName, type Input } from "../input.ts";
 import { type FieldPath, type Marker, readMarkedText, replaceMarkedValues } from "../markers.ts";
 import { Report } from "../report.ts";
 import { discover } from "./discover.ts";
@@ -167,7 +167,7 @@ function listFiles(node: FluxNode, checkouts: readonly Checkout[]): string[] {
 }
 
 function edit(input: Input, edits: ReadonlyMap<string, string>): Input {
-  const identify = (object: JsonObject): string => stringifyJson([object.kind ?? null, getKey(object)]);
+  const identify = (object: JsonObject): string => stringifyJson([object.kind ?? null, getNamespacedName(object)]);
   const objects = input.objects.map((item) => {
     const text = isFluxObject(item.object) && edits.get(item.file!);
     const edited = parseDocuments(text || "", { duplicates: "report" }).flatMap(({ value }) => expandLists(value, ""))

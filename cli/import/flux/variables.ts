@@ -3,7 +3,7 @@ import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/j
 import { Substitution } from "../../../shared/render/pipeline/mod.ts";
 import { unlessEmpty } from "../conversion.ts";
 import { Fields } from "../fields.ts";
-import { getKey } from "../input.ts";
+import { getNamespacedName } from "../input.ts";
 import type { FluxCluster, FluxNode, Substitute } from "./objects.ts";
 
 /** Returns the settings that are equivalent to `spec.postBuild`, or undefined if Flux substitutes nothing. */
@@ -30,7 +30,7 @@ export function listConfigKeys(substitute: Substitute | undefined): string[] {
 /** Records the entries of a ConfigMap, or the keys of a Secret. Other objects are ignored. */
 export function addConfig(cluster: FluxCluster, object: JsonObject): void {
   if (object.apiVersion !== "v1" || (object.kind !== "ConfigMap" && object.kind !== "Secret")) return;
-  const { namespace, name } = getKey(object);
+  const { namespace, name } = getNamespacedName(object);
   const isPublic = object.kind === "ConfigMap" && !object.sops;
   const entries = [object.data, object.stringData].filter(isObject).flatMap((data) => Object.entries(data));
   cluster.configs.set(

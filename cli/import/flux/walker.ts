@@ -5,7 +5,7 @@ import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Checkout } from "../checkout.ts";
 import { describeRenderError } from "../credentials.ts";
 import { ConversionError, Fields } from "../fields.ts";
-import { getGroupKind, getKey } from "../input.ts";
+import { getGroupKind, getNamespacedName } from "../input.ts";
 import { buildLikeFlux } from "./build.ts";
 import { isControllerDeployment, isFluxController, isInstallationObject, readController } from "./controllers.ts";
 import { readIgnoreRules } from "./ignore.ts";
@@ -81,7 +81,7 @@ export class Walker {
           const { kind } = input.object;
           node.notes.push(
             `an object with the label app.kubernetes.io/part-of=flux gets no Release: "${kind} ${
-              getKey(input.object).name
+              getNamespacedName(input.object).name
             }". Move it to another folder to keep deploying it`,
           );
         }

@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
-import { readDestination, STOPPED_DESTINATION } from "../../common/argocd_destination.ts";
+import { readArgoDestination, STOPPED_DESTINATION } from "../../common/argocd_destination.ts";
 import { readRecord } from "../record.ts";
 
 const API = { group: "argoproj.io", version: "v1alpha1", namespaced: true };
@@ -114,7 +114,7 @@ export function isSkipped({ metadata }: Application): boolean {
 
 /** Returns the field of the destination that the user has not set. */
 export function findUnusedDestinationField({ spec }: Application): "name" | "server" {
-  return readDestination(spec.destination).server ? "name" : "server";
+  return readArgoDestination(spec.destination).server ? "name" : "server";
 }
 
 /** Whether a switch has made the destination invalid, so that Argo CD can neither sync nor delete anything. */

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
 import { formatTitle, ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { entryKey } from "../../../shared/status/inventory/mod.ts";
-import { readDestination } from "../../common/argocd_destination.ts";
+import { readArgoDestination } from "../../common/argocd_destination.ts";
 import { listAll } from "../../common/list_all.ts";
 import type { Adapter, Deployer } from "../adapter.ts";
 import {
@@ -56,7 +56,7 @@ async function listClusters(client: KubeClient): Promise<Destination[]> {
 }
 
 function resolveDestination({ spec }: Application, clusters: Destination[]): Destination | undefined {
-  const { name, server } = readDestination(spec.destination);
+  const { name, server } = readArgoDestination(spec.destination);
   const found = clusters.find((cluster) => server ? cluster.server === server : cluster.name === name) ??
     { name, server };
   return (found.server ? LOCAL_SERVER.test(found.server) : found.name === "in-cluster") ? undefined : found;

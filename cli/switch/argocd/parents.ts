@@ -23,14 +23,14 @@ export function listChildren(parent: Application): ManagedResource[] {
   return listResources(parent).filter(({ group, kind }) => group === APPLICATIONS.group && kind === APPLICATIONS.kind);
 }
 
-export function findEntry(parent: Application, child: Application): ManagedResource | undefined {
+export function findChildEntry(parent: Application, child: Application): ManagedResource | undefined {
   return listChildren(parent).find((entry) => keyOf({ metadata: entry }) === keyOf(child));
 }
 
 /** Returns the other Applications that have this one in their source. */
 export function findParents({ parents }: Installation, child: Application): Application[] {
   return parents.filter((other) => {
-    const entry = other !== child && findEntry(other, child);
+    const entry = other !== child && findChildEntry(other, child);
     return entry && !entry.requiresPruning;
   });
 }
@@ -71,7 +71,7 @@ export function findWaitingParents(
   selected: ReadonlySet<string>,
 ): Application[] {
   return findActiveParents(installation, child, selected).filter((parent) => {
-    const wave = findEntry(parent, child)!.syncWave ?? 0;
+    const wave = findChildEntry(parent, child)!.syncWave ?? 0;
     return listResources(parent).some(({ syncWave = 0 }) => syncWave > wave);
   });
 }
@@ -109,7 +109,7 @@ export function* listGitChanges(
   if (other && settings) yield remove(other);
   for (const parent of findActiveParents(installation, application, selected)) {
     if (settings) yield remove(describeSource(parent));
-    else if (findEntry(parent, application)!.status !== "Synced") {
+    else if (findChildEntry(parent, application)!.status !== "Synced") {
       yield `${title} differs from ${describeSource(parent)}. Sync that Application, or correct its source.`;
     }
     const options = [parent.spec.syncPolicy?.syncOptions, application.metadata.annotations?.[SYNC_OPTIONS]];

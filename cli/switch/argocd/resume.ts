@@ -19,7 +19,7 @@ import {
   REFRESH,
   SKIP_RECONCILE,
 } from "./application.ts";
-import { findEntry, listChildren } from "./parents.ts";
+import { findChildEntry, listChildren } from "./parents.ts";
 import { listQueuedSync, NO_REFRESH, skip } from "./stop.ts";
 import { listHarmfulOptions } from "./sync_options.ts";
 
@@ -36,7 +36,7 @@ export async function planResume(
   if (!restore && context.releases.every(({ release }) => release.spec.observeOnly)) return {};
   const automated = restore?.automated ?? readAutomated(application);
   const children = installation.applications.filter((child) => {
-    const stopped = child !== application && findEntry(application, child) && readRestore(child);
+    const stopped = child !== application && findChildEntry(application, child) && readRestore(child);
     return stopped && (stopped.automated || stopped.finalizers.length > 0) && !context.selected.has(formatTitle(child));
   });
   return {

@@ -27,7 +27,7 @@ import {
   type Restore,
   SKIP_RECONCILE,
 } from "./application.ts";
-import { findEntry, findWaitingParents, listGitChanges, listStalledParents } from "./parents.ts";
+import { findChildEntry, findWaitingParents, listGitChanges, listStalledParents } from "./parents.ts";
 
 export const NO_REFRESH = "Argo CD has not refreshed the Application; check that its application controller runs";
 
@@ -59,7 +59,7 @@ function* listNotes({ parents }: Installation, application: Application): Iterab
     yield `${title} has delete hooks, which do not run. Remove it only with --finish.`;
   }
   const tracker = annotations?.["argocd.argoproj.io/tracking-id"]?.split(":")[0];
-  if (tracker && !parents.some((parent) => findEntry(parent, application))) {
+  if (tracker && !parents.some((parent) => findChildEntry(parent, application))) {
     yield `${title} was applied by the Application ${tracker}, which is not on this cluster. If that still exists, ` +
       "first remove automated sync and the resources finalizer in its source.";
   }

@@ -5,7 +5,7 @@ import type { FluxObject } from "./objects.ts";
 const GENERATORS = /^(helm|flux-operator|argocd-|terraform|pulumi|crossplane)/i;
 
 /** Describes the tool or the object that generates this one, if any. */
-export function findGenerator({ metadata }: FluxObject): string | undefined {
+export function describeGeneratingTool({ metadata }: FluxObject): string | undefined {
   const owner = metadata.ownerReferences?.find(({ controller }) => controller);
   if (owner) return `${owner.kind} ${owner.name}`;
   const entry = metadata.managedFields?.find(({ manager = "", fieldsV1 }) =>

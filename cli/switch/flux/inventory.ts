@@ -10,7 +10,7 @@ import type { Connection, FluxObject } from "./objects.ts";
 const MAX_RECORD_BYTES = 64 * 2 ** 20;
 
 /** @param target the cluster that the object deploys to. Without it, Helm's record is not read. */
-export async function readInventory(object: FluxObject, target: Connection | undefined): Promise<EntryKey[]> {
+export async function readFluxInventory(object: FluxObject, target: Connection | undefined): Promise<EntryKey[]> {
   const entries = object.status?.inventory?.entries;
   return entries?.map(({ id }) => parseId(id)) ?? (target ? await readHelmRecord(object, target) : []);
 }

@@ -6,7 +6,7 @@ import { createName } from "../../import/names.ts";
 import type { Adapter, Deployer } from "../adapter.ts";
 import { Connection, type FluxNode, type FluxObject, HELM_RELEASE, isDeployer, KUSTOMIZATION } from "./objects.ts";
 import { FluxGraph } from "./graph.ts";
-import { readInventory } from "./inventory.ts";
+import { readFluxInventory } from "./inventory.ts";
 import { planRemove } from "./remove.ts";
 import { planResume } from "./resume.ts";
 import { planStop } from "./stop.ts";
@@ -40,7 +40,7 @@ async function readNodes(connection: Connection): Promise<FluxNode[]> {
     const resource = await connection.mapper.resourceFor(type);
     if (!resource) continue;
     for await (const object of listAll<FluxObject>(connection.client, resource, {})) {
-      const inventory = await readInventory(object, object.spec.kubeConfig ? undefined : connection);
+      const inventory = await readFluxInventory(object, object.spec.kubeConfig ? undefined : connection);
       nodes.push({ title: formatTitle(object), resource, object, inventory });
     }
   }

@@ -4,7 +4,7 @@ import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import { type Connection, type FluxNode, isSwitched } from "./objects.ts";
 import { checkFollowers, isRendered } from "./followers.ts";
-import { findGenerator } from "./generator.ts";
+import { describeGeneratingTool } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
 
 export function planRemove(flux: Connection, graph: FluxGraph, node: FluxNode, context: SwitchContext): Part {
@@ -20,7 +20,7 @@ export function planRemove(flux: Connection, graph: FluxGraph, node: FluxNode, c
     }
   }
   const owner = getOwner(object);
-  const generator = owner ? `Release ${owner.release}` : findGenerator(object);
+  const generator = owner ? `Release ${owner.release}` : describeGeneratingTool(object);
   if (generator) gitChanges.push(`Remove ${title} from the source of ${generator}, which would create it again.`);
   for (const { type, follower } of graph.edgesFrom(node)) {
     if (type === "child" && !isKept(follower) && isRendered(follower, context)) {

@@ -87,7 +87,7 @@ export function applyCurrent(flux: Connection, node: FluxNode, options: RequestO
   return async (signal, warn) => {
     if (!advance) {
       // A parent may have changed the reference since the plan was made.
-      const source = await readSource(flux, await flux.get(node, signal));
+      const source = await readFluxSource(flux, await flux.get(node, signal));
       if (typeof source === "string") return { failed: source };
       const verify = async (live: FluxObject, signal: AbortSignal): Promise<Progress<true>> => {
         const { reason = "", message } = findCondition(live, "Ready") ?? {};
@@ -105,7 +105,7 @@ export function applyCurrent(flux: Connection, node: FluxNode, options: RequestO
 }
 
 /** Returns the Kustomization's source, or why it cannot be used. */
-export async function readSource(flux: Connection, kustomization: FluxObject): Promise<Address | string> {
+export async function readFluxSource(flux: Connection, kustomization: FluxObject): Promise<Address | string> {
   const { kind = "", namespace = kustomization.metadata.namespace!, name = "" } = kustomization.spec.sourceRef ?? {};
   const title = `${kind} ${namespace}/${name}`;
   const resource = await flux.mapper.resourceFor({ group: "source.toolkit.fluxcd.io", kind });

@@ -9,11 +9,11 @@ import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import { readRecord, SWITCH_RECORD } from "../record.ts";
-import { applyCurrent, FORCE_AT, inOrder, readSource, requestReconcile } from "./request.ts";
+import { applyCurrent, FORCE_AT, inOrder, readFluxSource, requestReconcile } from "./request.ts";
 import { Connection, type FluxNode, isDeployer, isKustomization, isSwitched } from "./objects.ts";
-import { findGenerator } from "./generator.ts";
+import { describeGeneratingTool } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
-import { readInventory } from "./inventory.ts";
+import { readFluxInventory } from "./inventory.ts";
 import { findForced, FLUX_FORCE, FLUX_PRUNE, HELM_KEEP, returnFields, setKeepMarker } from "./deployed.ts";
 import { findMove, planHelmResume } from "./resume_helm_release.ts";
 import { RECONCILE, type Restore, suspend, toResumed } from "./stop.ts";
@@ -35,7 +35,7 @@ export async function planResume(
   const parents = graph.parents(node).filter((parent) =>
     isKustomization(parent) && (!parent.object.spec.suspend || context.selected.has(parent.title))
   );
-  const deployed = [...await readInventory(object, target), ...context.releases.flatMap(({ objects }) => objects)];
+  const deployed = [...await readFluxInventory(object, target), ...context.releases.flatMap(({ objects }) => objects)];
   const entries = [...new Map(deployed.map((entry) => [entryId(entry), entry])).values()];
   const protect: Step = {
     description: `Keep Flux from deleting the objects of ${title}`,
@@ -60,7 +60,9 @@ export async function planResume(
     description: `Restore the settings of ${title}`,
     advance: inOrder(restore(flux, target, node), awaitAdoption(flux, node, parents)),
   };
-  const sources = await Promise.all([node, ...parents].filter(isKustomization).map((n) => readSource(flux, n.object)));
+  const sources = await Promise.all(
+    [node, ...parents].filter(isKustomization).map((n) => readFluxSource(flux, n.object)),
+  );
   return {
     blockers: [
       ...resume.blockers ?? [],
@@ -98,7 +100,7 @@ function restore(flux: Connection, target: Connection, node: FluxNode): Step["ad
   return async (signal) => {
     const live = await flux.get(node, signal);
     const { releases = [], restore: { annotations, spec } = {} } = readRecord<Restore>(live) ?? {};
-    const entries = await readInventory(live, target);
+    const entries = await readFluxInventory(live, target);
     const manager = isKustomization(node) ? "kustomize-controller" : "helm-controller";
     await returnFields(target, entries, { releases, manager }, signal);
     // The objects that Flux no longer lists keep their marker.
@@ -126,7 +128,7 @@ function listNotes(graph: FluxGraph, { title, object, inventory }: FluxNode, con
     `${title} deploys what its own spec and source specify, so copy any change that you made only to the Release.`,
   ];
   if (readRecord<Restore>(object)?.restore.spec?.suspend === true) {
-    const source = findGenerator(object) ?? "its parent";
+    const source = describeGeneratingTool(object) ?? "its parent";
     notes.push(`${title} was suspended before the switch. Remove spec.suspend from the source of ${source} too.`);
   }
   const managed = new Set(context.releases.flatMap(({ objects }) => objects.map(entryId)));

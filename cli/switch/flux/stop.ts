@@ -15,7 +15,7 @@ import {
   SWITCH_MANAGER,
 } from "./objects.ts";
 import { checkFollowers } from "./followers.ts";
-import { findGenerator } from "./generator.ts";
+import { describeGeneratingTool } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
 import { FLUX_PRUNE, setKeepMarker } from "./deployed.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
@@ -86,7 +86,7 @@ function findWaiting(graph: FluxGraph, node: FluxNode): FluxNode[] {
 
 function listGitChanges(graph: FluxGraph, node: FluxNode): string[] {
   const { title, object } = node;
-  const generator = findGenerator(object);
+  const generator = describeGeneratingTool(object);
   if (generator && !object.spec.suspend) {
     return [`Set spec.suspend: true on ${title} in the source of ${generator}, which could revert the suspension.`];
   }

@@ -16,7 +16,7 @@ import type { PlannedFleet, ReleaseChange, ReleaseSide } from "../predict/types.
 import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { readsChangedRepository } from "./inputs.ts";
-import { getRelease, type PlanContext, type Subject } from "./types.ts";
+import { getSubjectRelease, type PlanContext, type Subject } from "./types.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { toSnapshot } from "../../../shared/release/peers/stored_peers.ts";
 import { addIndexes } from "../../../shared/release/common/mod.ts";
@@ -41,7 +41,11 @@ export interface Candidate {
 
 export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: Subject): Promise<Candidate> {
   const live = view.objects<Release>("live", "Release").get(subject.key);
-  const holds = [...subject.holds, ...listInheritedHolds(subject), ...listClusterHolds(ctx, view, getRelease(subject))];
+  const holds = [
+    ...subject.holds,
+    ...listInheritedHolds(subject),
+    ...listClusterHolds(ctx, view, getSubjectRelease(subject)),
+  ];
   const candidate = { subject, exists: live !== undefined, isAffected: true, isBehind: false, holds };
   if (subject.obstacle || subject.consequence?.type === "Reject") return { ...candidate, change: undefined };
 
@@ -77,7 +81,7 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
 
 /** Decides for a Release whose source cannot be loaded, so that its failure does not concern every change. */
 async function mayEditSource({ change, artifacts }: PlanContext, subject: Subject): Promise<boolean> {
-  const release = getRelease(subject);
+  const release = getSubjectRelease(subject);
   const { git } = release.spec.source;
   const values = getValuesUse(release);
   if (subject.edits.some(({ kind, base, merged }) => kind === "GitRepository" || !equalJson(base, merged))) return true;
@@ -126,7 +130,7 @@ export function planFleet(
 ): Omit<PlannedFleet, "listAwaited"> {
   const live = view.objects<Release>("live", "Release");
   const planned = affected.map(({ subject }): Release => {
-    const release = getRelease(subject);
+    const release = getSubjectRelease(subject);
     const { metadata } = live.get(subject.key) ?? release;
     return { ...release, metadata: { ...metadata, ...!subject.merged && { deletionTimestamp: rfc3339(clock.now()) } } };
   });
@@ -148,13 +152,13 @@ export function createAwaitedLister(
   view: PlanSides,
   waiting: readonly Candidate[],
 ): PlannedFleet["listAwaited"] {
-  const byLocation = Map.groupBy(waiting, ({ subject }) => view.locate(getRelease(subject)));
+  const byLocation = Map.groupBy(waiting, ({ subject }) => view.locate(getSubjectRelease(subject)));
   const found = new Map<string, Promise<string[]>>();
   async function list(location: string): Promise<string[]> {
     const ids: string[] = [];
     for (const { subject, change } of byLocation.get(location) ?? []) {
       const { before = [], isBroken } = await predictor.render({ before: change?.before }, signal);
-      if (!isBroken) ids.push(...listProvided(getRelease(subject), before));
+      if (!isBroken) ids.push(...listProvided(getSubjectRelease(subject), before));
     }
     return ids;
   }

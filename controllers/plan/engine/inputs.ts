@@ -38,7 +38,7 @@ export function unpinInputs(release: Release): Release {
 }
 
 /** Lists the ConfigMaps and Secrets whose current data the Release reads. */
-export function listReferences(view: PlanSides, release: Release): Pick<Edit, "location" | "kind" | "key">[] {
+export function listDataReferences(view: PlanSides, release: Release): Pick<Edit, "location" | "kind" | "key">[] {
   const { metadata, spec: { render, pinnedInputs } } = release;
   return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []]
     .filter(({ clusterNamespace }) => clusterNamespace || !pinnedInputs?.references)
@@ -53,7 +53,7 @@ export function listReferences(view: PlanSides, release: Release): Pick<Edit, "l
 export function listInputEdits(view: PlanSides, release: Release): Edit[] {
   return [
     ...listAllUses(release).map((use) => view.findEdit(getSourceRef(use).resource.kind, sourceObjectKey(use))),
-    ...listReferences(view, release).map(({ kind, key, location }) => view.findEdit(kind, key, location)),
+    ...listDataReferences(view, release).map(({ kind, key, location }) => view.findEdit(kind, key, location)),
   ].filter((edit) => edit !== undefined);
 }
 

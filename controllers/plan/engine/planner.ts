@@ -13,14 +13,14 @@ import { type Candidate, createAwaitedLister, loadCandidate, planFleet } from ".
 import { EditFinder, type FoundEdits } from "./edits.ts";
 import { reportFailure } from "./failures.ts";
 import { editId, type PlanSides } from "./plan_sides.ts";
-import { listReferences, unpinInputs } from "./inputs.ts";
+import { listDataReferences, unpinInputs } from "./inputs.ts";
 import { Memo } from "./memo.ts";
 import { findQuotaRisks } from "./quotas.ts";
 import { type LocatedEdits, type Reader, selectReaders } from "./readers.ts";
 import type { ReportBuilder } from "./report.ts";
 import { listOverrideMaps } from "./sets.ts";
 import { isParent, SubjectSelector } from "./subjects.ts";
-import { type Edit, getRelease, type PlanContext, PlanLimitError, type Subject } from "./types.ts";
+import { type Edit, getSubjectRelease, type PlanContext, PlanLimitError, type Subject } from "./types.ts";
 import { summarizeEdits } from "../predict/cluster_reads.ts";
 import { listPeerChanges } from "../predict/planned_peers.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
@@ -119,7 +119,7 @@ export class Planner {
     if (!change || !(isAffected || isBehind) || !await this.mayDiff("releases", subject.key)) return undefined;
     const rendered = await this.#render(candidate);
     const prediction = await rendered.predict([], this.ctx.signal);
-    const source = { release: getRelease(subject), rendered, prediction, inheritedHolds, isBehind };
+    const source = { release: getSubjectRelease(subject), rendered, prediction, inheritedHolds, isBehind };
     const isTransient = prediction.notChecked.some(({ cause }) => cause === "Unavailable");
     return { subject, rendered, isTransient, ...await this.#finder.findInHub(source) };
   }
@@ -155,14 +155,14 @@ export class Planner {
       ...planFleet(this.ctx, view, renderable),
       listAwaited: createAwaitedLister(this.ctx, view, waiting),
     };
-    const clusters = [...Map.groupBy(renderable, ({ subject }) => view.locate(getRelease(subject))).values()];
+    const clusters = [...Map.groupBy(renderable, ({ subject }) => view.locate(getSubjectRelease(subject))).values()];
     const limit = Math.min(MAX_PER_CLUSTER, Math.ceil(CONCURRENCY / clusters.length));
     const edits: Edit[] = [];
     const located: LocatedEdits[] = [];
     await this.#forEach(clusters, CONCURRENCY, async (candidates) => {
       const found = await this.#predictCluster(candidates, limit, referenced);
       edits.push(...found.edits);
-      const release = getRelease(candidates[0]!.subject);
+      const release = getSubjectRelease(candidates[0]!.subject);
       if (found.visible.objects.length === 0) return;
       located.push({ ...found.visible, location: view.locate(release), isIdentified: view.isIdentified(release) });
     });
@@ -249,7 +249,7 @@ export class Planner {
     clusterPeers: readonly PlannedPeer[],
     referenced: ReadonlySet<string>,
   ): Promise<Edit[]> {
-    const release = getRelease(subject);
+    const release = getSubjectRelease(subject);
     const peers = clusterPeers.filter((peer) => peer.release !== release);
     if (isParent(subject)) peers.push(...this.#listHubPeers(release));
     const prediction = await rendered.predict(peers, this.ctx.signal, this.#fleet);
@@ -315,7 +315,7 @@ export class Planner {
 
 function toPeer(subject: Subject, rendered: RenderedChange | undefined): PlannedPeer {
   return {
-    release: getRelease(subject),
+    release: getSubjectRelease(subject),
     objects: subject.merged ? rendered?.after : [],
     before: rendered?.before,
     isUninstalled: !subject.merged,
@@ -326,12 +326,12 @@ function toPeer(subject: Subject, rendered: RenderedChange | undefined): Planned
 /** Returns the {@link editId} of each ConfigMap and Secret whose edit can affect a Release. */
 function listReferenced(view: PlanSides, subjects: readonly Subject[]): Set<string> {
   const { location } = view;
-  const releases = [...view.objects<Release>("merged", "Release").values(), ...subjects.map(getRelease)];
+  const releases = [...view.objects<Release>("merged", "Release").values(), ...subjects.map(getSubjectRelease)];
   const sets = [...view.objects<ReleaseSet>("merged", "ReleaseSet").values()];
   const kubeconfigs = [...view.objects<Cluster>("live", "Cluster").values()]
     .map(({ metadata, spec }) => `${metadata.namespace}/${spec.kubeconfigSecretRef?.name}`);
   return new Set([
-    ...releases.flatMap((release) => listReferences(view, unpinInputs(release))),
+    ...releases.flatMap((release) => listDataReferences(view, unpinInputs(release))),
     ...sets.flatMap(listOverrideMaps).map((key) => ({ location, kind: "ConfigMap", key })),
     ...kubeconfigs.map((key) => ({ location, kind: "Secret", key })),
   ].map(editId));

@@ -3,7 +3,7 @@ import { isHubOnly, type Release } from "../../../shared/api/mod.ts";
 import type { ClusterEdits } from "../predict/types.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
-import { getRelease, type Subject } from "./types.ts";
+import { getSubjectRelease, type Subject } from "./types.ts";
 import { mayRead } from "../predict/cluster_reads.ts";
 
 /** The edits of the planned Releases at one location. */
@@ -30,7 +30,7 @@ export function selectReaders(
   }
   const combined = new Memo<ClusterEdits>();
   return [...known.values()].flatMap((subject) => {
-    const release = getRelease(subject);
+    const release = getSubjectRelease(subject);
     // A Cluster without a version has never been reached.
     if (!subject.merged || isHubOnly(release) || !view.cluster("live", release)?.status?.version) return [];
     const location = view.locate(release);

@@ -3,7 +3,7 @@ import { RELEASE_SET } from "../../../shared/api/mod.ts";
 import type { Gap, GapCause, NotChecked, PlanDiff, PlannedRelease, PlanReport } from "../../../shared/api/plan/mod.ts";
 import { sortByKey } from "../../../shared/hub/mod.ts";
 import type { Prediction } from "../predict/types.ts";
-import { getRelease, PlanLimitError, type PlanLimits, type Subject } from "./types.ts";
+import { getSubjectRelease, PlanLimitError, type PlanLimits, type Subject } from "./types.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
 import { explainDeletion, type UnformattedDiff } from "../../../shared/release/diff/mod.ts";
 
@@ -50,7 +50,7 @@ export class ReportBuilder {
 
   /** Adds or replaces the result for a Release. @throws PlanLimitError */
   addRelease(subject: Subject, exists: boolean, prediction: Partial<Prediction>): void {
-    const { metadata: { namespace = "", name, labels }, spec } = getRelease(subject);
+    const { metadata: { namespace = "", name, labels }, spec } = getSubjectRelease(subject);
     const { charts = [], holds = [], notChecked = [], renderRef } = prediction;
     const consequences = [subject.consequence ?? [], prediction.consequences ?? []].flat().map(explainDeletion);
     const action = !subject.merged ? "Uninstall" : exists ? "Update" : "Install";
@@ -77,7 +77,7 @@ export class ReportBuilder {
 
   /** Adds to the result for a Release, if it has one. @throws PlanLimitError */
   addGap(subject: Subject, { cause, message }: Gap): void {
-    const { namespace = "", name } = getRelease(subject).metadata;
+    const { namespace = "", name } = getSubjectRelease(subject).metadata;
     const entry = this.#entries.get(`Release ${subject.key}`) ?? { notChecked: [] };
     if (entry.notChecked.some((known) => known.message === message)) return;
     this.#count(1);

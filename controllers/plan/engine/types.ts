@@ -79,6 +79,6 @@ export interface Subject extends Record<PlanSide, Release | undefined> {
   obstacle?: Gap | undefined;
 }
 
-export function getRelease({ base, merged }: Subject): Release {
+export function getSubjectRelease({ base, merged }: Subject): Release {
   return merged ?? base!;
 }

@@ -10,7 +10,7 @@ import {
 import { type ReleaseContent, selectsCluster } from "../../../shared/api/releaseset/mod.ts";
 import { describeStep, findReleaseStep, listActivePins } from "../../../shared/api/state/mod.ts";
 import type { ParentDeps } from "../../../shared/hub/parent/mod.ts";
-import { describeUnconfirmed, hasEnded } from "../../../shared/releaseset/removal/environments.ts";
+import { describeUnconfirmed, hasEnvironmentEnded } from "../../../shared/releaseset/removal/environments.ts";
 import { releaseName } from "../../../shared/releaseset/names.ts";
 import { type ObservedMember, observeMembers } from "../../../shared/releaseset/members/members.ts";
 import { describeParentLimit } from "../../../shared/releaseset/removal/parent_limit.ts";
@@ -98,7 +98,9 @@ async function previewDeletions(
   { selected, members, unmatched: left, hasCollision }: Membership,
 ): Promise<Map<string, string[]>> {
   const { resolved, resolved: { set }, clusters, now } = input;
-  const ended = left.filter((release) => hasEnded(set, input, release, () => clusters.get(clusterKey(release))));
+  const ended = left.filter((release) =>
+    hasEnvironmentEnded(set, input, release, () => clusters.get(clusterKey(release)))
+  );
   const unmatched = left.filter((release) => !ended.includes(release));
   const total = members.length + unmatched.length;
   const membership = { resolved, revisions: [], selected, members, unmatched, addedSince: now };

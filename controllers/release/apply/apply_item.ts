@@ -4,7 +4,7 @@ import { isObject } from "../../../shared/base/json/mod.ts";
 import {
   applyObject,
   desiredObject,
-  findSkip,
+  findSkipMarker,
   getLive,
   impersonation,
   isSuspendable,
@@ -55,7 +55,7 @@ export async function applyItem(
 ): Promise<ApplyResult> {
   const { target, release, signal } = ctx;
   // Check for an exclusion first, because the cluster may not serve the kind of an excluded object.
-  const skipped = findSkip(item.object);
+  const skipped = findSkipMarker(item.object);
   if (skipped) return acceptOutcome(item, { kind: "unchanged", object: item.object, adopted: false, skipped }, ctx);
   if (item.crd && !await isEstablished(item.crd.name, target, established, signal)) {
     return { state: "waiting", detail: `waits for CustomResourceDefinition ${item.crd.name} to be established` };

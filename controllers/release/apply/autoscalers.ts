@@ -1,7 +1,7 @@
 /** Preserves autoscaled replica counts while their autoscaler moves to another Release. @module */
 import { isAutoscaler } from "../../../shared/cluster/apply/mod.ts";
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { Blocked, hasSucceeded, POLL_MS } from "../../../shared/release/common/mod.ts";
+import { Blocked, isRolloutSucceeded, POLL_MS } from "../../../shared/release/common/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import type { RolloutContext } from "../context.ts";
 import { decideHandovers } from "../../../shared/release/changes/handover.ts";
@@ -23,6 +23,6 @@ export async function checkMovingAutoscalers(
   const decisions = await decideHandovers(ctx, removed);
   applyCache.hasMovingAutoscaler = decisions.size > 0;
   const { pending } = describeWaits(decisions);
-  const waits = pending.length > 0 && applyCache.results.size === 0 && !hasSucceeded(status);
+  const waits = pending.length > 0 && applyCache.results.size === 0 && !isRolloutSucceeded(status);
   return waits ? new Blocked("Progressing", formatList(pending), POLL_MS) : undefined;
 }

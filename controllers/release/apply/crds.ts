@@ -1,5 +1,5 @@
 /** Installs the objects in a chart's `crds/`, before its hooks and its other objects. @module */
-import { applyObject, findSkip, impersonation, objectKey } from "../../../shared/cluster/apply/mod.ts";
+import { applyObject, findSkipMarker, impersonation, objectKey } from "../../../shared/cluster/apply/mod.ts";
 import { hasReason, type Resource, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   definedKind,
@@ -23,7 +23,7 @@ export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {})
   const outdated: string[] = [];
   let waiting: Blocked | undefined;
   for (const manifest of ctx.objects.filter(isPrerequisite).map(unmarkPrerequisite)) {
-    if (findSkip(manifest)) continue;
+    if (findSkipMarker(manifest)) continue;
     const title = `${manifest.kind} ${manifest.metadata.name} from crds/`;
     const fail = (cause: string) => new Blocked("ApplyFailed", `Cannot install ${title}: ${cause}`, POLL_MS);
     const resource = await target.resourceFor(getGroupVersionKind(manifest));

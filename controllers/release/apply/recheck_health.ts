@@ -10,9 +10,9 @@ import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import {
-  hasSucceeded,
   isActionRunning,
   isHealthyOrSuspended,
+  isRolloutSucceeded,
   requeueDelay,
   toObjectKey,
 } from "../../../shared/release/common/mod.ts";
@@ -39,7 +39,7 @@ export async function recheckHealth(
   const { status, target, signal, applyCache: cache } = ctx;
   const { staleHealth: stale, unprovenHealth: unproven } = cache;
   // Once the rollout and the lifecycle action have finished, no decision depends on health.
-  if (hasSucceeded(status) && !isActionRunning(status)) {
+  if (isRolloutSucceeded(status) && !isActionRunning(status)) {
     stale.clear();
     unproven.clear();
   }

@@ -10,7 +10,7 @@ import {
 import { recentCorrections } from "../../../shared/status/release/mod.ts";
 import { type ApplyCache, awaitsDependency } from "../caches/apply_cache.ts";
 import { correctsDrift } from "../caches/drift_cache.ts";
-import { hasSucceeded, requeueDelay } from "../../../shared/release/common/mod.ts";
+import { isRolloutSucceeded, requeueDelay } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem, DesiredState } from "../../../shared/release/desired/mod.ts";
 
@@ -46,7 +46,7 @@ export function selectObjects(ctx: SelectContext, { plan, items, rendered: { ren
   if (plan.scope === "Drifted" && correctsDrift(release)) selectDrifted(ctx, entries);
   const isRetryDue = ctx.peers.takeRetry(keyOf(release)) || now >= cache.retry.dueAt;
   if (isRetryDue) cache.dropFailures();
-  if (!hasSucceeded(status)) selectDeleted(ctx, entries);
+  if (!isRolloutSucceeded(status)) selectDeleted(ctx, entries);
   return isRetryDue;
 }
 

@@ -17,8 +17,8 @@ import { getRelease } from "../../../shared/hub/mod.ts";
 import {
   carryRevisions,
   hasRecordedCommits,
+  hasUnchangedFiles,
   isFetched,
-  isUntouched,
   loadCarried,
 } from "../../../shared/hub/unaffected/mod.ts";
 import { keyOf, type Resource } from "../../../shared/kube/client/mod.ts";
@@ -77,13 +77,13 @@ export class DeferredCommits {
     const affected: Release[] = [];
     for (const [index, cached] of users.entries()) {
       const release = writeCache.newest(cached);
-      if (defers && isUntouched(repositories, release) && !hasRecordedCommits(repositories, release)) {
+      if (defers && hasUnchangedFiles(repositories, release) && !hasRecordedCommits(repositories, release)) {
         this.#defer(keyOf(release), first + Math.floor(span * index / users.length));
       } else affected.push(release);
     }
     // The others were held, failing or unfinished before this commit, or their files are unknown.
     const before = { get: (key: string) => key === keyOf(old) ? old : repositories.get(key) };
-    const changed = new Set(defers ? affected.filter((release) => isUntouched(before, release)) : []);
+    const changed = new Set(defers ? affected.filter((release) => hasUnchangedFiles(before, release)) : []);
     for (const release of new Set([...changed, ...affected])) {
       this.#reconcileNow(keyOf(release), changed.has(release) && changed.size <= MAX_PRIORITIZED);
     }
@@ -100,7 +100,7 @@ export class DeferredCommits {
     const release = this.#read(key);
     const deferred = this.#deferred.get(key);
     if (running) running.isWoken = true;
-    else if (!release || !isUntouched(repositories, release)) this.#enqueue?.add(key);
+    else if (!release || !hasUnchangedFiles(repositories, release)) this.#enqueue?.add(key);
     else if (deferred?.isDue) this.#enqueue?.addLast?.(key);
     else if (!deferred && !hasRecordedCommits(repositories, release)) this.#enqueue?.add(key);
   }
@@ -131,7 +131,7 @@ export class DeferredCommits {
     const { repositories } = this.deps;
     const release = this.#read(key);
     if (!release || hasRecordedCommits(repositories, release)) return this.#forget(key);
-    if (!isUntouched(repositories, release)) return this.#reconcileNow(key);
+    if (!hasUnchangedFiles(repositories, release)) return this.#reconcileNow(key);
     if (!this.#deferred.get(key)!.isDue || haveSameRevisions(before, release.status!.source!)) return;
     this.#forget(key);
     this.#defer(key, FIRST_WRITE_MS);

@@ -10,15 +10,15 @@ import {
   Blocked,
   conditionStatus,
   type ConnectedCluster,
-  hasSucceeded,
   isActionRunning,
   isReapplyRequested,
+  isRolloutSucceeded,
   isSyncRequested,
 } from "../../../shared/release/common/mod.ts";
 import { appliedCandidate, type CandidateContext, fallbackCandidate, preferredCandidate } from "./candidates.ts";
 import {
   type ApplyItem,
-  applyOverrides,
+  applyOverridesOrBlock,
   type Candidate,
   type DesiredState,
   findLegacySyncHooks,
@@ -124,7 +124,7 @@ async function prepare(
   const rendered = await load(cluster.change);
   if (rendered instanceof Blocked) return rendered;
   const overridden = checkRolledBack(ctx, { renderRef: rendered.renderRef }) ??
-    applyOverrides(rendered.objects, release, wallTime);
+    applyOverridesOrBlock(rendered.objects, release, wallTime);
   if (overridden instanceof Blocked) return overridden;
   const items = await resolveItems(
     [...selectManagedObjects(overridden.objects), ...findLegacySyncHooks(ctx, rendered.renderRef, overridden.objects)],
@@ -176,7 +176,7 @@ export function findSettledRender(ctx: SettledContext, inputs: string, cluster: 
   const isSettled = planApply(ctx, renderRef, cluster.change).scope === "Drifted" &&
     ctx.applyCache.findUnproven(entries).size === 0 &&
     entries.length === results.size && entries.every((entry) => entry.renderRef === renderRef) &&
-    (hasSucceeded(status) || entries.every((entry) => entry.state !== "Missing")) &&
+    (isRolloutSucceeded(status) || entries.every((entry) => entry.state !== "Missing")) &&
     status.appliedGeneration === release.metadata.generation &&
     driftCache.due(ctx, entries).length === 0 && !driftCache.arePrerequisitesDue(ctx);
   return isSettled ? renderRef : undefined;

@@ -5,7 +5,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import {
   checkOwnership,
   desiredObject,
-  findSkip,
+  findSkipMarker,
   formatOwner,
   impersonation,
   resolveObjectNamespace,
@@ -56,7 +56,7 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   // the apply changes only its annotations, so its result counts for this run.
   const isSameRender = live.metadata.annotations?.[HOOK_RENDER_ANNOTATION] === operation.renderRef;
   if (getRestoreState(release) && isSameRender && wasCreatedAsHook(live, phase)) return undefined;
-  if (!runsToCompletion && (isInInventory(ctx, found) || findSkip(object, live))) return undefined;
+  if (!runsToCompletion && (isInInventory(ctx, found) || findSkipMarker(object, live))) return undefined;
   if (owner === "none" && !hasHookAnnotation(live.metadata.annotations)) {
     if (!runsToCompletion && hook.deleteAfter.length === 0) return undefined;
     const warning = dataLossWarning(live);

@@ -12,9 +12,9 @@ import { entryId, formatObjectRef, hookId, recordedHooks } from "../../../shared
 import {
   Blocked,
   earliestRequeue,
-  hasSucceeded,
   isDeletedOrRetired,
   isHealthUnreachable,
+  isRolloutSucceeded,
   POLL_MS,
   rolloutStatus,
 } from "../../../shared/release/common/mod.ts";
@@ -64,7 +64,7 @@ export function rolloutHookContext(
 }
 
 function activePhases({ release, status }: Uses<"release" | "status">): HookPhase[] {
-  return hasSucceeded(status) || activeRender(status)?.hooksCompleted ? [] : rolloutPhases(release);
+  return isRolloutSucceeded(status) || activeRender(status)?.hooksCompleted ? [] : rolloutPhases(release);
 }
 
 /**

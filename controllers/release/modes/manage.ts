@@ -4,7 +4,7 @@ import { formatList } from "../../../shared/base/format/mod.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
 import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
-import { type DesiredState, isSettled, type SettledState } from "../../../shared/release/desired/mod.ts";
+import { type DesiredState, isSettledState, type SettledState } from "../../../shared/release/desired/mod.ts";
 import { selectRender } from "../desired/select_render.ts";
 import type { Mode } from "./mode.ts";
 import { checkOrderIsPossible } from "../../../shared/release/gates/predecessors.ts";
@@ -40,7 +40,7 @@ export const manageMode: Mode<Subject> = {
 
   async findHold(ctx, subject) {
     // A settled Render passed the gates when it was applied, and this reconcile sends none of its objects.
-    if (isSettled(subject)) return checkOrderIsPossible(ctx, subject);
+    if (isSettledState(subject)) return checkOrderIsPossible(ctx, subject);
     const invalid = await findFirstHold(ctx, RENDER_GATES, {
       objects: subject.objects,
       target: subject.cluster.target,
@@ -59,7 +59,7 @@ export const manageMode: Mode<Subject> = {
     const outcome: Outcome = !subject ? { blocked } : await confirmTimeout(
       ctx,
       subject.cluster.target,
-      isSettled(subject) ? evaluate(ctx, subject, blocked) : await rollOut(ctx, subject, blocked),
+      isSettledState(subject) ? evaluate(ctx, subject, blocked) : await rollOut(ctx, subject, blocked),
     );
     const next = await storeReviewedRender({ ...ctx, status: outcome.started ?? ctx.status }, outcome.blocked);
     return { ...outcome, ...next };

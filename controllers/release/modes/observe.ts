@@ -18,7 +18,7 @@ import { formatCount } from "../../../shared/base/format/mod.ts";
 import { Blocked, catchTargetErrors, getTarget, isSyncRequested } from "../../../shared/release/common/mod.ts";
 import type { ReconcileContext } from "../context.ts";
 import { preferredCandidate } from "../desired/candidates.ts";
-import { applyOverrides, resolveItems } from "../../../shared/release/desired/mod.ts";
+import { applyOverridesOrBlock, resolveItems } from "../../../shared/release/desired/mod.ts";
 import { awaitArtifact } from "../desired/select_render.ts";
 import type { Mode } from "./mode.ts";
 import { replaceNext } from "../next_render.ts";
@@ -79,7 +79,7 @@ async function selectObserved(ctx: ReconcileContext): Promise<Observed | Blocked
     const candidate = await preferredCandidate(ctx, isSyncRequested(ctx));
     const rendered = candidate instanceof Blocked ? candidate : await candidate.load();
     if (rendered instanceof Blocked) return rendered;
-    const overridden = applyOverrides(rendered.objects, release, wallTime);
+    const overridden = applyOverridesOrBlock(rendered.objects, release, wallTime);
     if (overridden instanceof Blocked) return overridden;
     return { target: await getTarget(ctx), rendered, objects: overridden.objects };
   } catch (error) {

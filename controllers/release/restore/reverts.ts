@@ -5,7 +5,7 @@ import {
   checkOwnership,
   desiredObject,
   dryRunApply,
-  findSkip,
+  findSkipMarker,
   impersonation,
   isApplyNoOp,
   isOwnEntry,
@@ -19,7 +19,7 @@ import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { activePin, getPinnedImage } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import { type ApplyItem, applyOverrides, type DesiredState } from "../../../shared/release/desired/mod.ts";
+import { type ApplyItem, applyOverridesOrBlock, type DesiredState } from "../../../shared/release/desired/mod.ts";
 import { findLive, isTransient } from "../../../shared/release/changes/live.ts";
 import { createManifestFinder, loadStoredObjects } from "../../../shared/hub/mod.ts";
 
@@ -122,7 +122,7 @@ async function loadBackupObjects(
   const isOldPin = activePin(release, wallTime) && (!requests || equalJson(requests.pin, release.spec.pin));
   const stored = renderRef && !isOldPin ? await loadStoredObjects(renderRef, release, client) : undefined;
   const backup = { spec: { ...release.spec, ...requests }, status: { expired: release.status?.expired } };
-  const overridden = applyOverrides(stored ?? rendered.objects, backup, wallTime);
+  const overridden = applyOverridesOrBlock(stored ?? rendered.objects, backup, wallTime);
   return overridden instanceof Blocked ? objects : overridden.objects;
 }
 
@@ -136,7 +136,7 @@ function isReportedAsApplied(
   item: ApplyItem,
   isOld: boolean,
 ): boolean {
-  if (findSkip(item.object) || isSyncHook(item.object)) return false;
+  if (findSkipMarker(item.object) || isSyncHook(item.object)) return false;
   if (rendered.renderRef !== getRestoreState(release)?.renderRef) return isOld && status.renderRef !== undefined;
   const wave = status.waves?.find(({ wave }) => wave === item.wave);
   return wave ? wave.applied === wave.objects : status.renderRef === rendered.renderRef;

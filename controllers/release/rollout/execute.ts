@@ -4,7 +4,7 @@ import { entryId, entryKey, hookId } from "../../../shared/status/inventory/mod.
 import { isRejected } from "../apply/apply.ts";
 import { recheckHealth } from "../apply/recheck_health.ts";
 import { type SendContext, sendObjects } from "../apply/send.ts";
-import { earliestRequeue, hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
+import { earliestRequeue, isHealthyOrSuspended, isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { RolloutContext, Uses } from "../context.ts";
 import { type ApplyItem, findNamespaces, findPrerequisites } from "../../../shared/release/desired/mod.ts";
 import { type HookContext, hookKey } from "../hooks/context.ts";
@@ -45,7 +45,7 @@ export async function executePlan(
   stale: StaleObjects,
 ): Promise<Execution> {
   const { status, applyCache: { results } } = ctx;
-  const isDone = hasSucceeded(status);
+  const isDone = isRolloutSucceeded(status);
   const inventory = ctx.inventory();
   // With another inventory, the check could confirm a result that the steps and the verdict do not see.
   const recheck = (): Promise<number | undefined> => recheckHealth({ ...ctx, inventory: () => inventory }, items);

@@ -1,7 +1,7 @@
 /** Combines apply results and health into the result of a rollout. @module */
 import { durationMs, type InventoryEntry, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import { entryId, type EntryKey, entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { earliestRequeue, hasSucceeded, rolloutStatus } from "../../../shared/release/common/mod.ts";
+import { earliestRequeue, isRolloutSucceeded, rolloutStatus } from "../../../shared/release/common/mod.ts";
 import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
@@ -94,7 +94,7 @@ export function toRolloutResult(
       status: applied.reason === "PruneBlocked" ? "True" : isTolerated ? "Unknown" : appliedStatus(applied.reason),
       message: applied.message,
     },
-    succeeded: hasSucceeded(status),
+    succeeded: isRolloutSucceeded(status),
     startedAt: Math.max(rolloutStart(status) ?? now, notBefore),
     timeout: durationMs(spec.timeout),
     waveDeadline: findWaveDeadline(waves, spec.waves, now, notBefore),
@@ -105,7 +105,7 @@ export function toRolloutResult(
   });
   // A user has confirmed deletions that spec.maxPrune held back. The rollout has already succeeded, which is final, so
   // only Applied can report that they are in progress.
-  const isDeleting = pruning?.pending.length && hasSucceeded(status) && isConfirmed(ctx.release, status);
+  const isDeleting = pruning?.pending.length && isRolloutSucceeded(status) && isConfirmed(ctx.release, status);
   if (isDeleting && applied.reason === "Applied") result.applied = { reason: "Progressing", message: applied.message };
   const requeueAfter = earliestRequeue(result.requeueAfter, verdict.requeueAfter);
   const unpruned = pruning?.held.length ? formatList(pruning.held) : undefined;

@@ -1,7 +1,7 @@
 /** Selects the recorded health that a rollout may act on. @module */
 import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
+import { isHealthyOrSuspended, isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { describeRepair } from "../../../shared/api/state/mod.ts";
 
@@ -18,7 +18,7 @@ export function findUnusableHealth(
   entries: Iterable<InventoryEntry>,
   renderRef: string,
 ): ReadonlySet<string> {
-  if (hasSucceeded(status)) return applyCache.staleHealth;
+  if (isRolloutSucceeded(status)) return applyCache.staleHealth;
   const current = [...entries].filter((entry) => entry.renderRef === renderRef);
   const stale = applyCache.staleHealth.union(applyCache.findUnproven(current));
   if (!healthOutage) return stale;
@@ -33,6 +33,6 @@ export function findUnusableHealth(
 
 /** The health of a workload that was repaired by hand must not advance a rollout. After a success, that is only drift. */
 export function discountRepair({ status }: Uses<"status">, entry: InventoryEntry): InventoryEntry {
-  const message = !hasSucceeded(status) && isHealthyOrSuspended(entry.state) && describeRepair(entry);
+  const message = !isRolloutSucceeded(status) && isHealthyOrSuspended(entry.state) && describeRepair(entry);
   return message ? { ...entry, state: "Progressing", message } : entry;
 }

@@ -16,8 +16,8 @@ import { entryId } from "../../../shared/status/inventory/mod.ts";
 import {
   conditionStatus,
   earliestRequeue,
-  hasSucceeded,
   isActionRunning,
+  isRolloutSucceeded,
   POLL_MS,
   rolloutStatus,
 } from "../../../shared/release/common/mod.ts";
@@ -147,7 +147,7 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
 
 /** Stores the verdict in the last history entry. Success is final. */
 function recordResult({ release, status, now }: StatusBuilder, verdict: RolloutVerdict): void {
-  if (hasSucceeded(status)) return;
+  if (isRolloutSucceeded(status)) return;
   // A rollout that succeeds while suspended has run no Pod. It gets its own result, so that no rollback selects it.
   const reason = verdict.status === "True" && release.spec.desiredState === "Suspended" ? "Suspended" : verdict.reason;
   const history = setRolloutResult(status.history, { ...verdict, reason }, now);

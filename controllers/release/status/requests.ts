@@ -10,7 +10,7 @@ import { recordAttemptRequest } from "./remediation.ts";
 import { dropUnknownVersions } from "./versions.ts";
 import { activeMutations } from "../../../shared/cluster/apply/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { conditionStatus, hasSucceeded, rolloutStatus } from "../../../shared/release/common/mod.ts";
+import { conditionStatus, isRolloutSucceeded, rolloutStatus } from "../../../shared/release/common/mod.ts";
 import { overridesDigest } from "../../../shared/release/desired/mod.ts";
 
 /** Returns the stored status with the current requests, and without those that were removed or have expired. */
@@ -88,7 +88,7 @@ function migrateStatus({ release, status, wallTime }: StatusBuilder): void {
   const isUnfinished = ["Progressing", "ApplyFailed", "OwnershipConflict"].includes(reason) ||
     (applied?.status !== "True" && (conditionStatus(status, "LifecycleSucceeded") ?? "True") !== "True");
   if (status.renderRef === active.renderRef && !isUnfinished) status.appliedGeneration = applied?.observedGeneration;
-  const isEmpty = status.renderRef === undefined && !status.waves?.length && hasSucceeded(status);
+  const isEmpty = status.renderRef === undefined && !status.waves?.length && isRolloutSucceeded(status);
   if (reason === "Retired" || isEmpty) status.interruptedBy = "Retirement";
   else if (reason === "Suspended" && rolloutStatus(status) === "Unknown") {
     status.interruptedBy = "Suspend";

@@ -1,6 +1,6 @@
 /** Derives `RolloutSucceeded`. It is only an output: the controller reads a rollout's result from the history. @module */
 import { activeRender, describeRollback } from "../../../shared/api/mod.ts";
-import { hasSucceeded } from "../../../shared/release/common/mod.ts";
+import { isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";
 
@@ -34,7 +34,7 @@ export function deriveRolloutSucceeded(
   else if (status.observedSince || (wasHeld && applied.reason === "Retired")) {
     setUnknown("Progressing", `No rollout has started: ${applied.message}`);
   } else if (rollback) builder.set("RolloutSucceeded", "False", rollback.reason, rollback.message);
-  else if (waitsForSync && hasSucceeded(status)) {
+  else if (waitsForSync && isRolloutSucceeded(status)) {
     // Report Unknown, because `kubectl wait` would mistake True for the result of the newest revision.
     setUnknown("WaitingForSync", `A new Render has not been synced. The rollout of ${revision} succeeded`);
   } else if (verdict?.status === "True" && isFallback) {

@@ -4,7 +4,7 @@ import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../../shar
 import { hasDrifted, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded } from "../../../shared/release/common/mod.ts";
+import { isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { type DesiredState, overridesDigest, settingsDigest } from "../../../shared/release/desired/mod.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
@@ -92,7 +92,7 @@ function recordInputs(status: ReleaseStatus, rendered: Rendered): void {
 }
 
 function changesUnfinishedRollout({ release, status, wallTime }: StatusBuilder): boolean {
-  return status.history !== undefined && !hasSucceeded(status) &&
+  return status.history !== undefined && !isRolloutSucceeded(status) &&
     status.appliedOverrides !== overridesDigest(release, wallTime);
 }
 

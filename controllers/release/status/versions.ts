@@ -17,7 +17,7 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { redactImages, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked, mayRunUnrecorded } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
-import { applyOverrides, overridesDigest } from "../../../shared/release/desired/mod.ts";
+import { applyOverridesOrBlock, overridesDigest } from "../../../shared/release/desired/mod.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
@@ -78,7 +78,7 @@ export async function addMissingVersions(
   if (hasOverrides && status.appliedOverrides !== overridesDigest(release, wallTime)) return status;
   const rendered = await renderer.load(release, row, {});
   if (rendered instanceof Blocked) return status;
-  const overridden = hasOverrides ? applyOverrides(rendered.objects, release, wallTime) : rendered;
+  const overridden = hasOverrides ? applyOverridesOrBlock(rendered.objects, release, wallTime) : rendered;
   if (overridden instanceof Blocked) return status;
   const version = describeVersion(release, rendered, overridden.objects);
   const isRunning = hasOverrides ? isVerified(status, release) : status.history?.at(-1)?.result === "Succeeded";

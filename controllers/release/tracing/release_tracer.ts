@@ -3,12 +3,12 @@ import { activeRender } from "../../../shared/api/mod.ts";
 import { isTracing, recordSpan } from "../../../shared/base/tracing/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { describeChange } from "../../../shared/release/diff/mod.ts";
+import { getChangeTrace } from "../../../shared/release/diff/mod.ts";
 import { Blocked } from "../../../shared/release/common/mod.ts";
 import type { ReconcileContext } from "../context.ts";
 import type { DesiredState } from "../../../shared/release/desired/mod.ts";
 import type { Selection } from "../desired/select_render.ts";
-import { listSteps, type Step } from "./steps.ts";
+import { listTracedSteps, type Step } from "./steps.ts";
 
 /** Traces one reconcile. Disposing it records the steps that have ended. */
 export interface ReconcileTrace extends Disposable {
@@ -29,7 +29,7 @@ export class ReleaseTracer {
   /** Returns undefined if tracing is off. */
   begin(ctx: ReconcileContext): ReconcileTrace | undefined {
     if (!isTracing()) return undefined;
-    const before = listSteps(ctx.release, ctx.inventory(), ctx.now);
+    const before = listTracedSteps(ctx.release, ctx.inventory(), ctx.now);
     let selectedAt = ctx.wallTime;
     return {
       recordRender: (selection) => {
@@ -62,7 +62,7 @@ export class ReleaseTracer {
       ? [activeRender(status), status.next].some((row) => row?.renderRef === rendered.renderRef)
       : previous === undefined && findCondition(status.conditions, "Applied")?.reason === result;
     if (previous === id || (isStored && status.attemptedRevision === revision)) return;
-    const { trace, attributes } = describeChange(release, [...status.history ?? [], change]);
+    const { trace, attributes } = getChangeTrace(release, [...status.history ?? [], change]);
     const span = { name: "render", trace, start: ctx.wallTime, end, result, isFailure };
     recordSpan({ ...span, attributes: { ...attributes, "convoy.objects": rendered?.objects.length } });
   }
@@ -73,7 +73,7 @@ export class ReleaseTracer {
     const now = ctx.clock.now();
     // Only the status is taken from the latest version, because this reconcile has not acted on a newer spec.
     const { status = {} } = ctx.writer.writeCache.newest(ctx.releases.get(key) ?? ctx.release);
-    const after = listSteps({ ...ctx.release, status }, ctx.inventory(), ctx.now);
+    const after = listTracedSteps({ ...ctx.release, status }, ctx.inventory(), ctx.now);
     const running = this.#running.get(key) ?? findRunningSteps(ctx, before);
     const next = new Map<string, Step>();
     for (const [id, step] of after) {

@@ -3,7 +3,7 @@ import type { HistoryEntry } from "../../../shared/api/history/mod.ts";
 import { durationMs, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import type { FinishedSpan } from "../../../shared/base/tracing/mod.ts";
 import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
-import { describeChange, getRolloutKey } from "../../../shared/release/diff/mod.ts";
+import { getChangeTrace, getRolloutKey } from "../../../shared/release/diff/mod.ts";
 import { recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { finishTime } from "../hooks/state.ts";
 
@@ -18,12 +18,16 @@ export interface Step extends Omit<FinishedSpan, "end" | "result"> {
 const FAILURES: readonly (string | undefined)[] = ["Failed", "TimedOut", "HookFailed"];
 
 /** Returns the steps by a key that is stable across reconciles. */
-export function listSteps(release: Release, inventory: ReleaseInventory | undefined, now: number): Map<string, Step> {
+export function listTracedSteps(
+  release: Release,
+  inventory: ReleaseInventory | undefined,
+  now: number,
+): Map<string, Step> {
   const { history = [], waves = [] } = release.status ?? {};
   const steps = new Map<string, Step>();
   const last = history.at(-1);
   if (!last) return steps;
-  const common = describeChange(release, history);
+  const common = getChangeTrace(release, history);
   const rolloutKey = getRolloutKey(release, last);
   const add = (id: string, name: string, start: string, result: string | undefined, more: Partial<Step>): void => {
     const attributes = { ...common.attributes, ...more.attributes };

@@ -1,7 +1,7 @@
 /** Triggers for the results of the drift and health loops. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { hasSucceeded, isActionRunning } from "../../../shared/release/common/mod.ts";
+import { isActionRunning, isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import { driftChanged, healthChanged, healthMessagesChanged, hooksChanged, type Trigger } from "./predicates.ts";
 
 /** Message changes within this time cause one reconcile. */
@@ -43,5 +43,5 @@ export const onStalenessChange: Trigger = ({ heartbeats, releases }, enqueue) =>
 };
 
 function isUnfinished({ status = {} }: Release): boolean {
-  return !hasSucceeded(status) || isActionRunning(status);
+  return !isRolloutSucceeded(status) || isActionRunning(status);
 }

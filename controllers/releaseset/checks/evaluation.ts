@@ -8,7 +8,7 @@ import {
   type ValueRule,
 } from "../../../shared/api/checks/mod.ts";
 import type { CheckStatus, Cluster } from "../../../shared/api/mod.ts";
-import { ExpressionError, hasExpression } from "../../../shared/api/releaseset/mod.ts";
+import { ExpressionError, hasSetExpression } from "../../../shared/api/releaseset/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { readClusterFacts } from "../../../shared/releaseset/resolve/mod.ts";
 import type { CheckRequest } from "../../../shared/releaseset/steps/mod.ts";
@@ -68,7 +68,7 @@ export class Evaluation {
   /** Starts and stops pollers to match the clusters, and returns the worst of their results. */
   read(clusters: readonly string[], find: FindCluster, isOver: boolean): CheckResult {
     const { prometheus } = this.#settings.check;
-    const isPerCluster = prometheus?.service !== undefined || hasExpression(prometheus?.query);
+    const isPerCluster = prometheus?.service !== undefined || hasSetExpression(prometheus?.query);
     const sources = new Map<string, Source>();
     let worst: Finding | undefined;
     for (const cluster of isPerCluster ? clusters : [undefined]) {
@@ -111,7 +111,7 @@ export class Evaluation {
 
   #expandQuery(cluster: Cluster): string {
     const { query } = this.#settings.check.prometheus!;
-    if (!hasExpression(query)) return query;
+    if (!hasSetExpression(query)) return query;
     return this.#queries.getOrInsertComputed(
       cluster,
       () => expandQuery(query, readClusterFacts(this.deps.namespace, cluster)),

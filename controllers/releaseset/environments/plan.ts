@@ -12,13 +12,13 @@ import {
   checkUpdate,
   ClusterRecords,
   copyDefined,
-  describeStep,
   FINAL_STEP,
-  hasRolledOut,
+  hasClusterRolledOut,
   type Plan,
   type PlanInput,
   type Reason,
   REASONS,
+  setStepSummary,
   type StepContext,
   StepRecord,
   type Verdict,
@@ -52,7 +52,7 @@ export function planEnvironments(stored: PlanInput, fleet: Fleet, selection: Pul
   const running = describeListing(selection) ?? gate ?? evaluate(context, fleet);
   if (!record.status.passed && !input.isNewestUncertain) recordResult(record, running);
   const clusters = { own, shared: [], earlier: [], later: [], reserved: [] };
-  describeStep({ context, clusters, running }, { chosen: toUpdate, unavailable: [] });
+  setStepSummary({ context, clusters, running }, { chosen: toUpdate, unavailable: [] });
 
   const reason = record.status.reason as Reason;
   const skipped = selection?.listing.skipped;
@@ -89,7 +89,7 @@ function evaluate({ input }: StepContext, { members, ended, hasClusters }: Fleet
   if (!hasClusters && members.length === 0) {
     return { reason: "NoClusters", message: "No Cluster matches spec.clusters" };
   }
-  const open = members.filter((member) => member.excluded || !hasRolledOut({ ...member, members: [] }));
+  const open = members.filter((member) => member.excluded || !hasClusterRolledOut({ ...member, members: [] }));
   const groups = Map.groupBy(open, classify);
   const done = members.length - open.length;
   const count = `${done} of ${formatCount(members.length, "Release")} rolled out`;

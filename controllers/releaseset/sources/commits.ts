@@ -23,11 +23,11 @@ import {
   findUsableSource,
   getHeadIn,
   pinKey,
+  recordUnfinishedFetch,
   type ResolvedSources,
   type SourcePin,
   type SourceProblem,
   valuesPinKey,
-  waitForFetch,
 } from "../../../shared/releaseset/resolve/mod.ts";
 import { listSnapshots } from "../indexes.ts";
 import { SNAPSHOT_OWNER, truncateName } from "../../../shared/releaseset/names.ts";
@@ -113,7 +113,7 @@ export async function resolveCommits(
     const waitFor = (repository: GitRepository | undefined, message: string) => {
       const ready = repository && findReadyCondition(repository);
       if (ready?.status === "False") block(`${message}: ${ready.reason}: ${ready.message}`);
-      else waitForFetch(result, key, content, message);
+      else recordUnfinishedFetch(result, key, content, message);
     };
     const source = findFollowed(namespace, git.repository);
     const title = `GitRepository ${git.repository}`;

@@ -26,11 +26,11 @@ import {
   dependenciesPinKey,
   findPin,
   pinContent,
+  recordUnfinishedFetch,
   type ResolvedSources,
   type SourcePin,
   type SourcePins,
   type SourceProblem,
-  waitForFetch,
 } from "../../../shared/releaseset/resolve/mod.ts";
 import {
   digestDependencies,
@@ -98,7 +98,7 @@ export async function pinDependencies(
     if (reason) block(`${waiting}: ${reason}: ${message}`);
     else if (source.spec.suspend) block(`${waiting}: the source is suspended (spec.suspend)`);
     else if (entries.length >= MAX_DEPENDENCIES) block(`${waiting}: it has more than ${MAX_DEPENDENCIES} dependencies`);
-    else waitForFetch(result, key, content, waiting);
+    else recordUnfinishedFetch(result, key, content, waiting);
   }
   return result;
 }

@@ -16,10 +16,10 @@ import { sortByKey } from "../../../shared/hub/mod.ts";
 import {
   findUsableSource,
   imagePinKey,
+  recordUnfinishedFetch,
   type ResolvedSources,
   type SourcePin,
   type SourceProblem,
-  waitForFetch,
 } from "../../../shared/releaseset/resolve/mod.ts";
 import type { PinDeps } from "./types.ts";
 
@@ -58,7 +58,7 @@ export function resolveImages(
     else if (typeof found === "string") block(found);
     else if (entry?.reason) block(`${waiting}: ${entry.reason}: ${entry.message}`);
     else if (found.spec.suspend) block(`${waiting}: the registry is suspended (spec.suspend)`);
-    else waitForFetch(result, key, content, waiting);
+    else recordUnfinishedFetch(result, key, content, waiting);
   }
   return result;
 }

@@ -12,7 +12,7 @@ import { type Child, findParentWait, type ParentWait } from "../../../shared/hub
 import { getSourceArtifact, sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import { type DataReference, listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { listReads } from "./parent.ts";
-import { type DataObjects, objectId } from "./referenced_objects.ts";
+import { type DataObjects, formatDataReference } from "./referenced_objects.ts";
 import type { PinDeps } from "./types.ts";
 
 export type ReferenceWait = Pick<ParentWait, "message" | "isBrief">;
@@ -67,7 +67,7 @@ async function findWait(
   signal: AbortSignal,
 ): Promise<ParentWait | undefined> {
   const uses = contents.flatMap((content) => listHubReferences(content.spec).map((from) => ({ ...from, content })));
-  for (const [id, readers] of Map.groupBy(uses, objectId)) {
+  for (const [id, readers] of Map.groupBy(uses, formatDataReference)) {
     const { kind, name } = readers[0]!;
     // The Release that manages the set may be about to create a missing object.
     const object = objects.get(id) ?? { metadata: { ...set.metadata, name, uid: "" } };

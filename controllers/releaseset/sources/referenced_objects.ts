@@ -15,10 +15,10 @@ export interface DataObject extends KubeObject {
   binaryData?: Record<string, string>;
 }
 
-/** The objects by {@link objectId}. The value is undefined for a missing one. */
+/** The objects by {@link formatDataReference}. The value is undefined for a missing one. */
 export type DataObjects = ReadonlyMap<string, DataObject | undefined>;
 
-export function objectId({ kind, name }: Pick<DataReference, "kind" | "name">): string {
+export function formatDataReference({ kind, name }: Pick<DataReference, "kind" | "name">): string {
   return `${kind}/${name}`;
 }
 
@@ -35,7 +35,7 @@ export class ReferencedObjects {
     signal: AbortSignal,
   ): Promise<DataObjects> {
     const now = clock.monotonic();
-    const isComplete = references.every((reference) => this.#objects.has(objectId(reference)));
+    const isComplete = references.every((reference) => this.#objects.has(formatDataReference(reference)));
     if (!refresh && isComplete && now - this.#readAt < CACHE_MS) return this.#objects;
     const objects = new Map<string, DataObject | undefined>();
     for (const [kind, group] of Map.groupBy(references, ({ kind }) => kind)) {
@@ -46,7 +46,7 @@ export class ReferencedObjects {
         const object = byName
           ? byName.get(name)
           : await ignoreNotFound(client.get<DataObject>(RESOURCES[kind], { namespace, name }, { signal }));
-        objects.set(objectId({ kind, name }), object);
+        objects.set(formatDataReference({ kind, name }), object);
       });
     }
     const isSame = isComplete && objects.size === this.#objects.size &&

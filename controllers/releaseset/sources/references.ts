@@ -10,7 +10,7 @@ import {
   referenceId,
 } from "../../../shared/render/inputs/mod.ts";
 import { referencesPinKey, type SourcePin, type SourceProblem } from "../../../shared/releaseset/resolve/mod.ts";
-import { type DataObject, type DataObjects, objectId } from "./referenced_objects.ts";
+import { type DataObject, type DataObjects, formatDataReference } from "./referenced_objects.ts";
 import type { PinDeps } from "./types.ts";
 
 type Entries = PinnedReferences["entries"];
@@ -41,7 +41,7 @@ export async function pinReferences(
   for (const [key, references] of groups) {
     const data = cache.getOrInsertComputed(key, () => selectData(namespace, references, objects));
     const store = deps.sourceCache.references;
-    const isManaged = references.map((from) => objects.get(objectId(from))).some((object) =>
+    const isManaged = references.map((from) => objects.get(formatDataReference(from))).some((object) =>
       object && getOwner(object)
     );
     pins.set(key, isProblem(data) ? data : { value: await store.put(deps, data, signal), revision: "", isManaged });
@@ -61,7 +61,7 @@ function selectData(
   const entries: Entries = {};
   for (const reference of references) {
     const { kind, name, key, optional } = reference;
-    const object = objects.get(objectId(reference));
+    const object = objects.get(formatDataReference(reference));
     const found = object ? selectEntries(object, reference) : [];
     if (!optional && (!object || (key !== undefined && found.length === 0))) {
       const cause = object ? `has no key "${key}": add it` : "not found: create it";

@@ -15,10 +15,10 @@ import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
   findUsableSource,
   isFixedChart,
+  recordUnfinishedFetch,
   type ResolvedSources,
   type SourcePin,
   type SourceProblem,
-  waitForFetch,
 } from "../../../shared/releaseset/resolve/mod.ts";
 import type { PinDeps } from "./types.ts";
 
@@ -60,7 +60,7 @@ export function resolveVersions(
     } else if (typeof found === "string") block(found);
     else if (entry?.reason) block(`${waiting}: ${entry.reason}: ${entry.message}`);
     else if (found.spec.suspend) block(`${waiting}: the registry is suspended (spec.suspend)`);
-    else waitForFetch(result, key, content, waiting);
+    else recordUnfinishedFetch(result, key, content, waiting);
   }
   return result;
 }

@@ -4,7 +4,7 @@ import { type HttpClient, requireOk, streamBody } from "../registry/mod.ts";
 import { isObject } from "../../../shared/base/json/mod.ts";
 import { parseVersion } from "../../../shared/base/semver/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
-import { type ChartVersion, readChartVersion } from "./chart_versions.ts";
+import { type ChartVersion, parseIndexEntry } from "./chart_versions.ts";
 import { scanIndex } from "./index_scan.ts";
 
 /** Maximum size of a decompressed index. */
@@ -85,7 +85,7 @@ async function readIndex(
   const charts = new Map<string, ChartVersion[]>(chartNames.map((name) => [name, []]));
   let skipped = 0;
   await scanIndex(streamBody(response, MAX_BYTES, "index.yaml"), new Set(chartNames), (chart, value, versionText) => {
-    const version = readChartVersion(value);
+    const version = parseIndexEntry(value);
     if (typeof version !== "string") return void charts.get(chart)!.push(version);
     // Without a record of this version, a range would silently select an older one.
     const name = isObject(value) ? value["version"] : versionText;

@@ -15,7 +15,7 @@ export interface ChartVersion {
 }
 
 /** Parses one index entry. Returns an error message if the entry is invalid. */
-export function readChartVersion(value: JsonValue | undefined): ChartVersion | string {
+export function parseIndexEntry(value: JsonValue | undefined): ChartVersion | string {
   if (value === undefined) return "the entry is invalid YAML or too long";
   if (!isObject(value)) return "the entry is not a map";
   const version = typeof value["version"] === "number" ? String(value["version"]) : value["version"];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { chartUrl, indexUrl } from "./chart_urls.ts";
-import { type ChartVersion, readChartVersion, selectVersion } from "./chart_versions.ts";
+import { type ChartVersion, parseIndexEntry, selectVersion } from "./chart_versions.ts";
 import { scanIndex } from "./index_scan.ts";
 
 /** Scans an index that is delivered in chunks of `size` bytes. */
@@ -11,7 +11,7 @@ async function scan(text: string, charts: string[], size = 7): Promise<Record<st
     for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
   }
   await scanIndex(parts(), new Set(charts), (chart, value) => {
-    const version = readChartVersion(value);
+    const version = parseIndexEntry(value);
     (found[chart] ??= []).push(typeof version === "string" ? version : `${version.version} ${version.url}`);
   });
   return found;

@@ -2,7 +2,7 @@
 import type { HelmRegistry } from "../../../shared/api/mod.ts";
 import {
   createOciSession,
-  findContent,
+  findContentLayer,
   findVersion,
   getRegistryCredentials,
   openVerifier,
@@ -42,7 +42,7 @@ export async function openRegistry(
     if (isStored && previous.sameSpec) return { version, revision, digest: previous.digest };
     await verifier?.(client, repository, digest, signal);
     if (isStored && !keyring) return { version, revision, digest: previous.digest };
-    const content = await findContent(client, repository, digest, signal);
+    const content = await findContentLayer(client, repository, digest, signal);
     if (!content.isChart) {
       const hint = "push it with `helm push`, or use an OCIRegistry and spec.source.oci in the Release";
       throw new SourceFailure(

@@ -5,7 +5,7 @@ import type { HelmRegistry } from "../../../shared/api/mod.ts";
 import {
   type Credentials,
   defaultRegistryLimits,
-  findContent,
+  findContentLayer,
   HttpClient,
   parseRegistryAddress,
   PRE_RELEASE_HINT,
@@ -251,7 +251,7 @@ class ChartRepository implements RegistrySession {
       if (previous?.revision === revision && await this.deps.artifacts.has(previous.digest)) {
         return { version, revision, digest: previous.digest };
       }
-      const content = await findContent(registry, address.prefix, digest, signal);
+      const content = await findContentLayer(registry, address.prefix, digest, signal);
       return { version, revision, digest: await pullContent(registry, address.prefix, content, this.deps, signal) };
     } finally {
       registry.close();

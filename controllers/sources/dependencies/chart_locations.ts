@@ -18,7 +18,7 @@ import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { getRemoteSettings, type RemoteSettings } from "../../../shared/render/pipeline/mod.ts";
 import type { ArtifactRequest, MayUseSource } from "../common/mod.ts";
-import { isUntouched } from "../../../shared/hub/unaffected/mod.ts";
+import { hasUnchangedFiles } from "../../../shared/hub/unaffected/mod.ts";
 
 const BY_SOURCE = "release-by-chart-source";
 
@@ -123,7 +123,7 @@ export class ChartLocations {
 function needsNothing(user: SourceUser, source: Source): boolean {
   const release = user as Release;
   if (source.kind !== "GitRepository" || release.status?.source?.reads?.hasDependencies) return false;
-  return isUntouched({ get: (key) => key === keyOf(source) ? source as GitRepository : undefined }, release);
+  return hasUnchangedFiles({ get: (key) => key === keyOf(source) ? source as GitRepository : undefined }, release);
 }
 
 /** Returns the fetched artifact that satisfies a request, or the only artifact of a GitRepository. */

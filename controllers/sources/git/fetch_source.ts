@@ -5,7 +5,13 @@ import { type Address, parseAddress } from "./address.ts";
 import { type FailureReason, printable, SourceFailure } from "../common/mod.ts";
 import type { CloneCache, StoredCommit } from "./clone_cache.ts";
 import { readCommit } from "./read_commit.ts";
-import { isPartial, readChanges, readFiles, type ReadOptions, type SubmoduleCheck } from "./read_files.ts";
+import {
+  readCommitChanges,
+  readCommitFiles,
+  type ReadOptions,
+  type SubmoduleCheck,
+  usesPartialClone,
+} from "./read_files.ts";
 import { formatRevision, parseRevision, type ResolvedRef } from "./remote_refs.ts";
 import { defaultFetchLimits, type FetchedCommit, type FetchLimits, RemoteRepository } from "./repository.ts";
 import { writePublicKeys } from "./signature/public_keys.ts";
@@ -85,7 +91,7 @@ export async function fetchSource(
   // The files of any other artifact may have been pruned, or selected by another spec.
   if (clone && clone.cache.peek(clone.key)?.digest !== current?.digest) clone.cache.delete(clone.key);
   const { remote, options } = await openRemote(spec, secrets, ctx, signal);
-  const omit = isPartial(options) ? "content" : undefined;
+  const omit = usesPartialClone(options) ? "content" : undefined;
   let base: StoredCommit | undefined;
   try {
     const { branch, commit: pinned } = spec.ref ?? {};
@@ -140,9 +146,9 @@ async function storeCommit(
   const pointers: string[] = [];
   const options = { ...readOptions, onPointer: (path: string) => void pointers.push(path) };
   const fetches = (base?.fetches ?? 0) + 1;
-  const changes = base && await readChanges(remote, base.commit, commit, options);
+  const changes = base && await readCommitChanges(remote, base.commit, commit, options);
   if (!changes) {
-    return { commit, digest: await artifacts.putEntries(readFiles(remote, commit, options)), pointers, fetches };
+    return { commit, digest: await artifacts.putEntries(readCommitFiles(remote, commit, options)), pointers, fetches };
   }
   const digest = await artifacts.putEntries(changes.written, { digest: base.digest, removed: changes.removed });
   const remaining = new Set(base.pointers).difference(new Set(changes.removed));

@@ -5,7 +5,7 @@ import { SourceFailure } from "../common/mod.ts";
 import { classifyGitError } from "./failure.ts";
 import { pathFilter } from "./fetch_source.ts";
 import { formatRevision, parseRevision, pickRef, refPatterns, type RefSpec, tagsInRange } from "./remote_refs.ts";
-import { resolveAddress } from "./submodules.ts";
+import { resolveSubmoduleAddress } from "./submodules.ts";
 
 const failed = (reason: string, message = /./) => (e: unknown) =>
   e instanceof SourceFailure && e.reason === reason && message.test(e.message);
@@ -195,8 +195,9 @@ Deno.test("pathFilter().below() identifies directories that may contain included
   assert.ok(below("lib", [], ["lib/x"]) && below("lib", [], ["*.md"]));
 });
 
-Deno.test("resolveAddress() resolves ./ and ../ against the parent URL without changing the host", () => {
-  const resolve = (url: string, parent: string) => resolveAddress(url, parseAddress(parent, { allowFile: true })).url;
+Deno.test("resolveSubmoduleAddress() resolves ./ and ../ against the parent URL without changing the host", () => {
+  const resolve = (url: string, parent: string) =>
+    resolveSubmoduleAddress(url, parseAddress(parent, { allowFile: true })).url;
   assert.equal(resolve("../b.git", "https://h:8443/team/a.git"), "https://h:8443/team/b.git");
   assert.equal(resolve("./b", "https://h/team/a/"), "https://h/team/a/b");
   assert.equal(resolve("../../x/b", "git@h:team/a.git"), "git@h:x/b");

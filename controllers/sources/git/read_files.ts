@@ -29,12 +29,12 @@ const MAX_DEPTH = 10;
 const MAX_SUBMODULES = 200;
 
 /** Returns whether to use a partial clone, which downloads only the content of included files. */
-export function isPartial({ include }: Pick<ReadOptions, "include">): boolean {
+export function usesPartialClone({ include }: Pick<ReadOptions, "include">): boolean {
   return !include.matchesAll;
 }
 
 /** Yields the included files and symlinks of a commit. @throws SourceFailure */
-export async function* readFiles(
+export async function* readCommitFiles(
   remote: RemoteRepository,
   commit: string,
   options: ReadOptions,
@@ -46,7 +46,7 @@ export async function* readFiles(
  * Returns the included paths that `to` removes or replaces, and the entries that it writes. Returns undefined if a
  * submodule may have changed, in which case all files must be read. @throws SourceFailure
  */
-export async function readChanges(
+export async function readCommitChanges(
   remote: RemoteRepository,
   from: string,
   to: string,
@@ -57,7 +57,7 @@ export async function readChanges(
   if (options.spec.recurseSubmodules && [...removed, ...written].some(affectsSubmodule)) return undefined;
   const isIncluded = ({ mode, path }: TreeEntry): boolean => mode !== SUBMODULE && options.include(path);
   const needed = written.filter(isIncluded);
-  if (isPartial(options) && needed.length > 0) await remote.fetchFiles(needed.map(({ oid }) => oid));
+  if (usesPartialClone(options) && needed.length > 0) await remote.fetchFiles(needed.map(({ oid }) => oid));
   return {
     removed: removed.filter(isIncluded).map(({ path }) => path),
     written: readContent(remote, needed, "", options),
@@ -88,7 +88,7 @@ async function* readCommit(
   let entries = await listTree(commit, remote.git);
   const isIncluded = ({ mode, path }: { mode: string; path: string }) =>
     mode !== SUBMODULE && options.include(prefix + path);
-  if (isPartial(options)) {
+  if (usesPartialClone(options)) {
     const needed = entries.filter((e) => isIncluded(e) || (recurse && e.path === GITMODULES && e.mode !== SUBMODULE));
     await remote.fetchFiles(needed.map((e) => e.oid));
     // List the tree again, because file sizes are available only after the blobs are fetched.
@@ -121,7 +121,7 @@ async function* readSubmodule(
   try {
     await options.checkSubmodule?.(address);
     child = await RemoteRepository.open({ ...options, address, secret: trusted ? options.secret : undefined });
-    await child.fetch({ name: "", ref: "", commit }, isPartial(options) ? "content" : undefined);
+    await child.fetch({ name: "", ref: "", commit }, usesPartialClone(options) ? "content" : undefined);
     yield* readCommit(child, commit, `${path}/`, trusted ? options : { ...options, secret: undefined }, seen);
   } catch (error) {
     if (!(error instanceof SourceFailure) || error instanceof SubmoduleFailure) throw error;

@@ -37,7 +37,7 @@ export async function listSubmodules(
       );
     }
     try {
-      return { path, commit: oid, address: resolveAddress(url, parent) };
+      return { path, commit: oid, address: resolveSubmoduleAddress(url, parent) };
     } catch (error) {
       if (!(error instanceof SourceFailure)) throw error;
       throw new SubmoduleFailure(error.reason, path, error.message);
@@ -67,7 +67,7 @@ function parseModules(text: string): Map<string, string> {
 }
 
 /** Parses a submodule URL. `./` and `../` are relative to the parent's URL. @throws SourceFailure (InvalidURL) */
-export function resolveAddress(url: string, parent: Address): Address {
+export function resolveSubmoduleAddress(url: string, parent: Address): Address {
   // A remote repository must not be able to reference local directories.
   const parse = (text: string) =>
     parseAddress(text, { allowFile: parent.protocol === "file" }, `the URL in ${GITMODULES}`);

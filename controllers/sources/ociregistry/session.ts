@@ -2,7 +2,7 @@
 import type { OCIRegistry } from "../../../shared/api/mod.ts";
 import {
   createOciSession,
-  findContent,
+  findContentLayer,
   findVersion,
   getRegistryCredentials,
   openVerifier,
@@ -40,7 +40,7 @@ export async function openSession(
     const isStored = previous?.revision === revision && await deps.artifacts.has(previous.digest);
     if (!isStored || !previous.sameSpec) await verifier?.(client, repository, digest, signal);
     if (isStored) return { ...version, revision, digest: previous.digest };
-    const content = await findContent(client, repository, digest, signal);
+    const content = await findContentLayer(client, repository, digest, signal);
     return { ...version, revision, digest: await pullContent(client, repository, content, deps, signal) };
   });
   return { ...session, selectImage: createImageSelector(url, client, verifier) };

@@ -44,7 +44,7 @@ export async function findVersion(
 export const PRE_RELEASE_HINT = "pre-releases match only if the range includes one, as in >=1.0.0-0";
 
 /** Finds the content layer for the digest of a manifest or image index. */
-export async function findContent(
+export async function findContentLayer(
   client: RegistryClient,
   repository: string,
   digest: string,

@@ -20,7 +20,7 @@ import type { ObserverDeps } from "../../live/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { runningHooks } from "../hooks.ts";
 import type { RedactFor } from "../redact_results.ts";
-import { isWorkload } from "./finder.ts";
+import { runsPods } from "./finder.ts";
 import { CausePoller, type PollerDeps } from "./poller.ts";
 import { formatEntry } from "../../../shared/api/state/mod.ts";
 
@@ -90,7 +90,7 @@ export class Causes {
     const searches: Promise<void>[] = [];
     for (const { id, result: { object, state }, recorded, failsRollout } of subjects) {
       let poller = pollers.get(id) ?? before?.get(id);
-      if (object && isWorkload(object) && results.target) {
+      if (object && runsPods(object) && results.target) {
         if (!poller?.follows(object)) {
           poller?.stop();
           poller = new CausePoller(this.#pollerDeps(key, results.target), object, poller ? undefined : recorded?.cause);
@@ -130,7 +130,7 @@ export class Causes {
    */
   observe(key: string, id: string, object: Unstructured): void {
     const poller = this.#pollers.get(key)?.get(id);
-    if (poller && isWorkload(object) && poller.follows(object)) poller.update(object, false);
+    if (poller && runsPods(object) && poller.follows(object)) poller.update(object, false);
   }
 
   /** Records one Warning event for the causes in `results` that were not in the inventory before. */

@@ -4,7 +4,7 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import {
   describePod,
   describeRejection,
-  formatSelector,
+  formatPodSelector,
   matchCondition,
   PODS,
 } from "../../../shared/cluster/health/mod.ts";
@@ -35,7 +35,7 @@ const REVISION_ANNOTATIONS: Readonly<Record<string, string>> = {
   Rollout: "rollout.argoproj.io/revision",
 };
 
-export function isWorkload(object: Unstructured): object is LiveObject {
+export function runsPods(object: Unstructured): object is LiveObject {
   const { group } = parseApiVersion(object.apiVersion);
   return keepsPodsRunning({ group, kind: object.kind }) || (group === "batch" && object.kind === "Job");
 }
@@ -68,7 +68,7 @@ export class CauseFinder {
     const position = this.#position?.owner === uid ? this.#position : undefined;
     this.#position = undefined;
     const page = await this.#list(PODS, {
-      labelSelector: formatSelector(owner),
+      labelSelector: formatPodSelector(owner),
       ...(position?.pod && { fieldSelector: `metadata.name=${position.pod}` }),
       ...(position?.page && { continue: position.page }),
     });
@@ -101,7 +101,7 @@ export class CauseFinder {
     const annotation = REVISION_ANNOTATIONS[workload.kind];
     if (!annotation) return workload;
     const revision = (set: LiveObject): number => Number(set.metadata.annotations?.[annotation] ?? 0);
-    const { items } = await this.#list(REPLICA_SETS, { labelSelector: formatSelector(workload) });
+    const { items } = await this.#list(REPLICA_SETS, { labelSelector: formatPodSelector(workload) });
     return items.filter((set) => isOwnedBy(set, workload)).sort((a, b) => revision(b) - revision(a))
       .find((set) => (getNumber(set, "status", "readyReplicas") ?? 0) < (getNumber(set, "spec", "replicas") ?? 1));
   }

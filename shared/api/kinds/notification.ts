@@ -4,7 +4,7 @@ import type { KubeObject } from "../../kube/client/mod.ts";
 import { atomicList, conditions, int, observedGeneration, secretRef, set, time } from "../schema/common_schemas.ts";
 import { labelSelector } from "../schema/label_selector.ts";
 import { duration, label, objectName, pattern, text, url, withRules } from "../schema/rules.ts";
-import { apiUrl, GIT_HOST_TYPES, repositoryPath } from "./pull_requests.ts";
+import { apiUrl, GIT_HOST_TYPES, repositoryPathSchema } from "./pull_requests.ts";
 
 const event = () => z.enum(["Failed", "Degraded", "Unreachable", "Drifted", "Succeeded"]);
 
@@ -13,7 +13,7 @@ const commitStatus = z.object({
     name: objectName().describe("Name of the GitRepository."),
     namespace: label().optional().describe("Namespace of the GitRepository. Another namespace needs a Grant."),
   }).describe("The GitRepository whose commits receive a status. Releases of other sources are ignored."),
-  repository: repositoryPath().describe("Path of the repository on the Git host, such as team/app."),
+  repository: repositoryPathSchema().describe("Path of the repository on the Git host, such as team/app."),
   apiURL: apiUrl().optional().describe(
     "Base URL of the API. Defaults to https://api.github.com or https://gitlab.com/api/v4. Required for Gitea.",
   ),

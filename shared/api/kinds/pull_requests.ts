@@ -6,7 +6,7 @@ import { duration, pattern, text, url } from "../schema/rules.ts";
 export const GIT_HOST_TYPES = ["GitHub", "GitLab", "Gitea"] as const;
 export const MAX_PULL_REQUESTS = 200;
 
-export const repositoryPath = () =>
+export const repositoryPathSchema = () =>
   text(
     255,
     pattern("^[-A-Za-z0-9_][-A-Za-z0-9_.]*(/[.]?[-A-Za-z0-9_][-A-Za-z0-9_.]*)+$", "must be a path such as team/app"),
@@ -27,7 +27,7 @@ export const pullRequestsSpec = z.object({
     "A Secret in the same namespace with token or the keys of a GitHub App, and optionally ca.crt. Defaults to spec.secretRef.",
   ),
   apiURL: apiUrl().optional().describe("Base URL of the API. Defaults to the API of the host in spec.url."),
-  repository: repositoryPath().optional().describe("Path of the repository. Defaults to the path in spec.url."),
+  repository: repositoryPathSchema().optional().describe("Path of the repository. Defaults to the path in spec.url."),
 }).describe("Lists the open pull requests into the followed branch, for plans and environments. Forks are skipped.");
 
 const number = () => int(1).describe("Number of the pull request.");

@@ -1,6 +1,6 @@
 /** Builds the Release for one cluster from a ReleaseSet's template and overrides. @module */
 import { createHash } from "node:crypto";
-import { hasExpression } from "../schema/expression_schema.ts";
+import { hasSetExpression } from "../schema/expression_schema.ts";
 import type { Expander } from "./expressions.ts";
 import { toOpenApi } from "../schema/openapi.ts";
 import { type ReleaseSetSpec, type ReleaseSpec, releaseSpec } from "../mod.ts";
@@ -144,7 +144,7 @@ function parseSpec(merged: JsonObject, skipExpressions = false): { spec?: Spec; 
   if (!parsed.success) {
     const valueAt = (path: PropertyKey[]) =>
       path.reduce<unknown>((v, key) => (v as JsonObject)?.[key as string], merged);
-    const issues = parsed.error.issues.filter(({ path }) => !skipExpressions || !hasExpression(valueAt(path)));
+    const issues = parsed.error.issues.filter(({ path }) => !skipExpressions || !hasSetExpression(valueAt(path)));
     return { errors: issues.map((i) => `${["spec", ...i.path].join(".")}: ${i.message}`) };
   }
   const unknown = findUnknownField(merged, parsed.data, "spec");

@@ -1,6 +1,6 @@
 /** Pure ReleaseSet helpers: cluster selection, expressions, template overrides and rollout windows. @module */
 export { type ClusterSelection, selectsCluster } from "./clusters.ts";
 export * from "./content.ts";
-export { hasExpression } from "../schema/expression_schema.ts";
+export { hasSetExpression } from "../schema/expression_schema.ts";
 export { checkExpressions, Expander, ExpressionError } from "./expressions.ts";
 export { nextOpening, validateWindow } from "./windows.ts";

@@ -11,7 +11,7 @@ interface Validation {
   message: string;
 }
 
-export function hasExpression(value: unknown): value is string {
+export function hasSetExpression(value: unknown): value is string {
   return typeof value === "string" && value.includes(EXPRESSION_START);
 }
 
@@ -39,7 +39,7 @@ function allowInString(schema: z.ZodString): z.ZodString {
     ? [{ rule: `self.size() <= ${max}`, message: `must not be longer than ${max} characters` }]
     : [];
   return z.string().max(Math.max(max, MAX_LENGTH)).superRefine((value, context) => {
-    if (hasExpression(value)) return;
+    if (hasSetExpression(value)) return;
     for (const { message } of schema.safeParse(value).error?.issues ?? []) context.addIssue(message);
   }).meta({
     ...meta,

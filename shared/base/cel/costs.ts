@@ -57,7 +57,7 @@ export function chargeCall(budget: CostBudget, name: string, args: readonly unkn
 }
 
 /** Implements `matches` with RE2, as the CEL specification requires. cel-js uses JavaScript's backtracking engine. */
-export function matchPattern(budget: CostBudget, text: string, pattern: string): boolean {
+export function matchRegex(budget: CostBudget, text: string, pattern: string): boolean {
   let compiled = budget.patterns.get(pattern);
   if (!compiled) {
     const cost = estimateCompileCost(pattern);

@@ -5,7 +5,7 @@
  */
 import type { ParseResult } from "@marcbachmann/cel-js";
 import { type CostBudget, CostLimitError } from "./budget.ts";
-import { chargeCall, chargeDeep, chargeOperator, matchPattern, shallowCost } from "./costs.ts";
+import { chargeCall, chargeDeep, chargeOperator, matchRegex, shallowCost } from "./costs.ts";
 
 /** The name of a type doubles in length with each `{x: x}`. */
 const MAX_TYPE_LENGTH = 300;
@@ -76,7 +76,7 @@ export function meterExpression(parsed: ParseResult, sourceLength: number): Mete
         const [text, pattern] = operands as unknown[];
         chargeCall(budget!, name, operands as unknown[]);
         if (name !== "matches") return handle(operands, ...rest);
-        if (typeof text === "string" && typeof pattern === "string") return matchPattern(budget!, text, pattern);
+        if (typeof text === "string" && typeof pattern === "string") return matchRegex(budget!, text, pattern);
         throw new Error("matches() takes a string and a regular expression");
       };
     }

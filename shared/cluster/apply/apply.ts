@@ -10,7 +10,7 @@ import type { Release } from "../../api/mod.ts";
 import { keyOf, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import type { Pattern } from "../drift/mod.ts";
 import type { Target } from "../target/mod.ts";
-import { findSkip, type Skip } from "./common/annotations.ts";
+import { findSkipMarker, type Skip } from "./common/annotations.ts";
 import { dependsOnAutoscalers, findAutoscaledPaths } from "./preserve/autoscaled.ts";
 import { KeyLock } from "./common/key_lock.ts";
 import { withoutIgnoredPaths } from "./preserve/ignored_paths.ts";
@@ -96,7 +96,7 @@ export async function applyObject(
   release: Release,
   options: ApplyOptions = {},
 ): Promise<ApplyOutcome> {
-  const skipped = findSkip(desired);
+  const skipped = findSkipMarker(desired);
   if (skipped) return { kind: "unchanged", object: desired, adopted: false, skipped };
   try {
     return await getLock(target).run(
@@ -112,7 +112,7 @@ export async function applyObject(
 export function findObstacle(desired: Unstructured, live: Unstructured, release: Release): ApplyOutcome | undefined {
   if (checkOwnership(live, release) === "other") return { kind: "conflict", live, owner: formatOwner(live) };
   if (live.metadata.deletionTimestamp) return { kind: "terminating", live };
-  const skipped = findSkip(desired, live);
+  const skipped = findSkipMarker(desired, live);
   return skipped && { kind: "unchanged", object: live, live, adopted: false, skipped };
 }
 
@@ -195,7 +195,7 @@ class Apply {
     const { release, desired } = this;
     const { uid, resourceVersion, managedFields, deletionTimestamp } = live.metadata;
     if (!uid || !resourceVersion || !managedFields || deletionTimestamp) return false;
-    if (checkOwnership(live, release) !== "own" || findSkip(desired, live)) return false;
+    if (checkOwnership(live, release) !== "own" || findSkipMarker(desired, live)) return false;
     if (dependsOnAutoscalers(desired, live)) return false;
     const policy = this.#policy(live);
     return !planOwnershipChange(live, desired, policy) &&

@@ -12,7 +12,7 @@
  *
  * @module
  */
-export { allowsUnknownFields, findSkip, ignoresDrift, unsupportedAnnotations } from "./common/annotations.ts";
+export { allowsUnknownFields, findSkipMarker, ignoresDrift, unsupportedAnnotations } from "./common/annotations.ts";
 export { applyObject, type ApplyOptions, type ApplyOutcome } from "./apply.ts";
 export {
   findAddedPaths,
@@ -36,5 +36,5 @@ export { immutableFields, mayRecreate, toDryRunReplacement } from "./write/recre
 export { getLive, objectKey, sendApply } from "./write/requests.ts";
 export { findDeletionBlockers, releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";
 export * from "./overrides/overrides.ts";
-export { isSafeWarning, isSchemaError, typingErrors } from "./common/errors.ts";
+export { isSafeWarning, isSchemaError, parseTypingErrors } from "./common/errors.ts";
 export { ObjectSizes } from "./common/size_limits.ts";

@@ -76,7 +76,7 @@ export interface DiffContent {
   remarks: DiffRemarks;
 }
 
-export function describeRender({ renderRef, revision }: { renderRef: string; revision: string }): DiffSide {
+export function toDiffSide({ renderRef, revision }: { renderRef: string; revision: string }): DiffSide {
   return { origin: { renderRef, revision }, label: `${renderRef.slice(0, 19)} ${revision}`.trimEnd() };
 }
 

@@ -94,7 +94,7 @@ export function isIgnored(object: JsonObject): boolean {
   return getString(object, "metadata", "annotations", HEALTH_ANNOTATION).toLowerCase() === "ignore";
 }
 
-export function isCustomKind(object: JsonObject): boolean {
+export function usesGenericRules(object: JsonObject): boolean {
   const { group } = parseApiVersion(getString(object, "apiVersion"));
   return !BUILT_IN_GROUP.test(group) && !BUILT_IN_RULES.has(`${group}/${getString(object, "kind")}`);
 }
@@ -150,7 +150,9 @@ export function trackSpecChange(
   mayHaveChanged: boolean,
   now: number,
 ): ObservedVersion | undefined {
-  if (!isObject(object) || !isCustomKind(object) || isIgnored(object) || reportsGeneration(object)) return undefined;
+  if (!isObject(object) || !usesGenericRules(object) || isIgnored(object) || reportsGeneration(object)) {
+    return undefined;
+  }
   const { status } = object;
   const generation = getNumber(object, "metadata", "generation") ?? 1;
   if (isBlank(status) || previous && !isDeepStrictEqual(previous.status, status)) {

@@ -7,7 +7,7 @@ import { type Target, unconfined } from "../target/mod.ts";
 import { assess } from "./assess.ts";
 import { crdExpectsStatus } from "./expected_status.ts";
 import { comparePods } from "./outdated_pods.ts";
-import { formatSelector, PODS } from "./pod_selector.ts";
+import { formatPodSelector, PODS } from "./pod_selector.ts";
 import type { Assessment, HealthContext } from "./types.ts";
 import { formatRuleSuffix, type Neighbors, NO_NEIGHBORS } from "../../api/state/mod.ts";
 import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../api/mod.ts";
@@ -96,7 +96,7 @@ async function assessPods(target: Target, owner: Unstructured & JsonObject, resu
   try {
     const { items } = await target.client.list<Unstructured & JsonObject>(PODS, {
       namespace,
-      labelSelector: formatSelector(owner),
+      labelSelector: formatPodSelector(owner),
     });
     const compared = comparePods(owner, items, result);
     if (compared !== result) return { ...compared, after: POD_POLL_MS };

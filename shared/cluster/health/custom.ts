@@ -3,7 +3,7 @@ import { getField } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { type CustomStatus, readCustomStatus } from "./custom_status.ts";
 import { isStatusOptional } from "./expected_status.ts";
-import { assessGeneric, findFailure, findOutage, findUnrecognizedHealth, isBlank } from "./generic.ts";
+import { assessGeneric, findFailure, findUnready, findUnrecognizedHealth, isBlank } from "./generic.ts";
 import {
   degradeAfterRetries,
   describeCondition,
@@ -54,7 +54,7 @@ export function assessCustom(
   if (status.pause) {
     if (status.isStopped) return suspended(status.pause);
     const unfinished = checked?.state === "Progressing" ? checked : undefined;
-    return findFailure(status, ctx) ?? findOutage(status, ctx) ?? unfinished ?? suspended(status.pause);
+    return findFailure(status, ctx) ?? findUnready(status, ctx) ?? unfinished ?? suspended(status.pause);
   }
   if (result && (checked || result.state !== "Healthy")) return result;
   if (!result && isBlank(object.status)) {

@@ -41,7 +41,7 @@ const READY_FIELDS = ["ready", "readyToUse", "healthy"];
 
 /** Returns the worst state that the status reports, or undefined if it follows no known convention. */
 export function assessGeneric(status: CustomStatus, ctx: HealthContext): Assessment | undefined {
-  return findFailure(status, ctx) ?? findOutage(status, ctx) ?? findProgress(status) ?? findSuccess(status) ??
+  return findFailure(status, ctx) ?? findUnready(status, ctx) ?? findProgress(status) ?? findSuccess(status) ??
     findNegativeEvidence(status) ?? findIndirectSuccess(status);
 }
 
@@ -122,7 +122,7 @@ function findNegativeEvidence({ conditions }: CustomStatus): Assessment | undefi
 }
 
 /** Reports an object that is not ready or has unready replicas, which pausing it does not explain. */
-export function findOutage(status: CustomStatus, ctx: HealthContext): Assessment | undefined {
+export function findUnready(status: CustomStatus, ctx: HealthContext): Assessment | undefined {
   const { object, summary } = status;
   const hasRegressed = wasConfirmedHealthy(object, summary, ctx);
   if (summary?.status === "False" && !words.namesPause(summary.reason)) {

@@ -5,5 +5,5 @@ export type { Assessment, CompiledHealthRules, HealthContext, StorageClassInfo }
 export { crdExpectsStatus } from "./expected_status.ts";
 export { matchCondition } from "./helpers.ts";
 export { assessOnTarget } from "./assess_on_target.ts";
-export { formatSelector, PODS } from "./pod_selector.ts";
+export { formatPodSelector, PODS } from "./pod_selector.ts";
 export { describePod, describeRejection, hasContainerLog } from "./pod_causes.ts";

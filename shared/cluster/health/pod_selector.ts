@@ -6,7 +6,7 @@ import type { Resource } from "../../kube/client/mod.ts";
 export const PODS: Resource = { group: "", version: "v1", plural: "pods", kind: "Pod", namespaced: true };
 
 /** Returns the workload's selector in the syntax of a `labelSelector` parameter. */
-export function formatSelector(owner: JsonObject): string {
+export function formatPodSelector(owner: JsonObject): string {
   const selector = getField(owner, "spec", "selector");
   const labels = owner.kind === "ReplicationController" ? selector : getField(selector, "matchLabels");
   const terms = Object.entries(isObject(labels) ? labels : {}).map(([key, value]) => `${key}=${value}`);

@@ -6,6 +6,6 @@
 export { readEvents } from "./events.ts";
 export { listByNamespace } from "./list.ts";
 export { openLog, truncateLines } from "./log.ts";
-export { describeNode } from "./nodes.ts";
+export { toLiveNode } from "./nodes.ts";
 export { findOwnedObject, isOwned, listRoots, mayOwnPods, type ReadTarget, type Root } from "./ownership.ts";
 export { readTree } from "./tree.ts";

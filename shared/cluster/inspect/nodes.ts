@@ -8,7 +8,7 @@ import { assess, describePod, matchCondition } from "../health/mod.ts";
 const DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container";
 
 /** The result is not masked. `now` is in milliseconds since the epoch. */
-export function describeNode(live: Unstructured, now: number): LiveNode {
+export function toLiveNode(live: Unstructured, now: number): LiveNode {
   const object = live as unknown as JsonObject;
   const { kind, metadata: { namespace = "", name, uid = "", creationTimestamp } } = live;
   const { group } = parseApiVersion(live.apiVersion);

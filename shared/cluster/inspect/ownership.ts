@@ -81,7 +81,7 @@ export function listRoots(inventory: ReleaseInventory | undefined): Map<string, 
 }
 
 /** Returns the roots that can have objects below them. */
-export function listPodOwners(release: Release, roots: ReadonlyMap<string, Root>): Root[] {
+export function listOwningRoots(release: Release, roots: ReadonlyMap<string, Root>): Root[] {
   return [...roots.values()].filter((root) => mayOwnPods(root) && !goesToHub(release, root.group));
 }
 
@@ -103,7 +103,10 @@ export function findOwner(object: Unstructured, release: Release): LiveKey & { u
 }
 
 /** Resolves the kind of a root or an owner. Returns undefined if the cluster does not serve it. */
-export async function findResource(target: ReadTarget, root: Omit<Root, "renderRef">): Promise<Resource | undefined> {
+export async function findRootResource(
+  target: ReadTarget,
+  root: Omit<Root, "renderRef">,
+): Promise<Resource | undefined> {
   const { group, kind, version } = root;
   return findWorkloadResource(root) ?? (version ? await target.resourceFor({ group, kind, version }) : undefined) ??
     await target.resourceFor({ group, kind });
@@ -120,14 +123,14 @@ export async function findOwnedObject(
   key: LiveKey,
   signal: AbortSignal,
 ): Promise<OwnedObject | undefined> {
-  const hasPodOwners = listPodOwners(release, roots).some(({ namespace }) => namespace === key.namespace);
+  const hasPodOwners = listOwningRoots(release, roots).some(({ namespace }) => namespace === key.namespace);
   if (!roots.has(entryId(key)) && !(hasPodOwners && findWorkloadResource(key))) return undefined;
   const chain: Unstructured[] = [];
   let next: LiveKey & { uid?: string } | undefined = key;
   while (next && chain.length <= MAX_DEPTH) {
     const root = roots.get(entryId(next));
     if (root && chain.length > 0 && !mayOwnPods(root) || !isPathSegment(next.name)) return undefined;
-    const resource: Resource | undefined = await findResource(target, root ?? next).catch((error) => {
+    const resource: Resource | undefined = await findRootResource(target, root ?? next).catch((error) => {
       if (root || !(error instanceof DiscoveryError)) throw error;
       return undefined;
     });

@@ -5,13 +5,13 @@ import { DiscoveryError, type Resource, type Unstructured } from "../../kube/cli
 import { entryId, entryKey } from "../../status/inventory/mod.ts";
 import { checkOwnership } from "../apply/mod.ts";
 import { listByNamespace } from "./list.ts";
-import { describeNode } from "./nodes.ts";
+import { toLiveNode } from "./nodes.ts";
 import {
   findOwner,
-  findResource,
+  findRootResource,
   findWorkloadResource,
   isOwned,
-  listPodOwners,
+  listOwningRoots,
   listRoots,
   MAX_DEPTH,
   type ReadTarget,
@@ -45,7 +45,7 @@ export async function readTree(
   inventory: ReleaseInventory | undefined,
   { labelSelector, trustsNames = false, now = Date.now(), signal }: TreeOptions = {},
 ): Promise<LiveTree> {
-  const roots = listPodOwners(release, listRoots(inventory));
+  const roots = listOwningRoots(release, listRoots(inventory));
   const rootIds = new Set(roots.map(entryId));
   const found = new Map<string, LiveNode>();
   const children = new Map<string, { node: LiveNode; ownerUid: string }[]>();
@@ -57,14 +57,14 @@ export async function readTree(
   function add(resource: Resource, object: Unstructured): void {
     const id = entryId({ ...resource, ...object.metadata });
     const isAccepted = trustsNames ? checkOwnership(object, release) !== "other" : isOwned(object, release);
-    if (rootIds.has(id) && isAccepted) return void found.set(id, describeNode(object, now));
+    if (rootIds.has(id) && isAccepted) return void found.set(id, toLiveNode(object, now));
     const owner = findOwner(object, release);
     if (!owner) return;
     if (operated.has(owner.namespace) && !findWorkloadResource(owner)) {
       owners.set(entryId({ ...owner, name: "" }), owner);
     }
     const siblings = children.getOrInsert(entryId(owner), []);
-    siblings.push({ node: describeNode(object, now), ownerUid: owner.uid });
+    siblings.push({ node: toLiveNode(object, now), ownerUid: owner.uid });
   }
   async function list(resource: Resource, members: readonly LiveKey[], selector?: string): Promise<void> {
     const namespaces = new Set(members.map(({ namespace }) => namespace));
@@ -82,7 +82,7 @@ export async function readTree(
     const byKind = Map.groupBy([...owners.values()].slice(done), ({ group, kind }) => `${group}/${kind}`);
     done = owners.size;
     await Promise.all([...byKind.values()].map(async (members) => {
-      const resource = await findResource(target, members[0]!).catch((error) => {
+      const resource = await findRootResource(target, members[0]!).catch((error) => {
         if (!(error instanceof DiscoveryError)) throw error;
         for (const { group, kind, namespace } of members) {
           unreadable.push({ group, kind, namespace, message: error.message });

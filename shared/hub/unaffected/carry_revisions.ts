@@ -42,7 +42,7 @@ const NO_REGISTRIES = { HelmRegistry: new Map(), OCIRegistry: new Map() };
  */
 export function carryRevisions(hub: CommitLookup, release: Release): Release {
   const { repositories, releases } = hub;
-  if (!isUntouched(repositories, release)) return release;
+  if (!hasUnchangedFiles(repositories, release)) return release;
   const generated = listGenerators(releases, release).filter(({ spec }) => spec.source.git)
     .map((use) => ({ use, revision: release.status!.attemptedGenerators?.[use.metadata.name] }));
   const outdated = [...listGitInputs(release), ...generated].filter((input) => !isNewest(repositories, input));
@@ -70,7 +70,7 @@ export function carryRevisions(hub: CommitLookup, release: Release): Release {
 }
 
 /** Whether the Release is rolled out, and no later commit has changed its own files. It may still affect a parent. */
-export function isUntouched(repositories: Repositories, release: Release): boolean {
+export function hasUnchangedFiles(repositories: Repositories, release: Release): boolean {
   return isTrue(release, "RolloutSucceeded") && hasAppliedFiles(repositories, release);
 }
 

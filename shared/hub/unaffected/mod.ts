@@ -3,6 +3,6 @@
  * Release lists the paths that it read, so every reader can decide this before the controller has recorded the commit.
  * @module
  */
-export { carryRevisions, type CommitLookup, hasRecordedCommits, isUntouched } from "./carry_revisions.ts";
+export { carryRevisions, type CommitLookup, hasRecordedCommits, hasUnchangedFiles } from "./carry_revisions.ts";
 export { addChanges, isFetched, summarizePaths } from "./changed_paths.ts";
 export { type KnownObjects, loadCarried, readCarried, withCarriedRevisions } from "./read_carried.ts";

@@ -46,5 +46,5 @@ export { DISCOVERY_CHANGED } from "./http/verify_origin.ts";
 export { createRestMapper, DiscoveryError, type RestMapper } from "./discovery.ts";
 export { collectionPath, listQuery, METADATA_ONLY, objectPath } from "./paths.ts";
 export { orAbort } from "./abort.ts";
-export { splitLines } from "./http/lines.ts";
+export { streamLines } from "./http/lines.ts";
 export { credentialExpiry } from "./kubeconfig/credential_expiry.ts";

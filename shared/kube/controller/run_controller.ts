@@ -6,7 +6,7 @@ import { LeadershipLostError } from "./leader_election.ts";
 import { runWorkerPool } from "./worker_pool.ts";
 import { shouldEnqueueOnUpdate } from "./should_enqueue.ts";
 import { StallReporter } from "./stall_reporter.ts";
-import { getNamespace, WorkQueue } from "./work_queue.ts";
+import { getKeyNamespace, WorkQueue } from "./work_queue.ts";
 
 const DEFAULT_PARTITION_BUDGET = 2;
 /** The default time that a reconcile gets to finish before it is canceled. */
@@ -206,7 +206,7 @@ async function reconcileOne<T extends KubeObject>(
   const deadline = startDeadline(options, move);
   deletion?.addEventListener("abort", () => deadline.abort(deletion.reason));
   const context = { signal: deadline.signal, logger, clock: options.clock, failures: queue.failures(key) };
-  const work = runAsTenant(getNamespace(key), async () => await options.reconcile(key, context));
+  const work = runAsTenant(getKeyNamespace(key), async () => await options.reconcile(key, context));
   const ended = work.then(() => {}, () => {});
   try {
     const action = await Promise.race([work, deadline.abandoned]);

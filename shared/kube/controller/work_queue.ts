@@ -269,7 +269,7 @@ export class WorkQueue {
   }
 
   #getPartition(key: string): Partition {
-    const namespace = getNamespace(key);
+    const namespace = getKeyNamespace(key);
     if (namespace) this.#isShared ||= (this.#firstNamespace ??= namespace) !== namespace;
     const tenant = this.#tenants.getOrInsertComputed(
       namespace,
@@ -356,6 +356,6 @@ function takeFirst(partition: Partition): string | undefined {
 }
 
 /** Returns the namespace of a key, which is empty for a cluster-scoped object. */
-export function getNamespace(key: string): string {
+export function getKeyNamespace(key: string): string {
   return key.slice(0, Math.max(0, key.indexOf("/")));
 }

@@ -12,12 +12,12 @@ import {
 } from "./managed.ts";
 import { mergeObjects } from "./merge.ts";
 import { currentEntries, ignoredFields, takeOwnership, UNOWNED_FIELDS, withoutManagedFields } from "./ownership.ts";
-import { type OwnedSet, prune } from "./prune.ts";
+import { type OwnedSet, pruneUnownedFields } from "./prune.ts";
 import { toFieldSet } from "./to_field_set.ts";
 import { typingErrors } from "./typing.ts";
 import { trackUpdate, withManagedFields } from "./update.ts";
 import { byteLength, copyUnfrozen, copyValue, getKey, isObj } from "./value.ts";
-import { compareObjects } from "./compare.ts";
+import { compareFields } from "./compare.ts";
 import { encodeJson, formatFieldPath, parseExactJson } from "./path_element.ts";
 
 /** The field manager that is assigned the existing fields when an object without managedFields is first applied. */
@@ -110,7 +110,7 @@ function applyTyped(request: ApplyRequest, live: Obj, base: ManagedEntries): App
       node: kind.schemas.get(e.apiVersion)!,
       set: e.set,
     }));
-    merged = prune(merged, { node: kind.schemas.get(last.apiVersion)!, set: last.set }, owners, body);
+    merged = pruneUnownedFields(merged, { node: kind.schemas.get(last.apiVersion)!, set: last.set }, owners, body);
   }
   takeOwnership(managed, key, { kind, apiVersion, before: live, after: merged, ignored }, force);
   // Like kube-apiserver, treat `managedFields: null` in the body as a change.
@@ -186,7 +186,7 @@ function findUnchangedPaths(node: SchemaNode, live: Obj, apiVersion: string): Se
     if (!isObj(applied) || applied.apiVersion !== apiVersion || typingErrors(node, applied).length > 0) {
       return undefined;
     }
-    const { added, modified, removed } = compareObjects(node, applied, live);
+    const { added, modified, removed } = compareFields(node, applied, live);
     const set = toFieldSet(node, applied).difference(modified).difference(added).difference(removed);
     return new Set(set.paths().map(formatFieldPath));
   } catch (error) {

@@ -17,7 +17,7 @@ export interface Comparison {
  * Compares two objects, skipping subtrees that are identical by reference.
  * @throws ItemError if an associative list contains an invalid item
  */
-export function compareObjects(node: SchemaNode, before: Obj, after: Obj): Comparison {
+export function compareFields(node: SchemaNode, before: Obj, after: Obj): Comparison {
   const comparer = new Comparer();
   comparer.compareMaps(node, before, after);
   return comparer.result;

@@ -1,6 +1,6 @@
 /** Transfers field ownership between managers and detects conflicts. @module */
 import type { KindInfo, Obj, SchemaNode } from "./contract.ts";
-import { compareObjects, type Comparison } from "./compare.ts";
+import { compareFields, type Comparison } from "./compare.ts";
 import { ConflictError } from "./errors.ts";
 import { EMPTY, FieldSet } from "./field_set.ts";
 import { goQuote } from "./go_text.ts";
@@ -94,7 +94,7 @@ export function takeOwnership(managed: ManagedEntries, self: string, change: Cha
       const normalize = change.kind.flavor === "builtin"
         ? (object: Obj) => withZeroValues(node, object)
         : (object: Obj) => object;
-      const raw = compareObjects(node, normalize(change.before), normalize(change.after));
+      const raw = compareFields(node, normalize(change.before), normalize(change.after));
       comparison = {
         added: raw.added.recursiveDifference(change.ignored),
         modified: raw.modified.recursiveDifference(change.ignored),

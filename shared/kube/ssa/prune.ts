@@ -18,7 +18,7 @@ export interface OwnedSet {
  * @param owners the sets of all managers after this apply, including the applying manager
  * @param config the apply body. A map or list in it that pruning empties stays empty (kube-apiserver makes it null).
  */
-export function prune(merged: Obj, last: OwnedSet, owners: readonly OwnedSet[], config: Obj): Obj {
+export function pruneUnownedFields(merged: Obj, last: OwnedSet, owners: readonly OwnedSet[], config: Obj): Obj {
   const pruned = new FieldSet();
   collectPruned(last, owners, merged, { underPrevious: false, underUnowned: false }, pruned);
   if (pruned.empty) return merged;

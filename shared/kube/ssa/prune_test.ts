@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Obj, SchemaNode } from "./contract.ts";
 import { FieldSet } from "./field_set.ts";
-import { type OwnedSet, prune, removeItems } from "./prune.ts";
+import { type OwnedSet, pruneUnownedFields, removeItems } from "./prune.ts";
 import { compileNestedSchema, getChildNode, isNamedField } from "./schema.ts";
 import { SPEC } from "../../../tests/support/ssa/fixtures.ts";
 import { toFieldSet } from "./to_field_set.ts";
@@ -83,13 +83,13 @@ const applied = spec.chain((merged) => {
   return fc.tuple(fc.constant(object), arbitrarySubset(all), fc.array(arbitrarySubset(all), { maxLength: 3 }));
 });
 
-Deno.test("prune() matches the reference implementation for arbitrary objects and owners", () => {
+Deno.test("pruneUnownedFields() matches the reference implementation for arbitrary objects and owners", () => {
   fc.assert(
     fc.property(applied, ([merged, last, sets]) => {
       const owners = sets.map((set) => ({ node: root, set }));
       const expected = referencePrune(merged, last, owners);
       // With an empty apply body, both implementations turn an emptied, unowned map or list into null.
-      const actual = prune(merged, { node: root, set: last }, owners, {});
+      const actual = pruneUnownedFields(merged, { node: root, set: last }, owners, {});
       assert.deepEqual(emptiesToNull(actual), emptiesToNull(expected));
     }),
     { numRuns: 1500 },
@@ -104,18 +104,18 @@ function emptiesToNull(value: unknown): unknown {
   return entries.length === 0 ? null : Object.fromEntries(entries.map(([k, v]) => [k, emptiesToNull(v)]));
 }
 
-Deno.test("prune() returns the same object if every field is still owned", () => {
+Deno.test("pruneUnownedFields() returns the same object if every field is still owned", () => {
   const merged = { spec: { text: "1", labels: { a: "1" } } };
   const set = toFieldSet(root, merged);
-  assert.equal(prune(merged, { node: root, set }, [{ node: root, set }], {}), merged);
+  assert.equal(pruneUnownedFields(merged, { node: root, set }, [{ node: root, set }], {}), merged);
 });
 
-Deno.test("prune() retains the key fields of a remaining list item even if they are unowned", () => {
+Deno.test("pruneUnownedFields() retains the key fields of a remaining list item even if they are unowned", () => {
   const merged = { spec: { rows: [{ name: "a", value: "1" }] } };
   const last = toFieldSet(root, merged);
   const other = new FieldSet();
   other.insert(["f:spec", "f:rows", 'k:{"name":"a"}']);
-  assert.deepEqual(prune(merged, { node: root, set: last }, [{ node: root, set: other }], {}), {
+  assert.deepEqual(pruneUnownedFields(merged, { node: root, set: last }, [{ node: root, set: other }], {}), {
     spec: { rows: [{ name: "a" }] },
   });
 });

@@ -7,7 +7,7 @@ import {
   checkOwnership,
   desiredObject,
   dryRunApply,
-  findSkip,
+  findSkipMarker,
   getLive,
   impersonation,
   objectKey,
@@ -41,7 +41,7 @@ export async function planInstall(
   const isOwn = owner === "own" || owner === "former";
   // Version 0.1.0 applied crds/ like any other object. Its Releases keep updating the ones that they own.
   const upgrades = release.spec.render.helm?.upgradeCRDs ?? isOwn;
-  if (live && (onlyMissing || !upgrades || owner === "other" || findSkip(body, live))) {
+  if (live && (onlyMissing || !upgrades || owner === "other" || findSkipMarker(body, live))) {
     return { live, body, step: "Skip" };
   }
   if (isOwn) {

@@ -15,7 +15,7 @@ import { Blocked } from "../common/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
-import { type ApplyItem, applyOverrides, resolveItems } from "../desired/mod.ts";
+import { type ApplyItem, applyOverridesOrBlock, resolveItems } from "../desired/mod.ts";
 import { findClaims, isSameHelmRelease } from "./handover.ts";
 import { findLive, isOwned, type LiveObject } from "./live.ts";
 import { areHooksDisabled, type RenderHook, selectHooks } from "../diff/mod.ts";
@@ -94,7 +94,7 @@ export function selectDeleteHooks(
   const onCluster = objects.filter((object) =>
     isHook(object) && !goesToHub(release, getGroupVersionKind(object).group)
   );
-  const overridden = applyOverrides(onCluster, release, wallTime);
+  const overridden = applyOverridesOrBlock(onCluster, release, wallTime);
   return overridden instanceof Blocked
     ? overridden
     : selectHooks(overridden.objects, ["PreDelete", "PostDelete"], "Upgrade");

@@ -27,7 +27,7 @@ export function rolloutStatus({ history }: ReleaseStatus): "True" | "False" | "U
   return result === "Progressing" ? "Unknown" : result === "Succeeded" || result === "Suspended" ? "True" : "False";
 }
 
-export function hasSucceeded(status: ReleaseStatus): boolean {
+export function isRolloutSucceeded(status: ReleaseStatus): boolean {
   return rolloutStatus(status) === "True";
 }
 

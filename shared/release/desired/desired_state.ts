@@ -50,7 +50,7 @@ export interface SettledState extends SelectedRender {
   settledRef: string;
 }
 
-export function isSettled(selected: DesiredState | SettledState): selected is SettledState {
+export function isSettledState(selected: DesiredState | SettledState): selected is SettledState {
   return "settledRef" in selected;
 }
 
@@ -66,7 +66,7 @@ export function isRollbackTarget(
 }
 
 /** Applies the overrides. Returns `Blocked` with RenderFailed if a mutation does not fit an object. */
-export function applyOverrides(
+export function applyOverridesOrBlock(
   ...input: Parameters<typeof applyOverridesToAll>
 ): ReturnType<typeof applyOverridesToAll> | Blocked {
   try {

@@ -4,7 +4,7 @@ import { equalJson } from "../../base/json/mod.ts";
 import {
   applyOverrides,
   findMutationNames,
-  findSkip,
+  findSkipMarker,
   isAutoscaler,
   isScaleTarget,
   mayRecreate,
@@ -79,7 +79,7 @@ function* explainChange(
     return yield error.message;
   }
   // Only the new manifest counts, because it can remove a marker that the old one has set.
-  const skip = findSkip(after, old && after);
+  const skip = findSkipMarker(after, old && after);
   if (ctx.hasDryRun && (skip || isPrerequisite(object))) return;
   if (skip) return yield `will not be ${old ? "updated" : "created"}, because it has ${skip.marker}`;
   if (old && isPrerequisite(object) && !release.spec.render.helm?.upgradeCRDs) {

@@ -6,7 +6,7 @@ export * from "./install_previews.ts";
 export * from "./find_render.ts";
 export { assessBase } from "./unknown_base.ts";
 export * from "./plan_report.ts";
-export { describeChange, getRolloutKey, getTraceKey } from "./release_spans.ts";
+export { getChangeTrace, getRolloutKey, getTraceKey } from "./release_spans.ts";
 export * from "./compare_renders.ts";
 export * from "./consequences.ts";
 export * from "./report_diff.ts";

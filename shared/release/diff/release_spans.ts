@@ -23,7 +23,7 @@ export function getRolloutKey({ metadata }: Release, { startedAt }: HistoryEntry
  * Returns the trace and the common attributes for the last of a Release's changes. The trace is that of the source's
  * revision, or of the values repository's if that changed later. An automatic rollback stays with the revision that failed.
  */
-export function describeChange(
+export function getChangeTrace(
   release: Release,
   changes: readonly Change[],
 ): Pick<FinishedSpan, "trace" | "attributes"> {

@@ -3,7 +3,7 @@ import type { ObjectChange } from "../../cluster/diff/mod.ts";
 import { activeRender, type Release, type ReleaseVersion } from "../../api/mod.ts";
 import type { Consequence } from "../../api/plan/mod.ts";
 import type { ReleaseReview } from "../../api/preview/mod.ts";
-import { applyOverrides, findSkip, MutationError, resolveObjectNamespace } from "../../cluster/apply/mod.ts";
+import { applyOverrides, findSkipMarker, MutationError, resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { isHook } from "../../render/pipeline/mod.ts";
 import { entryId, type EntryKey, entryKey, toEntryKey } from "../../status/inventory/mod.ts";
@@ -81,7 +81,7 @@ function* listEffects(release: Release, content: ComparedRenders, options: Revie
     if (!from || decided.has(entryId(key))) continue;
     if (!to) yield explainDeletion({ type: "Delete", object: key });
     else if (options.comparedWith === "Cluster") yield* predictRestart({ key, live: from, desired: to });
-    else if (change.to && !findSkip(to, to)) {
+    else if (change.to && !findSkipMarker(to, to)) {
       const [live, desired] = [from, to].map((object) => tryOverrides(object, release, options.now));
       yield* predictRestart({ key, live, desired });
     }

@@ -1,5 +1,5 @@
 /** Selects the hooks of a Render and puts them in execution order. @module */
-import { findSkip } from "../../cluster/apply/mod.ts";
+import { findSkipMarker } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import {
   applyRank,
@@ -48,7 +48,7 @@ export function selectHooks(
   return phases.flatMap((phase) => {
     const actions: RolloutAction[] = completesInstall && phase === "PostApply" ? [action, "Install"] : [action];
     const isInPhase = (object: Unstructured) => actions.some((one) => hookPhases(object, one).includes(phase));
-    const hooks = all.filter((object) => isInPhase(object) && !findSkip(object)).map(
+    const hooks = all.filter((object) => isInPhase(object) && !findSkipMarker(object)).map(
       (object): RenderHook => {
         const settings = hookSettings(object);
         const kind = getGroupVersionKind(object);

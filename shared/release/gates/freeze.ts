@@ -11,7 +11,14 @@ import {
 } from "../../api/mod.ts";
 import { activePin, describeFreeze, haveSameRevisions, type Revisions } from "../../api/state/mod.ts";
 import { managedEntries, recordedHooks } from "../../status/inventory/mod.ts";
-import { Blocked, hasSucceeded, isActionRunning, isFrozen, isSyncRequested, rolloutStatus } from "../common/mod.ts";
+import {
+  Blocked,
+  isActionRunning,
+  isFrozen,
+  isRolloutSucceeded,
+  isSyncRequested,
+  rolloutStatus,
+} from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import {
   findPinnedRender,
@@ -68,7 +75,7 @@ function describeChange(
   if (plan.scope !== "Drifted" && (status.appliedSettings ?? settingsDigest(release)) !== settingsDigest(release)) {
     return "A change of the spec";
   }
-  const isUnfinished = plan.scope !== "Drifted" && !hasSucceeded(status) && !continuesRollout;
+  const isUnfinished = plan.scope !== "Drifted" && !isRolloutSucceeded(status) && !continuesRollout;
   if ((plan.rollout && !isRemediation) || isUnfinished) return `The rest of the rollout of ${rendered.revision}`;
   const { action, requestedAt = "" } = status.lifecycle ?? {};
   const isNewRestart = action === "Restart" && isActionRunning(status) && Date.parse(requestedAt) > Date.parse(at);

@@ -1,6 +1,6 @@
 /** Rejects a Render that exceeds its Grant before any of it is applied. The target's client enforces the same limits. @module */
 import { checkGrantedObject, goesToHub, type Release } from "../../api/mod.ts";
-import { findSkip, resolveObjectNamespace } from "../../cluster/apply/mod.ts";
+import { findSkipMarker, resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isPrerequisite } from "../../render/pipeline/mod.ts";
@@ -17,7 +17,7 @@ export async function checkGrantedObjects(
   if (!target.grant) return undefined;
   const crds = findCustomKinds(objects);
   for (const object of objects) {
-    if (isPrerequisite(object) || findSkip(object)) continue;
+    if (isPrerequisite(object) || findSkipMarker(object)) continue;
     const groupKind = getGroupVersionKind(object);
     const { group, kind } = groupKind;
     if (goesToHub(release, group)) continue;

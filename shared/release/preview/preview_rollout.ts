@@ -10,7 +10,7 @@ import {
   desiredObject,
   findAddedPaths,
   findMutationNames,
-  findSkip,
+  findSkipMarker,
   ignoresDrift,
   impersonation,
   isAutoscaler,
@@ -40,7 +40,13 @@ import { createManifestFinder } from "../../hub/mod.ts";
 import { previewCrd } from "../changes/crds.ts";
 import { findExpiredJobs, hasTtl } from "../changes/finished_jobs.ts";
 import { isUnchecked } from "../common/mod.ts";
-import { type ApplyItem, applyOverrides, findCustomKinds, findLegacySyncHooks, resolveItems } from "../desired/mod.ts";
+import {
+  type ApplyItem,
+  applyOverridesOrBlock,
+  findCustomKinds,
+  findLegacySyncHooks,
+  resolveItems,
+} from "../desired/mod.ts";
 import { findUntracked } from "../changes/untracked.ts";
 import { findUnchangedManifests } from "../changes/unchanged_manifests.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
@@ -100,7 +106,7 @@ export async function previewObjects(input: ObjectsInput, isInventoryOnly = fals
   warning: string | undefined;
 }> {
   const { release, target, rendered, inventory, now } = input;
-  const { objects } = unlessBlocked(applyOverrides(rendered.objects, release, now));
+  const { objects } = unlessBlocked(applyOverridesOrBlock(rendered.objects, release, now));
   unlessBlocked(await findFirstHold(input, RENDER_GATES, { objects, target }));
   // The first rollout after a restore also prunes what was applied after the backup.
   const untracked = isUnchecked(release) && !isInventoryOnly
@@ -175,7 +181,7 @@ async function previewPrerequisites(
     return { live: change?.live, desired: change?.result, warnings };
   });
   const manifests = prerequisites.filter((object) => input.plan?.isChanged(object) ?? true).map(unmarkPrerequisite)
-    .filter((manifest) => !findSkip(manifest));
+    .filter((manifest) => !findSkipMarker(manifest));
   const crds = await mapLimit(manifests, (manifest) => {
     const key = entryKey({ ...getGroupVersionKind(manifest), ...manifest.metadata });
     return orUnknown(key, () => previewCrd(input, manifest));
@@ -216,8 +222,9 @@ async function dryRunItem(
   const { release, target, signal, plan } = input;
   const { object, group, kind, version } = item;
   // An item also lacks a resource if its discovery failed, and its object may then exist.
-  const resource = item.resource ?? (findSkip(object) ? undefined : await target.resourceFor({ group, kind, version }));
-  if (!resource && !findSkip(object)) return undefined;
+  const resource = item.resource ??
+    (findSkipMarker(object) ? undefined : await target.resourceFor({ group, kind, version }));
+  if (!resource && !findSkipMarker(object)) return undefined;
   const desired = resource ? desiredObject(object, release, resource) : object;
   // Objects in the hub are compared with the user's own permissions.
   const identity = goesToHub(release, group) ? {} : impersonation(release);

@@ -23,7 +23,7 @@ interface SetInputs {
 export type FindCluster = (release: Release) => Cluster | undefined;
 
 /** Whether a Release that the set no longer selects may be deleted without `maxDelete` and `deletionDelay`. */
-export function hasEnded(
+export function hasEnvironmentEnded(
   set: ReleaseSet,
   { pullRequests, resolved }: SetInputs,
   release: Release,

@@ -78,7 +78,7 @@ function identifyRepository(content: ReleaseContent, repository: string): string
 }
 
 /** Records an unfinished fetch. A set waits for it as a whole, but a pull request waits alone. */
-export function waitForFetch(
+export function recordUnfinishedFetch(
   result: { pins: Map<string, SourcePin | SourceProblem>; waiting?: string | undefined },
   key: string,
   { head }: ReleaseContent,

@@ -1,6 +1,13 @@
 /** Limits the updates of all steps by `maxUnavailable`. @module */
 import { findSkip } from "../../api/state/mod.ts";
-import { finishedEarlier, getTimeoutAt, hasRolledOut, participates, resolveCount, type StepResult } from "./context.ts";
+import {
+  finishedEarlier,
+  getTimeoutAt,
+  hasClusterRolledOut,
+  participates,
+  resolveCount,
+  type StepResult,
+} from "./context.ts";
 import type { ClusterState, PlanInput } from "./types.ts";
 
 /** A cluster with an unfinished or failed update, from its step's revision or an earlier one. */
@@ -88,7 +95,7 @@ function isUnavailable({ context, running }: StepResult, state: ClusterState): b
   if (state.unreachableSince !== undefined && input.now >= getTimeoutAt(input, state)) return false;
   if (state.health === "Failed" && revision && findSkip(input.spec, step, revision)) return false;
   if (!state.current) return state.rolledOutAt === undefined;
-  if (!hasRolledOut(state, finishedAt)) return true;
+  if (!hasClusterRolledOut(state, finishedAt)) return true;
   const isUpdating = !passed && (running?.wanted?.length ?? 0) > 0 && !finishedEarlier(state, finishedAt);
   return isUpdating && participates(context, state) &&
     (state.unreachableSince !== undefined || state.health !== "Succeeded");

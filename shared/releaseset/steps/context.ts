@@ -66,7 +66,7 @@ export function finishedEarlier({ rolledOutAt, current }: ClusterState, finished
 }
 
 /** Whether the cluster has finished rolling out the revision. The success of a previous Render does not count. */
-export function hasRolledOut(state: ClusterState, finishedAt?: string): boolean {
+export function hasClusterRolledOut(state: ClusterState, finishedAt?: string): boolean {
   return state.current && state.rolledOutAt !== undefined &&
     (!state.isUnconfirmed || finishedEarlier(state, finishedAt));
 }
@@ -74,7 +74,7 @@ export function hasRolledOut(state: ClusterState, finishedAt?: string): boolean 
 /** Whether the cluster became unreachable during its rollout or soak period, so the revision may have broken it. */
 export function isLost({ step, record }: StepContext, state: ClusterState): boolean {
   if (!state.current || state.excluded || state.awaitsSync || state.unreachableSince === undefined) return false;
-  if (!hasRolledOut(state, record.revision?.finishedAt)) return true;
+  if (!hasClusterRolledOut(state, record.revision?.finishedAt)) return true;
   return !record.status.passed && state.unreachableSince < state.rolledOutAt! + getSoakMs(step);
 }
 

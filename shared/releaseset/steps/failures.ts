@@ -4,8 +4,8 @@ import {
   describeRestoreBlock,
   finishedEarlier,
   formatClusters,
+  hasClusterRolledOut,
   hasRestore,
-  hasRolledOut,
   isLost,
   participates,
   resolveCount,
@@ -17,7 +17,7 @@ import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 const MAX_LISTED = 20;
 
 /** Returns the failure that stops the step. It also records the failures of clusters. */
-export function findFailure(
+export function findStoppingFailure(
   context: StepContext,
   clusters: StepClusters,
   group: readonly ClusterState[],
@@ -33,7 +33,7 @@ export function findFailure(
   if (input.spec.strategy.onFailure === "Continue") return loss ?? (blocked.size === active.length ? block : undefined);
 
   // No later step relies on the health of the final step's clusters, so it ends when all of them have rolled out.
-  const isOver = isFinal && active.every((state) => hasRolledOut(state, finishedAt));
+  const isOver = isFinal && active.every((state) => hasClusterRolledOut(state, finishedAt));
   const failed = isOver ? [] : active.filter((state) => hasFailed(state, finishedAt) && !blocked.has(state));
   const hidden = finishedAt === undefined ? listHiddenFailures(context, clusters, group, failed) : [];
   if (loss) return loss;
@@ -90,7 +90,7 @@ function listHiddenFailures(
   };
   // After a repair, health can be reported before the drift, so a recovery needs Pods that have stayed up.
   const hasRecovered = (state: ClusterState): boolean =>
-    (state.health === "Succeeded" || (context.isFinal && state.health !== "Failed")) && hasRolledOut(state) &&
+    (state.health === "Succeeded" || (context.isFinal && state.health !== "Failed")) && hasClusterRolledOut(state) &&
     !state.excluded && !isAltered(state) && state.settlesAt === undefined;
   const found = new Set([...group.filter(isRejected), ...failed].map(({ cluster }) => cluster));
   const all = [...own, ...earlier, ...later].filter((state, position) => {

@@ -4,16 +4,16 @@ import { formatCount } from "../../base/format/mod.ts";
 import {
   findFailureCause,
   formatClusters,
+  hasClusterRolledOut,
   hasRestore,
-  hasRolledOut,
   hasShortSoak,
   participates,
   type StepContext,
   type StepResult,
 } from "./context.ts";
 import { deployNothing } from "./evidence.ts";
-import { checkFreeze } from "./gates.ts";
-import { findOrigin } from "./passes.ts";
+import { checkFrozenClusters } from "./gates.ts";
+import { findOriginRevision } from "./passes.ts";
 import { catchUp, DONE } from "./rollout.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -88,10 +88,10 @@ export function recheckForced(result: StepResult & { running: Verdict }): StepRe
   if (finishedAt !== undefined || findSkip(input.spec, index + 1, revision)) return result;
   const states = own.filter((state) => participates(context, state) && state.current && !targets?.has(state.cluster));
   const failed = states.filter(({ isFailureFinal }) => isFailureFinal);
-  if (failed.length > 0) record.withdrawSince(findOrigin(context, failed));
+  if (failed.length > 0) record.withdrawSince(findOriginRevision(context, failed));
   const altered = states.filter(({ difference }) => difference);
   if (altered.length === 0 || record.revision!.passedSteps <= index || deployNothing(later)) return result;
-  record.holdSince(findOrigin(context, altered));
+  record.holdSince(findOriginRevision(context, altered));
   const hold = `Later steps do not get ${revision} until ${formatClusters(altered)} is in sync ` +
     `(${altered[0]!.difference!.message})`;
   return { ...result, running: { ...running, message: [running.message, hold].filter(Boolean).join(". ") } };
@@ -100,7 +100,7 @@ export function recheckForced(result: StepResult & { running: Verdict }): StepRe
 function describeFailedDeployment(own: readonly ClusterState[]): string | undefined {
   const failed = own.filter((state) =>
     state.members.some(({ excluded }) => excluded === "Blocked") ||
-    (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state) &&
+    (state.current && !state.excluded && state.health === "Failed" && !hasClusterRolledOut(state) &&
       !hasRestore(state, "RestoreBlocked"))
   );
   if (failed.length === 0) return undefined;
@@ -129,7 +129,7 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   // A held or unreachable cluster may still run what the user wants to undo, so the result must not hide it.
   const missing = own.filter((state) =>
     state.excluded !== "Observing" &&
-    (!hasRolledOut(state) || state.members.some(({ excluded }) => excluded === "Held"))
+    (!hasClusterRolledOut(state) || state.members.some(({ excluded }) => excluded === "Held"))
   );
   const wanted = input.spec.suspend ? [] : outdated.filter(({ isFrozen }) => overridesFreeze || !isFrozen);
   if (failure) {
@@ -149,10 +149,12 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   record.conclude("Progressing");
   const describeCause = (): string => {
     if (input.spec.suspend && outdated.length > 0) return "the set is suspended";
-    if (!overridesFreeze && checkFreeze(outdated)) return "frozen";
+    if (!overridesFreeze && checkFrozenClusters(outdated)) return "frozen";
     const isMoving = (state: ClusterState): boolean =>
       participates(context, state) &&
-      (state.current ? !hasRolledOut(state) && !state.stall && !state.awaitsSync : overridesFreeze || !state.isFrozen);
+      (state.current
+        ? !hasClusterRolledOut(state) && !state.stall && !state.awaitsSync
+        : overridesFreeze || !state.isFrozen);
     if (missing.every(isMoving)) return "in progress";
     return missing.some((state) => participates(context, state)) ? "convoy status shows why" : "held or unreachable";
   };

@@ -10,7 +10,7 @@ export function checkStart(
   revision: string,
   { earlier, own, shared, later }: StepClusters,
 ): Verdict | undefined {
-  if (![...own, ...listGuarded(context, later)].some(isOutdated)) return undefined;
+  if (![...own, ...listGuarded(context, later)].some(isClusterOutdated)) return undefined;
   const outdated = own.filter((state) => !state.current && participates(context, state));
   const checked = (own.length > 0 ? own : shared).filter((state) => participates(context, state));
   return checkPermission(context, revision, outdated.length > 0 ? outdated : checked) ?? checkTime(context, outdated) ??
@@ -38,13 +38,13 @@ export function checkUpdate(context: StepContext, outdated: readonly ClusterStat
  * Returns the wait for an approval that later clusters need before the step passes its revision on. A step can have
  * started without one: because of a pin, or because the revision changed none of the clusters that it had to guard then.
  */
-export function checkPromotion(context: StepContext, { later }: StepClusters): Verdict | undefined {
+export function checkLaterApproval(context: StepContext, { later }: StepClusters): Verdict | undefined {
   const { input, step, record } = context;
   const { revision } = record.revision!;
   if (step.approval !== "Required" || findSkip(input.spec, record.status.step, revision)) return undefined;
   // A cluster that is pinned to a newer revision also differs from this one, but does not wait for it.
   const isWaiting = (state: ClusterState): boolean =>
-    isOutdated(state) && (!state.lastUpdate || record.isNewer(revision, state.lastUpdate.revision));
+    isClusterOutdated(state) && (!state.lastUpdate || record.isNewer(revision, state.lastUpdate.revision));
   return listGuarded(context, later).some(isWaiting) ? checkApproval(context, revision) : undefined;
 }
 
@@ -57,7 +57,7 @@ function listGuarded({ input, index }: StepContext, later: readonly ClusterState
 }
 
 /** A held Release counts, because it gets the revision when its hold ends. */
-export function isOutdated({ current, members }: ClusterState): boolean {
+export function isClusterOutdated({ current, members }: ClusterState): boolean {
   return !current || members.some((member) => !member.current);
 }
 
@@ -83,14 +83,14 @@ function checkApproval({ input, step, record }: StepContext, revision: string): 
 
 function checkTime({ input: { opensAt, now } }: StepContext, outdated: readonly ClusterState[]): Verdict | undefined {
   if (outdated.length === 0) return undefined;
-  if (opensAt === now) return checkFreeze(outdated);
+  if (opensAt === now) return checkFrozenClusters(outdated);
   const when = opensAt === undefined ? "none will open again" : `the next opens at ${new Date(opensAt).toISOString()}`;
   const message = `No window in spec.strategy.windows is open and ${when}`;
   return { reason: "WaitingForWindow", message, requeueAt: opensAt };
 }
 
 /** The step waits for its frozen clusters once it has updated the others. */
-export function checkFreeze(outdated: readonly ClusterState[]): Verdict | undefined {
+export function checkFrozenClusters(outdated: readonly ClusterState[]): Verdict | undefined {
   if (outdated.length === 0 || !outdated.every(({ isFrozen }) => isFrozen)) return undefined;
   return { reason: "Frozen", message: `Waiting for the end of the freeze of ${formatClusters(outdated)}` };
 }

@@ -1,8 +1,8 @@
 /** Describes the clusters that do not run their step's revision yet. It has no effect on the plan. @module */
 import { formatNames } from "../../base/format/mod.ts";
 import type { Updates } from "./budget.ts";
-import { formatClusters, hasRestore, hasRolledOut, participates, type StepResult } from "./context.ts";
-import { isOutdated } from "./gates.ts";
+import { formatClusters, hasClusterRolledOut, hasRestore, participates, type StepResult } from "./context.ts";
+import { isClusterOutdated } from "./gates.ts";
 import { mayUpdate } from "./rollout.ts";
 import type { ClusterState, Reason, ReleaseEvidence } from "./types.ts";
 
@@ -19,7 +19,7 @@ export function describeLagging(result: StepResult, updates: Updates): string | 
   if (!running) return undefined;
   const lagging = clusters.own.filter((state) =>
     state.excluded !== "Observing" &&
-    (isOutdated(state) || (!state.excluded && !hasRolledOut(state, record.revision?.finishedAt)))
+    (isClusterOutdated(state) || (!state.excluded && !hasClusterRolledOut(state, record.revision?.finishedAt)))
   );
   if (lagging.length === 0) return undefined;
   const chosen = new Set(updates.chosen);
@@ -95,7 +95,7 @@ function describeDelay({ context, running }: StepResult, state: ClusterState): s
   const { input, record } = context;
   if (state.excluded === "Blocked") return "see status.problems";
   if (state.unreachableSince !== undefined) return "unreachable";
-  if (!participates(context, state) || (state.current && isOutdated(state))) return "held";
+  if (!participates(context, state) || (state.current && isClusterOutdated(state))) return "held";
   if (state.current) {
     if (context.records.get(state.cluster).hold && !record.mayDeploy()) return "the revision was withdrawn";
     if (state.awaitsSync) return "waiting for convoy sync";

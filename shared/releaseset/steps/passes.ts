@@ -1,6 +1,6 @@
 /** Keeps the records of a step's clusters up to date, and derives the step's passed revisions from them. @module */
 import { findLatestPass } from "../../api/state/mod.ts";
-import { hasRolledOut, hasShortSoak, participates, type StepContext, type StepResult } from "./context.ts";
+import { hasClusterRolledOut, hasShortSoak, participates, type StepContext, type StepResult } from "./context.ts";
 import type { ClusterState } from "./types.ts";
 
 /** Records the revision that has passed the step on each cluster that runs it. A late cluster gets its record later. */
@@ -8,7 +8,7 @@ export function recordPasses(context: StepContext, own: readonly ClusterState[])
   const { record, records, step } = context;
   const revision = record.revision!;
   const runsWell = (state: ClusterState): boolean =>
-    participates(context, state) && hasRolledOut(state) && state.health === "Succeeded" && !state.podsUnknown &&
+    participates(context, state) && hasClusterRolledOut(state) && state.health === "Succeeded" && !state.podsUnknown &&
     (hasShortSoak(step) || state.settlesAt === undefined) && !state.difference?.isInPods &&
     !records.hasFailed(state.cluster, revision.revision);
   const hasPassed = record.status.passed && record.status.passedRevision === revision.revision;
@@ -24,7 +24,7 @@ export function recordPasses(context: StepContext, own: readonly ClusterState[])
  * Returns the sequence number of the revision that brought these clusters their current content. If that one has passed
  * every step, it is no longer under test, and the result is that of the step's own revision.
  */
-export function findOrigin({ input, record, records }: StepContext, states: readonly ClusterState[]): number {
+export function findOriginRevision({ input, record, records }: StepContext, states: readonly ClusterState[]): number {
   const { revision, sequence = 0 } = record.revision!;
   const origin = Math.max(
     ...states.map(({ cluster }) =>
@@ -42,7 +42,7 @@ export function revokePasses(
 ): void {
   const { record, records } = context;
   const { status } = record;
-  const origin = findOrigin(context, suspects);
+  const origin = findOriginRevision(context, suspects);
   record.withdrawSince(origin);
   for (const { cluster } of own) records.revokeAfter(cluster, origin - 1);
   if ((record.find(status.passedRevision)?.sequence ?? 0) < origin) return;

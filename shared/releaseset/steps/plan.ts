@@ -11,7 +11,7 @@ import { recordMembers } from "./passes.ts";
 import { numberRevisions, StepRecord } from "./record.ts";
 import { listRestores } from "./restores.ts";
 import { planStep } from "./step.ts";
-import { describeStep, summarize } from "./summary.ts";
+import { setStepSummary, summarizeSteps } from "./summary.ts";
 import { type Assignment, type Plan, type PlanInput, type Progress, REASONS, type StepSpec } from "./types.ts";
 
 /** The implicit final step, which updates all remaining clusters. */
@@ -34,9 +34,9 @@ export function planRollout(stored: PlanInput): Plan {
   for (const result of results) {
     recordMembers(result);
     recordHolds(result);
-    describeStep(result, updates);
+    setStepSummary(result, updates);
   }
-  const { reason, message } = summarize(results, updates);
+  const { reason, message } = summarizeSteps(results, updates);
   const times = results.flatMap(({ running, waiting }) => [running?.requeueAt, waiting?.verdict.requeueAt])
     .filter((time) => time !== undefined);
   return {

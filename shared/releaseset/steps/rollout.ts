@@ -7,7 +7,7 @@ import {
   formatClusters,
   getSoakMs,
   getTimeoutAt,
-  hasRolledOut,
+  hasClusterRolledOut,
   participates,
   resolveCount,
   type StepContext,
@@ -21,10 +21,10 @@ import {
   guardsNothing,
   isEvidence,
 } from "./evidence.ts";
-import { findFailure, hasFailed } from "./failures.ts";
-import { checkObserved, checkPromotion, checkUpdate, isOutdated } from "./gates.ts";
+import { findStoppingFailure, hasFailed } from "./failures.ts";
+import { checkLaterApproval, checkObserved, checkUpdate, isClusterOutdated } from "./gates.ts";
 import { isDelayed } from "./holds.ts";
-import { findOrigin, recordPasses, revokePasses } from "./passes.ts";
+import { findOriginRevision, recordPasses, revokePasses } from "./passes.ts";
 import { checkIdleWorkloads, checkInSync, checkPods, describeDifference } from "./pods.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
@@ -40,7 +40,7 @@ export function advanceRollout(context: StepContext, clusters: StepClusters): Ve
   // A step that needs no evidence is done without recording a pass, so it is evaluated again when it gets a cluster.
   const isFinished = status.passed === true || verdict === DONE;
   if (isFinished) recordPasses(context, clusters.own);
-  const unapproved = isFinished ? checkPromotion(context, clusters) : undefined;
+  const unapproved = isFinished ? checkLaterApproval(context, clusters) : undefined;
   const doubt = isFinished ? recheckEvidence(context, clusters) : undefined;
   if (unapproved) record.holdForApproval();
   else record.promote(isFinished && (!doubt || record.revision!.finishedAt !== undefined));
@@ -72,7 +72,7 @@ function recheckEvidence(context: StepContext, { own, later }: StepClusters): Ve
     difference || members.some((member) => !member.excluded && !isEvidence(member))
   );
   const doubt = altered.length > 0 && (describeDifference(altered) ?? checkItems(context, running, running, later));
-  if (doubt) record.withdrawSince(findOrigin(context, altered));
+  if (doubt) record.withdrawSince(findOriginRevision(context, altered));
   return doubt || checkUnknownClusters(context);
 }
 
@@ -101,14 +101,14 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   if (skip) {
     // A rollback or the end of a pin deploys `passedRevision` without an approval, so that must not be an unapproved one.
     const isUnapproved = step.approval === "Required" && status.approvedRevision !== revision &&
-      !findApproval(input.spec, status.step, revision) && clusters.own.some(isOutdated);
+      !findApproval(input.spec, status.step, revision) && clusters.own.some(isClusterOutdated);
     if (!status.passed) pass(context, clusters, skip, !isUnapproved);
     else if (!isUnapproved) record.setRollbackTarget();
     return catchUp(context, clusters, active);
   }
   if (!status.passed && wasFinishedBeforeUpgrade(context, clusters)) pass(context, clusters);
 
-  let failure = findFailure(context, clusters, group);
+  let failure = findStoppingFailure(context, clusters, group);
   if (status.passed && finishedAt === undefined) {
     failure ??= findLateCheckFailure(context, healthy);
     // If most clusters were unreachable when the step passed, the cause may have been Convoy's own network. The step
@@ -166,7 +166,8 @@ function pass(
   const waivers = (step.checks ?? []).flatMap(({ name }) => findSkip(input.spec, number, revision!, name) ?? []);
   const isMissed = (state: ClusterState) =>
     state.members.some(({ excluded }) => excluded === "Blocked") ||
-    (!state.excluded && state.unreachableSince === undefined && !hasRolledOut(state, record.revision!.finishedAt));
+    (!state.excluded && state.unreachableSince === undefined &&
+      !hasClusterRolledOut(state, record.revision!.finishedAt));
   if (own.some(isMissed)) record.revision!.incomplete = true;
   if (isRollbackTarget) record.setRollbackTarget();
   for (const { cluster } of own) {
@@ -182,12 +183,12 @@ function pass(
  */
 function wasFinishedBeforeUpgrade({ input, index }: StepContext, { own, shared, later }: StepClusters): boolean {
   if (!input.finishedBeforeUpgrade?.[index]) return false;
-  return (own.length > 0 ? own : shared).some((state) => !state.excluded && hasRolledOut(state)) ||
+  return (own.length > 0 ? own : shared).some((state) => !state.excluded && hasClusterRolledOut(state)) ||
     [...own, ...later].every(({ current }) => current);
 }
 
 function isHealthy({ isFinal, record }: StepContext, state: ClusterState): boolean {
-  return state.unreachableSince === undefined && hasRolledOut(state, record.revision!.finishedAt) &&
+  return state.unreachableSince === undefined && hasClusterRolledOut(state, record.revision!.finishedAt) &&
     (isFinal || state.health === "Succeeded");
 }
 
@@ -222,7 +223,7 @@ function update(
   // A failure that reaches this point does not stop the step.
   const unfinished = active.filter((state) =>
     state.current && !hasFailed(state, finishedAt) &&
-    !(passed ? hasRolledOut(state, finishedAt) : isHealthy(context, state))
+    !(passed ? hasClusterRolledOut(state, finishedAt) : isHealthy(context, state))
   );
   if (outdated.length + unfinished.length === 0) return undefined;
   const timeouts = unfinished.flatMap((state) =>
@@ -235,7 +236,7 @@ function update(
   }
   // These two waits have no timeout: for retries, which can be unlimited, and for a cluster that became unready later.
   const isStuck = unfinished.some((state) =>
-    state.stall === "Retrying" || (hasRolledOut(state) && state.unreachableSince === undefined)
+    state.stall === "Retrying" || (hasClusterRolledOut(state) && state.unreachableSince === undefined)
   );
   // With `onFailure: Continue`, failed updates can use up the budget. Only another revision is likely to free it.
   const fleet = [...earlier, ...own, ...later].filter((state) => participates(context, state));

@@ -14,8 +14,8 @@ import {
   findBlockCause,
   findFailureCause,
   formatClusters,
+  hasClusterRolledOut,
   hasRestore,
-  hasRolledOut,
   participates,
   type StepResult,
 } from "./context.ts";
@@ -73,7 +73,7 @@ function selectProgress({ context, running, waiting, isPinned }: StepResult): Ve
 }
 
 /** Sets the fields of the step's status that only describe it. */
-export function describeStep(result: StepResult, updates: Updates): void {
+export function setStepSummary(result: StepResult, updates: Updates): void {
   const { context, waiting } = result;
   const { input, record, step } = context;
   const { status, entry } = record;
@@ -124,7 +124,7 @@ export function describeStep(result: StepResult, updates: Updates): void {
 }
 
 /** Returns the reason and the message of the set. It has succeeded only if every step is done with the newest revision. */
-export function summarize(results: readonly StepResult[], updates: Updates): Pick<Verdict, "reason" | "message"> {
+export function summarizeSteps(results: readonly StepResult[], updates: Updates): Pick<Verdict, "reason" | "message"> {
   const { reason, message } = selectHeadline(results, updates.unavailable);
   const { input } = results[0]!.context;
   const chosen = new Set(updates.chosen);
@@ -197,7 +197,7 @@ function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "mes
   if (held > 0) suffix += `; ${formatCount(held, "Release")} held (suspended, pinned, retired or being deleted)`;
   const failed = [
     ...new Set([
-      ...active.filter((state) => !hasRolledOut(state, finishedAt)),
+      ...active.filter((state) => !hasClusterRolledOut(state, finishedAt)),
       ...all.filter(({ members }) => members.some(({ excluded }) => excluded === "Blocked")),
     ]),
   ];

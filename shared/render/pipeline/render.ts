@@ -5,7 +5,7 @@ import { rendersSecrets } from "../../api/mod.ts";
 import { equalJson, parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { createRedactor } from "../../masking/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { objectId, readChart } from "./helm/chart.ts";
+import { objectId, parseChartOutput } from "./helm/chart.ts";
 import { addDocument, type LocatedObject, readObjects } from "./common/documents.ts";
 import {
   EngineError,
@@ -170,7 +170,7 @@ async function renderChart(job: ChartJob, tools: RenderTools): Promise<RenderedO
   const sampled = { ...job, job: { ...job.job, sampleHooks: runTests } };
   const output = stabilizeTestNames(await runHelm("Chart.yaml", job, () => runChart(sampled, tools)), job.job);
   const options = { includeCRDs, runTests, namespace: job.namespace };
-  const { objects, hooks } = readChart(output, options, problems, notes);
+  const { objects, hooks } = parseChartOutput(output, options, problems, notes);
   if (problems.length > 0) throw new RenderError(problems);
   // The generated values of tests that do not run have no effect.
   const deployed = new Set([...objects, ...hooks].map(({ file }) => file));
@@ -316,12 +316,12 @@ export function* listSourceFiles(job: RenderJob): Generator<[path: string, text:
   const own = job.type === "Manifests" ? [...job.files, ...job.jsonnet?.files ?? []] : job.job.files;
   const files = [...own, ...job.type === "Kustomize" ? [] : job.postRender?.files ?? []];
   for (const file of [...files, ...files.filter(isChartFile).flatMap(({ chart }) => chart.job.files)]) {
-    yield [file.path, readSourceText(file)];
+    yield [file.path, decodeSourceFile(file)];
   }
 }
 
 /** A tar archive holds the paths and the text of its files as they are. */
-export function readSourceText({ path, data }: EngineFile): string {
+export function decodeSourceFile({ path, data }: EngineFile): string {
   try {
     return new TextDecoder().decode(
       path.endsWith(".tgz") ? gunzipSync(data, { maxOutputLength: MAX_SOURCE_BYTES }) : data,

@@ -14,7 +14,7 @@ import {
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
 import type { ResolvedRender } from "./resolve.ts";
 import type { RenderJob } from "./job/job.ts";
-import { hasCharts, listSettings, readSourceText } from "./render.ts";
+import { decodeSourceFile, hasCharts, listSettings } from "./render.ts";
 import { readChartVersion } from "./versions/chart_version.ts";
 import { listPublicImages } from "./versions/public_images.ts";
 import type { TargetReader } from "./helm/target_reader.ts";
@@ -68,7 +68,7 @@ function* listPlainTexts(job: RenderJob): Generator<string> {
   yield GROUP;
   const programs = job.type === "Manifests" ? job.jsonnet?.files ?? [] : [];
   for (const input of [...job.plainInputs, ...programs]) {
-    yield* typeof input === "string" ? [input] : [input.path, readSourceText(input)];
+    yield* typeof input === "string" ? [input] : [input.path, decodeSourceFile(input)];
   }
 }
 

@@ -68,7 +68,10 @@ export const CREDENTIALS: Readonly<Record<Provider, CredentialFormat>> = {
 export const CREDENTIAL_KEYS: readonly string[] = Object.values(CREDENTIALS).map(({ key }) => key);
 
 /** Returns the variables for a provider, or none if the Secret has no credentials for it. @throws SopsError */
-export function readCredentials(provider: Provider, secret: Readonly<Record<string, string>>): Record<string, string> {
+export function readProviderVariables(
+  provider: Provider,
+  secret: Readonly<Record<string, string>>,
+): Record<string, string> {
   const { key, expected, toEnv } = CREDENTIALS[provider];
   const text = secret[key];
   const env = text === undefined ? {} : toEnv(text);

@@ -13,7 +13,7 @@ import { LRUCache } from "lru-cache";
 import { canonicalJson, isObject, parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { type PluginAllowlist, type Program, ProgramError, runProgram } from "../../base/programs/mod.ts";
 import { type Clock, importLazily, limitEntries, type Logger, Semaphore } from "../../base/runtime/mod.ts";
-import { CREDENTIALS, readCredentials } from "./credentials.ts";
+import { CREDENTIALS, readProviderVariables } from "./credentials.ts";
 import { KeyServiceError } from "./error.ts";
 import { AgeIdentities } from "./identities.ts";
 import { readMetadata } from "./metadata.ts";
@@ -56,7 +56,7 @@ export class SopsProgram {
       const program = allowlist?.authorizeKey(namespace, key.id, CREDENTIALS[key.provider].inheritEnv);
       return program ? [{ key, program }] : [];
     }).slice(0, MAX_ATTEMPTS).map(({ key, program }) => {
-      const env = readCredentials(key.provider, secret);
+      const env = readProviderVariables(key.provider, secret);
       const id = createHash("sha256").update(canonicalJson([namespace, key.entry, env])).digest("hex");
       return { id, key, program: { ...program, env } };
     });

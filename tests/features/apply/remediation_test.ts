@@ -1,6 +1,6 @@
 /** Tests `spec.remediation` on a virtual clock. */
 import assert from "node:assert/strict";
-import { evaluateRollout } from "../../../cli/wait/evaluate.ts";
+import { evaluateRolloutWait } from "../../../cli/wait/evaluate.ts";
 import { readMemberState } from "../../../shared/releaseset/members/member_state.ts";
 import { API_VERSION, RELEASES } from "../../../shared/api/mod.ts";
 import type { KubeObject, Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -59,7 +59,7 @@ Deno.test("a failed rollout is retried, rolled back and never reported as a succ
   await runUntil(simulation, "RolloutSucceeded", /^False/);
   const failed = await getRelease(simulation);
   assert.ok(failed.status!.remediation!.nextRetryAt);
-  assert.match((evaluateRollout(failed, undefined, {}) as { pending: string }).pending, /^Retry 1 of 2 /);
+  assert.match((evaluateRolloutWait(failed, undefined, {}) as { pending: string }).pending, /^Retry 1 of 2 /);
   const { resourceVersion = "" } = failed.metadata;
   await simulation.runUntilIdle(10 * MINUTE);
 
@@ -86,7 +86,7 @@ Deno.test("a failed rollout is retried, rolled back and never reported as a succ
     );
   }
   assert.match(await readCondition(simulation, "Healthy"), /^True/);
-  assert.match((evaluateRollout(release, undefined, {}) as { failed: string }).failed, /RolledBack/);
+  assert.match((evaluateRolloutWait(release, undefined, {}) as { failed: string }).failed, /RolledBack/);
   assert.equal(readMemberState(release).health, "Failed");
   const events = await simulation.client.list<KubeObject & { reason: string }>(EVENTS, { namespace: "default" });
   const reasons = events.items.map(({ reason }) => reason);

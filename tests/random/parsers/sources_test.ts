@@ -6,7 +6,7 @@ import { scanIndex } from "../../../controllers/sources/charts/index_scan.ts";
 import { SourceFailure } from "../../../controllers/sources/common/mod.ts";
 import { parseAddress } from "../../../controllers/sources/git/address.ts";
 import { formatRevision, parseRevision, pickRef } from "../../../controllers/sources/git/remote_refs.ts";
-import { resolveAddress } from "../../../controllers/sources/git/submodules.ts";
+import { resolveSubmoduleAddress } from "../../../controllers/sources/git/submodules.ts";
 import { parseRegistryAddress } from "../../../controllers/sources/registry/address.ts";
 import { globToRegExp } from "../../../controllers/sources/registry/cosign_keyless.ts";
 import type { JsonObject, JsonValue } from "../../../shared/base/json/mod.ts";
@@ -38,7 +38,8 @@ Deno.test("an accepted Git or submodule address is stable, remote, and neither a
   const parent = parseAddress("https://host/team/repo.git", { allowFile: false });
   fc.assert(
     fc.property(address, fc.boolean(), (text, isSubmodule) => {
-      const parse = () => isSubmodule ? resolveAddress(text, parent) : parseAddress(text, { allowFile: false });
+      const parse = () =>
+        isSubmodule ? resolveSubmoduleAddress(text, parent) : parseAddress(text, { allowFile: false });
       const parsed = parseOrReject(parse, isSourceFailure);
       if (!parsed) return;
       // The user name of an HTTP URL is not part of the URL that git gets.

@@ -3,7 +3,7 @@ import { releaseSpec } from "../../../../shared/api/mod.ts";
 import {
   checkExpressions,
   ExpressionError,
-  hasExpression,
+  hasSetExpression,
   usesExpressions,
 } from "../../../../shared/api/releaseset/mod.ts";
 import { compilePathPatterns, GlobError } from "../../../../shared/base/globs/mod.ts";
@@ -72,7 +72,7 @@ function checkItems(spec: JsonObject): FieldError[] {
   const items = getObject(spec, "items");
   const errors: FieldError[] = [];
   for (const [field, text] of [["spec.items.name", items["name"]], ["spec.where", spec["where"]]] as const) {
-    if (typeof text === "string" && !hasExpression(text)) {
+    if (typeof text === "string" && !hasSetExpression(text)) {
       errors.push(invalidOmitted(field, "must contain an expression in ${{ }}"));
     }
   }
@@ -94,7 +94,7 @@ function checkItems(spec: JsonObject): FieldError[] {
 function listExpressions(value: JsonValue | undefined, path: string): [string, string][] {
   if (Array.isArray(value)) return value.flatMap((item, i) => listExpressions(item, `${path}[${i}]`));
   if (isObject(value)) return Object.entries(value).flatMap(([key, item]) => listExpressions(item, `${path}.${key}`));
-  return hasExpression(value) ? [[path, value]] : [];
+  return hasSetExpression(value) ? [[path, value]] : [];
 }
 
 function catchError(field: string, check: () => void): FieldError[] {

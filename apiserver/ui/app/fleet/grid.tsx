@@ -4,7 +4,7 @@ import { useMemo } from "preact/hooks";
 import { Icon, useViewport, visibleRange } from "../components/mod.ts";
 import { objectHref, withQuery } from "../router.ts";
 import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
-import { compareVersions, type ShownVersion } from "./versions.ts";
+import { compareRowVersions, type ShownVersion } from "./versions.ts";
 import { RELEASES } from "../api/resources.ts";
 
 /** In pixels, as in fleet.css. */
@@ -87,7 +87,7 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
   const all = [...releases.values()];
   const { state, metadata } = all[0]!;
   const count = all.filter((release) => release.state === state).length;
-  const { counts } = compareVersions(row);
+  const { counts } = compareRowVersions(row);
   return (
     <th scope="row" aria-colindex={1}>
       <div class="application">
@@ -118,7 +118,7 @@ interface CellsProps {
 
 /** In a dense grid, one band spans the adjacent cells that run the same version. */
 function Cells({ row, columns, firstColumn, density }: CellsProps): JSX.Element {
-  const { byRelease } = compareVersions(row);
+  const { byRelease } = compareRowVersions(row);
   const releases = columns.map(({ key }) => row.releases.get(key));
   const running = releases.map((release) => release && byRelease.get(release)!.running);
   function band(start: number, rank: number): JSX.Element | null {

@@ -172,7 +172,7 @@ const collator = new Intl.Collator("en", { numeric: true });
 const VISIBLE_COLUMNS = 33;
 
 /** Returns the step in which a set updates the Release, or 1. */
-export function readStep({ metadata: { annotations } }: KubeObject): number {
+export function getMemberStep({ metadata: { annotations } }: KubeObject): number {
   return parseStepRevision(annotations?.[SET_NEXT] ?? annotations?.[SET_ROLLOUT])?.step ?? 1;
 }
 
@@ -196,7 +196,7 @@ export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Li
     const key = isTaken ? `${shared}/${name}` : shared;
     add(rows, key, application, cluster, release);
     add(columns, cluster, cluster, key, release);
-    steps.set(cluster, Math.max(readStep(release), steps.get(cluster) ?? 1));
+    steps.set(cluster, Math.max(getMemberStep(release), steps.get(cluster) ?? 1));
   }
   const rank = ({ name }: Line): number => steps.get(name)!;
   const { failing = [], others = [] } = Object.groupBy(

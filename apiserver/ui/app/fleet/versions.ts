@@ -23,7 +23,7 @@ const CHART = "chart ";
 const rows = new WeakMap<Line, RowVersions>();
 
 /** The result is cached, because the grid asks again for each frame while it scrolls. */
-export function compareVersions(row: Line): RowVersions {
+export function compareRowVersions(row: Line): RowVersions {
   if (!rows.has(row)) rows.set(row, compare([...row.releases.values()]));
   return rows.get(row)!;
 }

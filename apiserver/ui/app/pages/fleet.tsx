@@ -1,6 +1,6 @@
 /** The Fleet page: every Release with its signals and its version, problems first. @module */
 import type { JSX } from "preact";
-import { formatCluster, formatCount, formatRevision } from "./common/format.ts";
+import { abbreviateRevision, formatCluster, formatCount } from "./common/format.ts";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { FLAGS, OVERALL_STATES, parseVersionChange, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
@@ -56,7 +56,7 @@ const COLUMNS: Column<FleetRelease>[] = [
     title: "Revision",
     width: "124px",
     isSecondary: true,
-    cell: ({ revision }) => <code title={revision}>{formatRevision(revision)}</code>,
+    cell: ({ revision }) => <code title={revision}>{abbreviateRevision(revision)}</code>,
   },
 ];
 

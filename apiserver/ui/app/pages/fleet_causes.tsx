@@ -16,7 +16,7 @@ import { Badge } from "../components/mod.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
 import { releaseActions } from "./actions/release_actions.tsx";
 import { type Condition, ConditionBadge, findCondition } from "./common/conditions.tsx";
-import { formatCount, formatRevision } from "./common/format.ts";
+import { abbreviateRevision, formatCount } from "./common/format.ts";
 import { findBlock, listHolds, type Notice } from "./release/notices.tsx";
 import { findRemedy, listSetActions } from "./release_set/set_actions.ts";
 import { causeHref } from "./release/cause_link.ts";
@@ -69,7 +69,7 @@ function Cause({ release, others }: { release: FleetRelease; others: number }): 
   const cause = model && findCause(model);
   const isHeld = !cause || state === "Paused";
   const notices = data ? listNotices(data, isHeld, cause) : [];
-  const message = formatRevision(notices.map(({ message }) => message).join(". ") || (cause?.message ?? ""));
+  const message = abbreviateRevision(notices.map(({ message }) => message).join(". ") || (cause?.message ?? ""));
   const word = isHeld ? notices[0]?.title : undefined;
   const action = data && releaseActions(data, undefined).find(({ id }) => id === notices[0]?.actionId);
   const page = objectHref(RELEASES, namespace, name);
@@ -141,7 +141,7 @@ function StoppedSet({ set, condition }: { set: ReleaseSet; condition: Condition 
   const remedy = deletion ? { action: deletion, label: "Review" } : findRemedy(set, actions);
   const message = deletion
     ? `The deletion of ${formatCount(set.status!.unmatched!.count, "Release")} waits for approval`
-    : formatRevision(formatSetHeadline(set));
+    : abbreviateRevision(formatSetHeadline(set));
   return (
     <li>
       <ConditionBadge condition={condition} />

@@ -10,9 +10,9 @@ import { useNamespace } from "../namespace.ts";
 import { type Action, ActionBar } from "./actions/action_bar.tsx";
 import { ConditionBadge, Conditions, findCondition } from "./common/conditions.tsx";
 import { Events } from "./common/events.tsx";
-import { formatCount, formatRevision } from "./common/format.ts";
+import { abbreviateRevision, formatCount } from "./common/format.ts";
 import { Banner, Fields, type ObjectKey, ObjectPage, Section, Tabs } from "./common/layout.tsx";
-import { getSourceRef, type ObjectRef } from "./common/links.tsx";
+import { getSourceObjectRef, type ObjectRef } from "./common/links.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
 import { Time } from "./common/time.tsx";
@@ -40,7 +40,7 @@ function LatestResult({ source }: { source: Source }): JSX.Element {
   if (!artifact) return <span class="muted">{formatCount(artifacts.length, "artifact")}</span>;
   return (
     <>
-      <code>{formatRevision(artifact.revision)}</code> <span class="muted">{artifact.commit?.subject}</span>
+      <code>{abbreviateRevision(artifact.revision)}</code> <span class="muted">{artifact.commit?.subject}</span>
     </>
   );
 }
@@ -142,7 +142,7 @@ function SourceReleases({ resource, namespace, name }: ObjectRef): JSX.Element {
   const copies = data.filter(({ metadata }) => metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === name);
   const names = new Set([name, ...copies.map(({ metadata }) => metadata.name)]);
   function usesSource({ metadata, spec }: Release): boolean {
-    const ref = getSourceRef(spec.source, metadata.namespace!);
+    const ref = getSourceObjectRef(spec.source, metadata.namespace!);
     const followsImage = resource.kind === "OCIRegistry" && !!spec.images?.some(({ registry }) => registry === name);
     return ref.namespace === namespace && (followsImage || ref.resource === resource && names.has(ref.name));
   }
@@ -197,7 +197,7 @@ function Overview({ source }: { source: Source }): JSX.Element {
 export function sourceActions(resource: Resource, { metadata, spec, status }: GitRepository & HelmRegistry): Action[] {
   if (spec.suspend || metadata.deletionTimestamp) return [];
   const { namespace, name, generation } = metadata;
-  const current = status?.artifact ? ` It is at ${formatRevision(status.artifact.revision)}.` : "";
+  const current = status?.artifact ? ` It is at ${abbreviateRevision(status.artifact.revision)}.` : "";
   const items = (status?.artifacts ?? []).map(({ name, reference, version }) =>
     `${name} ${reference}${version && version !== reference ? `, now ${version}` : ""}`
   );

@@ -3,13 +3,13 @@ import { findRender } from "../../../../apiserver/mod.ts";
 import { activeRender, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../../shared/api/mod.ts";
 import { parseJson } from "../../../../shared/base/json/mod.ts";
 import {
-  describeRender,
   type DiffContent,
   formatChanges,
   formatDiff,
   formatObjectPath,
   formatRemarks,
   type ReleaseDiff,
+  toDiffSide,
 } from "../../../../shared/cluster/diff/mod.ts";
 import type { Target } from "../../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../../shared/kube/client/mod.ts";
@@ -56,7 +56,7 @@ export async function readRender(client: KubeClient, { metadata }: Release, rend
 
 export async function readStoredSide(client: KubeClient, release: Release, ref: string): Promise<Side> {
   const render = findRender(release, ref);
-  return { ...await readRender(client, release, render.renderRef), ...describeRender(render) };
+  return { ...await readRender(client, release, render.renderRef), ...toDiffSide(render) };
 }
 
 export function readInventory(client: KubeClient, { metadata }: Release): Promise<ReleaseInventory | undefined> {

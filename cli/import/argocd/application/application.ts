@@ -2,20 +2,20 @@
 import { join } from "node:path";
 import { cloneJson, type JsonObject, setKey } from "../../../../shared/base/json/mod.ts";
 import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
-import { readDestination } from "../../../common/argocd_destination.ts";
+import { readArgoDestination } from "../../../common/argocd_destination.ts";
 import { type ApplicationIdentity, createExpansion } from "./build_environment.ts";
 import type { ApplicationContext, ConvertedSource } from "../context.ts";
 import { convertDirectory } from "./directory.ts";
 import { ConversionError, Fields } from "../../fields.ts";
-import { hasPlaceholder } from "../placeholders.ts";
+import { hasGeneratedValue } from "../placeholders.ts";
 import { HOOK_FINALIZER } from "../delete_hooks.ts";
 import { convertImages } from "./image_updater.ts";
-import { applyStatus, readSourceStatus, type SourceStatus } from "../live_status.ts";
+import { readSourceStatus, type SourceStatus, useApplicationStatus } from "../live_status.ts";
 import type { LocalFolders } from "../local_folders.ts";
 import { compact, dropIfSet, isSet } from "../values.ts";
 import { convertHelm } from "./helm.ts";
 import { convertKustomize } from "./kustomize.ts";
-import { findKustomization, isFile, readYamlMap } from "../local_files.ts";
+import { findKustomizationPath, isFile, readYamlMap } from "../local_files.ts";
 import { convertLocation, isOci, readPath } from "./location.ts";
 import { convertSyncPolicy } from "./sync_policy.ts";
 
@@ -96,10 +96,10 @@ export function convertApplication(application: Fields, context: ApplicationCont
     return { suffix: index === 0 ? "" : `-${index + 1}`, spec: { ...converted, ...structuredClone(common) }, folder };
   });
   convertImages(application, releases, context);
-  applyStatus(application, releases.map(({ spec }) => spec));
+  useApplicationStatus(application, releases.map(({ spec }) => spec));
   return {
     ...identity,
-    destination: readDestination({ server: destination.string("server"), name: destination.string("name") }),
+    destination: readArgoDestination({ server: destination.string("server"), name: destination.string("name") }),
     releases,
   };
 }
@@ -149,7 +149,7 @@ function convertSource(
   const type = isChart ? "Helm" : explicit[0]?.[1] ?? detected;
   const releaseName = source.string("helm.releaseName") ?? application.name;
   // Helm rejects a longer name in Argo CD too, so a source of unknown type is then not a chart.
-  const fitsHelm = hasPlaceholder(releaseName) || releaseName.length <= MAX_RELEASE_NAME_LENGTH;
+  const fitsHelm = hasGeneratedValue(releaseName) || releaseName.length <= MAX_RELEASE_NAME_LENGTH;
   if (type === "Helm" && !fitsHelm) {
     source.fail(
       "helm.releaseName",
@@ -173,7 +173,7 @@ function convertSource(
 
 /** Unlike Convoy, Argo CD prefers the kustomization in a directory that also has a chart. */
 function detectType(folder: string): string {
-  return findKustomization(folder) ? "Kustomize" : isFile(join(folder, "Chart.yaml")) ? "Helm" : "Manifests";
+  return findKustomizationPath(folder) ? "Kustomize" : isFile(join(folder, "Chart.yaml")) ? "Helm" : "Manifests";
 }
 
 /** Merges the repository's override files into the source, in place, so that their fields are tracked too. */

@@ -4,9 +4,9 @@ import { isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
 import { normalizeImageName } from "../../../../shared/render/pipeline/mod.ts";
 import { Fields } from "../../fields.ts";
 import { Names } from "../../names.ts";
-import { hasPlaceholder } from "../placeholders.ts";
+import { hasGeneratedValue } from "../placeholders.ts";
 import type { ApplicationContext, ConvertedSource } from "../context.ts";
-import { findKustomization, readYamlMap } from "../local_files.ts";
+import { findKustomizationPath, readYamlMap } from "../local_files.ts";
 import { compact } from "../values.ts";
 import { findRules, type ImageRule } from "../image_rules.ts";
 
@@ -36,7 +36,7 @@ export function convertImages(
       useDigest: rule.strategy === "digest" && undefined,
     });
     // A generated tag or range becomes an expression, which the ReleaseSet validates for each Release.
-    const fixed = hasPlaceholder(constraint) ? { ...image, ...convertStrategy(rule, "1") } : image;
+    const fixed = hasGeneratedValue(constraint) ? { ...image, ...convertStrategy(rule, "1") } : image;
     const obstacle = findObstacle(application, { ...rule, image: name, target: undefined }, name) ??
       (release ? undefined : "Image Updater does not update plain manifests") ??
       (releaseSpec.shape.images.safeParse([compact(fixed)]).success
@@ -65,7 +65,7 @@ export function convertImages(
       );
     }
     release.spec.images = [...release.spec.images as JsonObject[] ?? [], image];
-    if (hasPlaceholder([image["semver"], image["tag"]])) {
+    if (hasGeneratedValue([image["semver"], image["tag"]])) {
       application.note(
         "spec",
         `the tag or version range of "${name}" is generated, and a Release for which it is empty or invalid does not roll out: ` +
@@ -119,7 +119,7 @@ function convertStrategy(
 /** Returns why Convoy could select another tag than Image Updater, or deploy it with fewer checks. */
 function findObstacle(application: Fields, rule: ImageRule, name: string): string | undefined {
   const { strategy = "semver", allowTags = "any", ignoreTags = [], branch } = rule;
-  if (hasPlaceholder(rule)) return "its settings are a template: write them as expressions in spec.images";
+  if (hasGeneratedValue(rule)) return "its settings are a template: write them as expressions in spec.images";
   if (!["semver", "digest", "alphabetical", "name"].includes(strategy)) {
     return `Convoy lacks the strategy ${strategy}: use tags that sort, with order and extract in spec.images`;
   }
@@ -157,7 +157,7 @@ function removeOverride({ spec, folder }: ConvertedSource, { kustomizeName, targ
   const original = kustomizeName?.replace(/:[^:/]*$/, "") ?? name;
   const render = spec.render as JsonObject;
   const { images = [], ...overlay } = (render.kustomize ?? {}) as { images?: JsonObject[] };
-  const own = folder && readYamlMap(findKustomization(folder) ?? "")?.images;
+  const own = folder && readYamlMap(findKustomizationPath(folder) ?? "")?.images;
   const renamed = Array.isArray(own)
     ? own.filter(isObject).find((entry) => entry.name === original)?.newName
     : undefined;

@@ -9,13 +9,13 @@ import { isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
 import type { Expand } from "./build_environment.ts";
 import type { Fields } from "../../fields.ts";
 import { compact, dropIfSet, isSet } from "../values.ts";
-import { findKustomization, readYamlMap } from "../local_files.ts";
+import { findKustomizationPath, readYamlMap } from "../local_files.ts";
 
 const TARGET_FIELDS = ["group", "version", "kind", "name", "namespace", "labelSelector", "annotationSelector"];
 
 /** Returns the Release's `spec.render.kustomize`. `folder` is the local copy of the source path, if there is one. */
 export function convertKustomize(kustomize: Fields, folder: string | undefined, expand: Expand): JsonObject {
-  const file = folder && findKustomization(folder);
+  const file = folder && findKustomizationPath(folder);
   const existing = file ? readYamlMap(file) : undefined;
   dropIfSet(kustomize, "version", "Convoy uses its built-in version of Kustomize");
   for (const key of ["kubeVersion", "apiVersions"]) dropIfSet(kustomize, key, "it cannot be set for helmCharts");

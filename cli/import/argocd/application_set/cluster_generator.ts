@@ -4,7 +4,7 @@ import type { Fields } from "../../fields.ts";
 import { IN_CLUSTER, type KnownCluster } from "../clusters.ts";
 import { SECRET_TYPE_LABEL } from "../secret_data.ts";
 import { flatten, type Parameters, type SetContext } from "./parameters.ts";
-import { hasPlaceholder, NeedsExpansion, quote, select } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../placeholders.ts";
 import { readSelector } from "../selector.ts";
 import { normalizeName } from "./template.ts";
 
@@ -12,7 +12,7 @@ export function generateFromClusters(generator: Fields, context: SetContext): Pa
   if (generator.boolean("flatList")) generator.fail("flatList", "Convoy cannot pass a list of clusters to one Release");
   const written = readSelector(generator.at("selector"));
   const { placeholders, clusters: { list, local } } = context;
-  if (hasPlaceholder(written)) throw new NeedsExpansion("a cluster selector depends on another generator");
+  if (hasGeneratedValue(written)) throw new NeedsExpansion("a cluster selector depends on another generator");
   // With any selector, Argo CD skips its own cluster unless that has a Secret.
   const selector = written
     ? { ...written, matchLabels: { ...written.matchLabels, [SECRET_TYPE_LABEL]: "cluster" } }
@@ -51,7 +51,7 @@ export function generateFromClusters(generator: Fields, context: SetContext): Pa
     }
     const [, field, key] = /^metadata\.(labels|annotations)\.(.+)$/.exec(name) ?? [];
     return key && placeholders.create({
-      ...select(`cluster.${field}`, key),
+      ...selectKey(`cluster.${field}`, key),
       ...(field === "labels" ? { label: key } : { annotation: key }),
       evaluate: (cluster) => cluster[field as "labels" | "annotations"][key],
     });

@@ -13,7 +13,7 @@ import type { WindowSubject } from "../sync_windows/mod.ts";
 import { addGitRepository } from "../application/location.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { Match, matchPattern } from "../patterns.ts";
-import { hasPlaceholder, NeedsExpansion, select } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, selectKey } from "../placeholders.ts";
 import { addListingRepository, HEAD_REF } from "./pull_request_sources.ts";
 import { findGenerator } from "./generators.ts";
 
@@ -66,7 +66,7 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
     fixRepository(source, set, parameters, context);
     markTypedValues(source["helm"], set, context);
   }
-  if (hasPlaceholder([fields.peek("spec.syncPolicy.syncOptions"), fields.peek("spec.ignoreDifferences")])) {
+  if (hasGeneratedValue([fields.peek("spec.syncPolicy.syncOptions"), fields.peek("spec.ignoreDifferences")])) {
     throw new NeedsExpansion("syncOptions or ignoreDifferences has a generated value");
   }
   const name = fields.requireString("metadata.name");
@@ -77,7 +77,7 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
     updaters: context.updaters?.filter(({ pattern }) =>
       names.some((one) => matchPattern(pattern, one) !== Match.None)
     ) ?? [],
-    findFolder: (url, path) => hasPlaceholder(path) ? undefined : context.findFolder(url, path),
+    findFolder: (url, path) => hasGeneratedValue(path) ? undefined : context.findFolder(url, path),
     addSource(kind, spec, repoURL) {
       if (spec.url.startsWith(UNKNOWN_URL)) return spec.url.slice(UNKNOWN_URL.length);
       const isHead = equalJson(spec["ref"], { name: HEAD_REF });
@@ -88,7 +88,7 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
   });
   const { destination } = subject;
   const target = destination.server ?? destination.name;
-  if (parameters.clusters ? !placeholders.find(target)?.isCluster : hasPlaceholder(target)) {
+  if (parameters.clusters ? !placeholders.find(target)?.isCluster : hasGeneratedValue(target)) {
     throw new NeedsExpansion("the destination is not the cluster generator's cluster or a fixed one");
   }
   const cluster = parameters.clusters
@@ -123,7 +123,7 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
 function listNames(name: string, { items }: Parameters, { placeholders }: SetContext): string[] {
   return items?.map((item) =>
     placeholders.replace(name, ({ cel }, placeholder) => {
-      const key = Object.keys(item).find((key) => select("item", key).cel === cel);
+      const key = Object.keys(item).find((key) => selectKey("item", key).cel === cel);
       return key === undefined ? placeholder : String(item[key]);
     })
   ) ?? [name];
@@ -145,7 +145,7 @@ function readParameter(
   }
   used.add(name);
   const constant = all.every((value) => value === base) ? String(base) : undefined;
-  return context.placeholders.create({ ...select("vars", toVariableName(name, parameters)), constant });
+  return context.placeholders.create({ ...selectKey("vars", toVariableName(name, parameters)), constant });
 }
 
 export function toVariableName(name: string, { values, layers = [] }: Parameters): string {
@@ -222,7 +222,7 @@ function fixRepository(source: JsonObject, set: Fields, parameters: Parameters, 
   if (unknown.length === 0) return;
   if (String(source["repoURL"]).startsWith("oci://")) throw new NeedsExpansion("the OCI source depends on the cluster");
   const name = createName([unknown[0]!.split(" ")[1]!.replace(/.url$/i, "")], written.join());
-  const url = hasPlaceholder(original["repoURL"]) ? "" : ` for ${removeCredentials(String(original["repoURL"]))}`;
+  const url = hasGeneratedValue(original["repoURL"]) ? "" : ` for ${removeCredentials(String(original["repoURL"]))}`;
   set.report(
     "spec.template",
     `the input has no cluster Secret with the ${
@@ -256,7 +256,7 @@ function markTypedValues(helm: JsonValue | undefined, set: Fields, { placeholder
   for (const parameter of [helm["parameters"]].flat().filter(isObject)) {
     if (parameter["forceString"] || typeof parameter["value"] !== "string") continue;
     if (
-      hasPlaceholder(parameter["value"]) &&
+      hasGeneratedValue(parameter["value"]) &&
       /^[-+\d]*$/.test(placeholders.replace(parameter["value"], ({ isCluster }) => isCluster ? "x" : ""))
     ) {
       const name = placeholders.replace(String(parameter["name"]), ({ cel }) => cel);

@@ -7,7 +7,7 @@ import { readSelector, type Selector } from "../selector.ts";
 import { generateFromClusters } from "./cluster_generator.ts";
 import { generateFromGit } from "./git_generator.ts";
 import { flatten, lookUp, type Parameters, type SetContext } from "./parameters.ts";
-import { hasPlaceholder, NeedsExpansion, quote, select } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../placeholders.ts";
 import { generateFromPullRequests } from "./pull_request_generator.ts";
 import { normalizeName } from "./template.ts";
 
@@ -73,7 +73,7 @@ function applySelector(selector: Selector, parameters: Parameters, { placeholder
     if (parameters.layers?.some((layer) => layer.values.has(key))) {
       throw new NeedsExpansion("a generator's selector reads a merged value");
     }
-    if (!hasPlaceholder(value)) {
+    if (!hasGeneratedValue(value)) {
       return matchesLabels({ matchExpressions: [requirement] }, value === undefined ? {} : { [key]: String(value) });
     }
     const optional = placeholders.find(value)?.optional;
@@ -89,7 +89,7 @@ function applySelector(selector: Selector, parameters: Parameters, { placeholder
 
 function generateFromList(list: Fields): Parameters[] {
   const text = list.string("elementsYaml") ?? "";
-  if (hasPlaceholder(text)) throw new NeedsExpansion("elementsYaml depends on another generator");
+  if (hasGeneratedValue(text)) throw new NeedsExpansion("elementsYaml depends on another generator");
   let more: JsonValue;
   try {
     more = parseYaml(text).value ?? [];
@@ -145,12 +145,12 @@ function generateMerge(merge: Fields, context: SetContext, outer?: Parameters): 
   for (const other of rest.flat()) {
     if (other.pullRequests) merge.fail("generators", "only the first one can list pull requests");
     for (const parameters of base) {
-      if (!hasPlaceholder([getKey(parameters), getKey(other)]) && !other.git && !other.clusters) {
+      if (!hasGeneratedValue([getKey(parameters), getKey(other)]) && !other.git && !other.clusters) {
         if (canonicalJson(getKey(parameters)) !== canonicalJson(getKey(other))) continue;
         parameters.values = new Map([...parameters.values, ...other.values]);
         continue;
       }
-      const isListed = keys.length === 1 && !hasPlaceholder(getKey(other)) && !other.clusters;
+      const isListed = keys.length === 1 && !hasGeneratedValue(getKey(other)) && !other.clusters;
       if (
         !isByCluster(parameters) || other.git || other.layers || other.where?.length ||
         !(isListed || isByCluster(other))
@@ -188,7 +188,7 @@ export function toItems(all: readonly Parameters[], context: SetContext): Parame
     .filter((key) => all.some((parameters) => text(parameters, key) !== text(first, key)));
   const isPlain = (key: string) =>
     all.every(({ values }) =>
-      ["string", "number", "boolean"].includes(typeof values.get(key)) && !hasPlaceholder(values.get(key))
+      ["string", "number", "boolean"].includes(typeof values.get(key)) && !hasGeneratedValue(values.get(key))
     );
   const plain = keys.filter(isPlain);
   const read = (key: string) => all.map(({ values }) => String(values.get(key)));
@@ -198,7 +198,7 @@ export function toItems(all: readonly Parameters[], context: SetContext): Parame
   const nameKey = plain.includes("name") ? ["name"].find(isName) : plain.find(isName);
   if (!nameKey) return undefined;
   const values = new Map([...first.values].filter(([key]) => !keys.includes(key)));
-  for (const key of plain) values.set(key, placeholders.create(select("item", key === nameKey ? "name" : key)));
+  for (const key of plain) values.set(key, placeholders.create(selectKey("item", key === nameKey ? "name" : key)));
   const rejectOthers = (name: string): undefined => {
     if (keys.includes(name)) throw new NeedsExpansion(`the elements differ in the structure of ${name}`);
   };

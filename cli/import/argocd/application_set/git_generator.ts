@@ -7,7 +7,7 @@ import { isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
 import { parseYaml } from "../../../../shared/base/yaml/mod.ts";
 import { ConversionError, type Fields } from "../../fields.ts";
 import { flatten, type GitItems, type Parameters, type SetContext } from "./parameters.ts";
-import { hasPlaceholder, NeedsExpansion, select } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, selectKey } from "../placeholders.ts";
 
 export function generateFromGit(git: Fields, context: SetContext): Parameters[] {
   const { placeholders, renderer } = context;
@@ -22,7 +22,7 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
   git.drop("requeueAfterSeconds", "the GitRepository is polled at its spec.interval", "Minor");
   const patterns = { [kind]: include!, ...(exclude!.length > 0 && { exclude: exclude! }) };
   const source = { repoURL: git.requireString("repoURL"), revision: git.string("revision"), patterns };
-  if (hasPlaceholder(source)) throw new NeedsExpansion("a Git generator depends on another generator");
+  if (hasGeneratedValue(source)) throw new NeedsExpansion("a Git generator depends on another generator");
   if (kind === "files" && include!.some((pattern) => /(?<!\*)\*(?!\*)/.test(pattern))) {
     git.note("files", "* does not match /, as with Argo CD's new file globbing: write **/ to include subdirectories");
   }
@@ -67,11 +67,11 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
     const found = contents?.flatMap((data) => flatten(data).get(name) ?? []);
     if (contents?.length && found!.length === 0 && !context.isGo) return undefined;
     const keys = name.split(".");
-    const cel = keys.reduce((map, key) => select(map, key).cel, "item.data");
+    const cel = keys.reduce((map, key) => selectKey(map, key).cel, "item.data");
     if (keys.some((key) => /^\d+$/.test(key))) {
       throw new NeedsExpansion("the template reads a list in a generator's file");
     }
-    const optional = `item.data${keys.map((key) => select("", key).optional).join("")}`;
+    const optional = `item.data${keys.map((key) => selectKey("", key).optional).join("")}`;
     return placeholders.create({ cel: `string(${cel})`, optional });
   };
   // The default name of an item is unique only if a single segment of a single pattern varies.

@@ -3,7 +3,7 @@ import { basename, join, relative } from "node:path";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
 import { Fields } from "../../fields.ts";
 import type { SetContext } from "./parameters.ts";
-import { hasPlaceholder } from "../placeholders.ts";
+import { hasGeneratedValue } from "../placeholders.ts";
 import { RenderError } from "../../../../shared/render/pipeline/mod.ts";
 import type { Conversion } from "../../conversion.ts";
 import { removeChildren } from "../app_of_apps.ts";
@@ -14,7 +14,7 @@ import { reportDeleteHooks } from "../delete_hooks.ts";
 import type { Draft } from "./draft.ts";
 import type { BuiltFolder, InputObject } from "../../checkout.ts";
 import { listMatches } from "./git_generator.ts";
-import { getKey } from "../../input.ts";
+import { getNamespacedName } from "../../input.ts";
 
 /** Builds a folder for each generated Application that uses it. `render` has the set's settings, with placeholders. */
 export type SourceBuilder = (folder: string, render: JsonObject) => Promise<(BuiltFolder | RenderError)[]>;
@@ -57,14 +57,14 @@ export async function adjustToLocalPaths(
   const render = spec["render"] as JsonObject;
   // The Application's name can be too long for a Helm release name, which only a chart needs.
   const hasChart = paths.some((path) => isFile(join(root, path, "Chart.yaml")));
-  if (hasPlaceholder(path) && !isItem && render["type"] === undefined && paths.length > 0 && !hasChart) {
+  if (hasGeneratedValue(path) && !isItem && render["type"] === undefined && paths.length > 0 && !hasChart) {
     delete render["helm"];
   }
 
-  if (hasPlaceholder([path, draft.name])) {
+  if (hasGeneratedValue([path, draft.name])) {
     for (const { path: file } of paths.flatMap((path) => listEntries(join(root, path)))) {
       if (!/^\.argocd-source(-.+)?\.yaml$/.test(basename(file))) continue;
-      if (!hasPlaceholder(path) && basename(file) === ".argocd-source.yaml") continue;
+      if (!hasGeneratedValue(path) && basename(file) === ".argocd-source.yaml") continue;
       set.report(
         "spec.template",
         `a ReleaseSet does not read ${relative(root, file)}: add its settings to spec.overrides`,
@@ -84,7 +84,9 @@ export async function adjustToLocalPaths(
       );
     }
     const found = built.flatMap(({ objects }) => objects).filter(({ object }) => isReplaced(object));
-    if (found.some(({ object }) => hasPlaceholder(object.spec) || hasPlaceholder(getKey(object).name))) {
+    if (
+      found.some(({ object }) => hasGeneratedValue(object.spec) || hasGeneratedValue(getNamespacedName(object).name))
+    ) {
       set.fail(
         "template",
         `the Applications in ${match} depend on generated values: add the cluster Secrets with -f, or import from the cluster`,
@@ -93,7 +95,7 @@ export async function adjustToLocalPaths(
     const idle = built.filter(({ objects, skipped }) =>
       skipped.length === 0 && objects.every(({ object }) => isReplaced(object))
     );
-    const canExclude = isItem || !hasPlaceholder(spec["source"]);
+    const canExclude = isItem || !hasGeneratedValue(spec["source"]);
     if (found.length > 0 && idle.length === results.length && canExclude) empty.push(match);
     else {
       children.push(...found);

@@ -11,9 +11,9 @@ import { generate, toItems } from "./generators.ts";
 import { findIdentity, namesCluster } from "./identity.ts";
 import { adjustToLocalPaths, type SourceBuilder } from "./local_paths.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
-import { hasPlaceholder, NeedsExpansion, Placeholders } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, Placeholders } from "../placeholders.ts";
 import { reportPullRequests } from "./pull_request_sources.ts";
-import { convertStrategy, findStep, readSteps, type Step } from "./rolling_sync.ts";
+import { convertStrategy, findSelectingStep, readSteps, type Step } from "./rolling_sync.ts";
 import { TemplateRenderer } from "./template.ts";
 
 /** The generators to evaluate during the import, in order of preference. */
@@ -105,7 +105,7 @@ export async function convertApplicationSet(
       }
       continue;
     }
-    const before = drafts.map((other) => isSet(other.parameters) ? -1 : findStep(steps, other));
+    const before = drafts.map((other) => isSet(other.parameters) ? -1 : findSelectingStep(steps, other));
     const previous = Math.max(...before.filter((step) => step < before[i]!));
     const dependsOn = previous < 0
       ? undefined
@@ -136,7 +136,7 @@ function mayHaveApplications({ fields }: Conversion): boolean {
 /** A generated name can be too long for Helm. That must not block a Release whose source is not a chart. */
 function limitReleaseName({ spec }: Draft, placeholders: Placeholders): void {
   const { type, helm } = spec.render as JsonObject;
-  if (type || (spec.source as JsonObject).chart || !isObject(helm) || !hasPlaceholder(helm.releaseName)) return;
+  if (type || (spec.source as JsonObject).chart || !isObject(helm) || !hasGeneratedValue(helm.releaseName)) return;
   const name = placeholders.toCel(String(helm.releaseName));
   helm.releaseName = placeholders.create({ cel: `size(${name}) <= 53 ? ${name} : 'not-a-chart'` });
 }

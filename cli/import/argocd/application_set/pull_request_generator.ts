@@ -4,7 +4,7 @@ import { removeCredentials } from "../../credentials.ts";
 import type { Fields } from "../../fields.ts";
 import { dropIfSet } from "../values.ts";
 import type { Parameters, PullRequestItems, SetContext } from "./parameters.ts";
-import { hasPlaceholder, NeedsExpansion, quote } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, quote } from "../placeholders.ts";
 
 const HOSTS: Record<string, { type: GitHostType; apiPath: string; origin?: string }> = {
   github: { type: "GitHub", apiPath: "api/v3", origin: "https://github.com" },
@@ -27,7 +27,7 @@ const APP_DATA = "(.data | {githubAppID, githubAppInstallationID, githubAppPriva
 
 export function generateFromPullRequests(generator: Fields, context: SetContext): Parameters[] {
   const { placeholders } = context;
-  if (hasPlaceholder(generator.peek())) {
+  if (hasGeneratedValue(generator.peek())) {
     throw new NeedsExpansion("a pull request generator depends on another generator");
   }
   const seconds = generator.number("requeueAfterSeconds");

@@ -5,7 +5,7 @@ import { removeCredentials } from "../../credentials.ts";
 import { ConversionError, Fields } from "../../fields.ts";
 import { addGitRepository, isOci } from "../application/location.ts";
 import type { Parameters, PullRequestItems, SetContext } from "./parameters.ts";
-import { hasPlaceholder, NeedsExpansion } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion } from "../placeholders.ts";
 
 /** Stands for the head of the pull request in a source's `targetRevision`. */
 export const HEAD_REF = "refs/pull-request-head";
@@ -31,7 +31,7 @@ export function addListingRepository(sources: JsonObject[], parameters: Paramete
   for (const source of git) {
     const revision = context.placeholders.replace(String(source["targetRevision"]), ({ cel }) => `<${cel}>`);
     if (!HEAD_COMMIT.test(revision) && !HEAD_NAME.test(revision)) continue;
-    if (hasPlaceholder(source["repoURL"])) throw new NeedsExpansion("the Applications differ in their repoURL");
+    if (hasGeneratedValue(source["repoURL"])) throw new NeedsExpansion("the Applications differ in their repoURL");
     // A commit is the same in a mirror, but a branch of another repository has other content.
     if (HEAD_NAME.test(revision) && listing.repository && !isListed(source)) {
       throw new ConversionError("targetRevision follows the pull request in another repository than the generator's");

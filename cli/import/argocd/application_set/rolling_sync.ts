@@ -23,7 +23,7 @@ export function readSteps(set: Fields): Step[] {
 }
 
 /** Returns the index of the step that selects a Release, or the number of steps if none does. */
-export function findStep(steps: readonly Step[], { metadata }: Draft): number {
+export function findSelectingStep(steps: readonly Step[], { metadata }: Draft): number {
   const index = steps.findIndex(({ selector }) =>
     matchesLabels(selector, metadata["labels"] as Record<string, string> ?? {})
   );

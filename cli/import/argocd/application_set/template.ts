@@ -2,7 +2,7 @@
 import { isObject, type JsonValue, stringifyJson } from "../../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../../shared/base/yaml/mod.ts";
 import { ConversionError } from "../../fields.ts";
-import { hasPlaceholder, NeedsExpansion, type Placeholders, quote } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, type Placeholders, quote } from "../placeholders.ts";
 
 type Value = JsonValue | undefined;
 
@@ -50,7 +50,7 @@ export class TemplateRenderer {
 
   /** Applies `normalize` to text that may have placeholders. */
   normalize(text: string): string {
-    if (!hasPlaceholder(text)) return normalizeName(text);
+    if (!hasGeneratedValue(text)) return normalizeName(text);
     const cel = this.placeholders.toCel(text);
     const slashes = READS_PULL_REQUEST.test(cel) ? ".split('/').join('-')" : "";
     return this.placeholders.create({ cel: `${cel}.lowerAscii().split('_').join('-')${slashes}` });
@@ -74,7 +74,7 @@ export class TemplateRenderer {
         if (value !== undefined && (typeof value !== "object" || value === null)) return String(value ?? "<no value>");
         throw new ConversionError(`no generator provides a single value for {{${node.action.slice(0, 80)}}}`);
       }
-      if (hasPlaceholder(value)) throw new NeedsExpansion(`the template has "${keyword}" on a generated value`);
+      if (hasGeneratedValue(value)) throw new NeedsExpansion(`the template has "${keyword}" on a generated value`);
       if (!isTrue(value)) return this.#run(node.otherwise ?? [], new Map(scope), lookup);
       if (keyword === "if") return this.#run(node.body!, new Map(scope), lookup);
       const keys = Array.isArray(value) ? [...value.keys()] : Object.keys(value!).sort();
@@ -110,7 +110,7 @@ export class TemplateRenderer {
     const last = args.at(-1);
     const text = String(last ?? "");
     if (name === "normalize") return this.normalize(text);
-    if (name === "default" && hasPlaceholder(last) && typeof last === "string") {
+    if (name === "default" && hasGeneratedValue(last) && typeof last === "string") {
       const cel = placeholders.toCel(last);
       const optional = placeholders.find(last)?.optional;
       const fallback = placeholders.toCel(String(args[0]));
@@ -118,10 +118,10 @@ export class TemplateRenderer {
         cel: `(${optional ? `${optional}.orValue('')` : cel} != '' ? ${cel} : ${fallback})`,
       });
     }
-    if ((name === "lower" || name === "upper") && hasPlaceholder(last)) {
+    if ((name === "lower" || name === "upper") && hasGeneratedValue(last)) {
       return placeholders.create({ cel: `${placeholders.toCel(text)}.${name}Ascii()` });
     }
-    const subject = hasPlaceholder(last) && !hasPlaceholder(args.slice(0, -1)) ? placeholders.toCel(text) : "";
+    const subject = hasGeneratedValue(last) && !hasGeneratedValue(args.slice(0, -1)) ? placeholders.toCel(text) : "";
     if (READS_PULL_REQUEST.test(subject) && Object.hasOwn(CEL_FUNCTIONS, name)) {
       return placeholders.create({ cel: CEL_FUNCTIONS[name]!(subject, args.slice(0, -1).map(String)) });
     }
@@ -131,7 +131,7 @@ export class TemplateRenderer {
       );
     }
     const inspected = name === "default" ? last : args;
-    if (hasPlaceholder(inspected) && !["quote", "squote", "toString", "printf"].includes(name)) {
+    if (hasGeneratedValue(inspected) && !["quote", "squote", "toString", "printf"].includes(name)) {
       throw new NeedsExpansion(`the template applies ${name} to a generated value`);
     }
     return FUNCTIONS[name]!(text, args);

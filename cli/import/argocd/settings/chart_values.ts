@@ -5,7 +5,7 @@ import type { JsonObject, JsonValue } from "../../../../shared/base/json/mod.ts"
 import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
 import { describePath, type InputObject } from "../../checkout.ts";
 import { Fields } from "../../fields.ts";
-import { getKey } from "../../input.ts";
+import { getNamespacedName } from "../../input.ts";
 import { previewApplication } from "../application/application.ts";
 import { parseEmbedded, readYamlMap } from "../local_files.ts";
 import type { LocalFolders } from "../local_folders.ts";
@@ -103,7 +103,8 @@ export function readHelmRelease({ object, location }: InputObject, all: readonly
     return [];
   }
   const referenced = asArray(spec.valuesFrom).map(asRecord).map(({ kind, name, valuesKey, targetPath }): Layer => {
-    const found = all.find(({ object }) => object.kind === "ConfigMap" && getKey(object).name === name)?.object;
+    const found = all.find(({ object }) => object.kind === "ConfigMap" && getNamespacedName(object).name === name)
+      ?.object;
     const text = kind === "ConfigMap" && !targetPath && getField(found, "data", String(valuesKey ?? "values.yaml"));
     return text ? asRecord(parseEmbedded(text)) : `${kind} ${name}`;
   });

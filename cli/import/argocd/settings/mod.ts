@@ -4,9 +4,9 @@ import { asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { canonicalJson, equalJson } from "../../../../shared/base/json/mod.ts";
 import type { InputObject } from "../../checkout.ts";
 import type { Importer } from "../../importer.ts";
-import { getGroupKind, getKey } from "../../input.ts";
+import { getGroupKind, getNamespacedName } from "../../input.ts";
 import type { Settings } from "../context.ts";
-import { findKustomization, listFiles, readText, readYamlMap } from "../local_files.ts";
+import { findKustomizationPath, listFilesBelow, readText, readYamlMap } from "../local_files.ts";
 import type { LocalFolders } from "../local_folders.ts";
 import {
   readApplicationValues,
@@ -71,7 +71,7 @@ function findSources(
   applications: readonly InputObject[],
 ): SettingsSource[] {
   const toSource = ({ object, location }: InputObject): SettingsSource => ({
-    name: getKey(object).name,
+    name: getNamespacedName(object).name,
     location,
     data: asRecord(object.data),
   });
@@ -80,9 +80,9 @@ function findSources(
   if (input.isLive) return configMaps.map(toSource);
   const paths = (options.filename ?? []).filter((path) => path !== "-").map((path) => resolve(path));
   const buildable = [...new Set(paths.flatMap((path) => folders.listBuildable(path)))];
-  const kustomizations = buildable.filter(findKustomization)
+  const kustomizations = buildable.filter(findKustomizationPath)
     .sort((a, b) => folders.readReferences(a).resources.size - folders.readReferences(b).resources.size)
-    .map((folder) => [folder, readYamlMap(findKustomization(folder)!) ?? {}] as const);
+    .map((folder) => [folder, readYamlMap(findKustomizationPath(folder)!) ?? {}] as const);
   const select = (...kinds: string[]): InputObject[] =>
     input.objects.filter(({ object }) => kinds.includes(getGroupKind(object)));
   const sources = [
@@ -96,13 +96,13 @@ function findSources(
     ...kustomizations.flatMap(([folder, content]) => readKustomization(folder, content)),
   ];
   if (!sources.some(({ name, data }) => name === SETTINGS && Object.keys(data).length > 0)) {
-    const files = paths.flatMap(listFiles).filter((file) =>
+    const files = paths.flatMap(listFilesBelow).filter((file) =>
       /\.ya?ml$/i.test(file) && /\bconfigs\b/.test(readText(file))
     );
     sources.push(...files.flatMap(readLooseValues));
   }
   return [
-    ...sources.filter(({ name }) => !stored.some(({ object }) => getKey(object).name === name)),
+    ...sources.filter(({ name }) => !stored.some(({ object }) => getNamespacedName(object).name === name)),
     ...stored.map(toSource),
   ];
 }

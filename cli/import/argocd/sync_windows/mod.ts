@@ -1,7 +1,7 @@
 /** Keeps Releases from deploying at a time that their project's sync windows forbid. @module */
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
 import type { Conversion } from "../../conversion.ts";
-import { getKey } from "../../input.ts";
+import { getNamespacedName } from "../../input.ts";
 import type { ClusterReference } from "../clusters.ts";
 import type { ArgoContext } from "../context.ts";
 import { Match, matchPattern } from "../patterns.ts";
@@ -25,7 +25,9 @@ export function convertWindows(
   obstacle?: string,
 ): JsonObject[] | undefined {
   const { fields } = conversion;
-  if (context.projects.every((project) => matchPattern(getKey(project).name, subject.project) === Match.None)) {
+  if (
+    context.projects.every((project) => matchPattern(getNamespacedName(project).name, subject.project) === Match.None)
+  ) {
     const name = subject.project.replace(/zq\d+qz/g, "*");
     conversion.remind(
       `the AppProject "${name}" is not in the input, so it is assumed to have no sync windows or restrictions`,

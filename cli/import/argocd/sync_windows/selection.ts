@@ -2,9 +2,9 @@
 import { matchesLabels } from "../../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
 import { Fields } from "../../fields.ts";
-import { getKey } from "../../input.ts";
+import { getNamespacedName } from "../../input.ts";
 import { readSelector } from "../selector.ts";
-import { hasPlaceholder } from "../placeholders.ts";
+import { hasGeneratedValue } from "../placeholders.ts";
 import type { ApplicationIdentity } from "../application/build_environment.ts";
 import { IN_CLUSTER } from "../clusters.ts";
 import type { ArgoContext } from "../context.ts";
@@ -23,7 +23,9 @@ export type WindowSubject = ApplicationIdentity & { destination: Destination };
 
 export function selectWindows(subject: WindowSubject, context: ArgoContext): SyncWindow[] {
   const { projects, settings: { globalProjects = [] } } = context;
-  const own = projects.filter((project) => matchPattern(getKey(project).name, subject.project) !== Match.None);
+  const own = projects.filter((project) =>
+    matchPattern(getNamespacedName(project).name, subject.project) !== Match.None
+  );
   const inherited = globalProjects.filter((global) =>
     own.some((project) => {
       const labels = new Fields(project).stringMap("metadata.labels") ?? {};
@@ -31,17 +33,19 @@ export function selectWindows(subject: WindowSubject, context: ArgoContext): Syn
     })
   );
   const isInherited = (project: JsonObject): boolean =>
-    inherited.some((one) => one.projectName === getKey(project).name);
+    inherited.some((one) => one.projectName === getNamespacedName(project).name);
   return projects.filter((project) => own.includes(project) || isInherited(project)).flatMap((project) =>
-    new Fields(project.spec, `AppProject ${getKey(project).name}: spec`).items("syncWindows").flatMap((window) => {
-      const match = matchWindow(window, subject, context);
-      return match === Match.None ? [] : [{
-        isAllow: window.string("kind") === "allow",
-        ...readPeriod(window),
-        allowsManualSync: window.boolean("manualSync") ?? false,
-        isPartial: match === Match.Some || hasPlaceholder(subject.project),
-      }];
-    })
+    new Fields(project.spec, `AppProject ${getNamespacedName(project).name}: spec`).items("syncWindows").flatMap(
+      (window) => {
+        const match = matchWindow(window, subject, context);
+        return match === Match.None ? [] : [{
+          isAllow: window.string("kind") === "allow",
+          ...readPeriod(window),
+          allowsManualSync: window.boolean("manualSync") ?? false,
+          isPartial: match === Match.Some || hasGeneratedValue(subject.project),
+        }];
+      },
+    )
   );
 }
 

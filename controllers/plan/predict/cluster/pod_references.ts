@@ -10,7 +10,7 @@ import type { EntryKey } from "../../../../shared/status/inventory/mod.ts";
 import type { Rollout } from "./cluster_context.ts";
 import { isProvided, POD_INPUTS, type PodInput } from "./missing_objects.ts";
 import { hasPlaceholder } from "../placeholders/placeholder.ts";
-import { buildPod, countPods, isWorkload } from "./pods.ts";
+import { buildPod, countPods, hasPodTemplate } from "./pods.ts";
 import type { CheckedPreview, ReportContext } from "./report_previews.ts";
 
 type Reference = EntryKey & { kind: PodInput };
@@ -48,7 +48,7 @@ export async function checkPodReferences(
 
 function listRequired(key: EntryKey, manifest: Unstructured | undefined): Set<string> {
   if (manifest && key.group === "" && key.kind === "Pod") return podReferences(manifest, { isRequired: true });
-  if (!manifest || !isWorkload(key)) return new Set();
+  if (!manifest || !hasPodTemplate(key)) return new Set();
   // Without a template, only the claims that a StatefulSet creates itself remain.
   const created = podReferences(
     buildPod({ ...manifest, spec: { volumeClaimTemplates: getItems(manifest.spec, "volumeClaimTemplates") } }),

@@ -20,7 +20,7 @@ export type Workload = ObjectPreview & { desired: Unstructured };
 /** @param isAssumed counts the template as changed whatever the live one is */
 export function startsPods(preview: ObjectPreview, isAssumed = false): preview is Workload {
   const { key, live, desired, cause, effect } = preview;
-  if (cause || !desired || !isWorkload(key) || countPods(desired) === 0) return false;
+  if (cause || !desired || !hasPodTemplate(key) || countPods(desired) === 0) return false;
   if (isAssumed || !live || effect === "Recreate" || countPods(desired) > countPods(live)) return true;
   return !equalJson(buildPod(live), buildPod(desired));
 }
@@ -118,7 +118,7 @@ export function needsSurge({ live, desired }: ObjectPreview): boolean {
   return parseInt(unavailable) * (unavailable.endsWith("%") ? countPods(desired) : 100) < 100;
 }
 
-export function isWorkload({ group, kind }: EntryKey): boolean {
+export function hasPodTemplate({ group, kind }: EntryKey): boolean {
   return WORKLOAD.test(`${group}/${kind}`);
 }
 

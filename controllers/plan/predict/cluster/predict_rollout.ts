@@ -18,7 +18,7 @@ import {
 import { entryId, type EntryKey } from "../../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../../shared/hub/mod.ts";
 import { Blocked } from "../../../../shared/release/common/mod.ts";
-import { type ApplyItem, applyOverrides, settingsDigest } from "../../../../shared/release/desired/mod.ts";
+import { type ApplyItem, applyOverridesOrBlock, settingsDigest } from "../../../../shared/release/desired/mod.ts";
 import {
   BlockedRolloutError,
   type ObjectPreview,
@@ -162,7 +162,7 @@ async function createInput(ctx: ClusterContext, rollout: Rollout): Promise<Requi
     !status.observedSince &&
     (status.appliedSettings ?? settingsDigest(before ?? release)) === settingsDigest(release);
   const current = isApplied && before && deployed && equalJson(before.spec.drift, release.spec.drift) &&
-    applyOverrides(deployed.objects, before, now);
+    applyOverridesOrBlock(deployed.objects, before, now);
   const findCurrent = createCounterpartFinder(!current || current instanceof Blocked ? [] : current.objects);
   const findHidden = createCounterpartFinder(selectHiddenEdits(ctx, rollout));
   const isActive = installState(status) !== "Retired" && !applied.some(findHidden) &&

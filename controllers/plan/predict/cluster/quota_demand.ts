@@ -10,7 +10,7 @@ import { parseApiVersion, type Resource, type Unstructured } from "../../../../s
 import { findResource } from "../../../../shared/release/desired/mod.ts";
 import { getGroupVersionKind, isHook } from "../../../../shared/render/pipeline/mod.ts";
 import { entryId, type EntryKey } from "../../../../shared/status/inventory/mod.ts";
-import { buildPod, countPods, isWorkload } from "./pods.ts";
+import { buildPod, countPods, hasPodTemplate } from "./pods.ts";
 import type { ReportContext } from "./report_previews.ts";
 
 /** Besides workloads, the kinds whose spec affects the room in a quota. */
@@ -48,7 +48,7 @@ export async function addScaleTargets(
     const autoscaler = scaler.desired ?? scaler.live;
     if (!autoscaler) continue;
     const key = getScaleTarget(autoscaler, scaler.key.namespace);
-    const resource = isWorkload(key) ? await findResource(ctx.target, key) : undefined;
+    const resource = hasPodTemplate(key) ? await findResource(ctx.target, key) : undefined;
     if (!resource) continue;
     const edit = byId.get(entryId(key));
     // An autoscaler that is renamed is also deleted.
@@ -92,9 +92,9 @@ export function mayNeedRoom(change: ObjectChange): boolean {
   if (editsScaling(change)) return true;
   if (!desired || isHook(desired)) return false;
   if (!live) return true;
-  if (isWorkload(key) && countPods(desired) > countPods(live)) return true;
+  if (hasPodTemplate(key) && countPods(desired) > countPods(live)) return true;
   const select = (object: Unstructured): unknown => {
-    if (!isWorkload(key)) return SIZED_KINDS.test(`${key.group}/${key.kind}`) ? object.spec : null;
+    if (!hasPodTemplate(key)) return SIZED_KINDS.test(`${key.group}/${key.kind}`) ? object.spec : null;
     const { spec } = buildPod(object);
     const containers = [...getItems(spec, "initContainers"), ...getItems(spec, "containers")];
     return [spec.priorityClassName, spec.affinity, ...containers.map(({ resources }) => resources)];
@@ -115,10 +115,10 @@ export async function listDemands(
 ): Promise<Demand[]> {
   const { key, desired } = change;
   const resource = await findResource(ctx.target, key);
-  if (!resource?.namespaced || !(isLimited(resource) || isWorkload(key))) return [];
+  if (!resource?.namespaced || !(isLimited(resource) || hasPodTemplate(key))) return [];
   const live = change.live ?? await reader.get(resource, key.name, key.namespace);
   const demands: Demand[] = [{ change, resource, current: live ? [live] : [], next: desired, count: 1 }];
-  if (!isWorkload(key)) return demands;
+  if (!hasPodTemplate(key)) return demands;
   const count = countLastingPods(ctx, { ...change, live });
   // The dry run of such a manifest fails.
   if (!Number.isInteger(count)) return demands;
@@ -161,12 +161,12 @@ function countLastingPods(ctx: ReportContext, { key, live, desired }: ObjectChan
   return Math.min(max, Math.max(min, live ? countPods(live) : 0));
 }
 
-export function hasEnded({ status }: Unstructured): boolean {
+export function hasPodEnded({ status }: Unstructured): boolean {
   return ["Succeeded", "Failed"].includes(`${getField(status, "phase")}`);
 }
 
 async function listPods(reader: ClusterReader, { metadata }: Unstructured): Promise<Unstructured[]> {
-  const pods = (await reader.list(PODS, metadata.namespace)).filter((pod) => !hasEnded(pod));
+  const pods = (await reader.list(PODS, metadata.namespace)).filter((pod) => !hasPodEnded(pod));
   const isOwned = await mapLimit(pods, (pod) => reader.descendsFrom(pod, new Set([metadata.uid!])));
   return pods.filter((_, i) => isOwned[i]);
 }

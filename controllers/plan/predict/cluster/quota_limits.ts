@@ -6,7 +6,7 @@ import type { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../../shared/cluster/drift/mod.ts";
 import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { countsKind, isInScope, QUOTAS, totalUsage } from "../../../../shared/release/changes/quota_usage.ts";
-import { hasEnded, isQuota, type ObjectChange } from "./quota_demand.ts";
+import { hasPodEnded, isQuota, type ObjectChange } from "./quota_demand.ts";
 
 /** One entry of a quota's `spec.hard`. */
 export interface Limit {
@@ -62,5 +62,8 @@ async function measureUsage(
   const objects = name.startsWith("services.")
     ? await mapLimit(listed, async (one) => await reader.get(resource, one.metadata.name, namespace) ?? one)
     : listed;
-  return totalUsage(objects.filter((one) => isInScope(quota, one) && (name === "count/pods" || !hasEnded(one))), name);
+  return totalUsage(
+    objects.filter((one) => isInScope(quota, one) && (name === "count/pods" || !hasPodEnded(one))),
+    name,
+  );
 }

@@ -1,6 +1,11 @@
 /** Turns the previews of objects into consequences. No part of a live object or of a dry run's result leaves this module. @module */
 import { formatList } from "../../../../shared/base/format/mod.ts";
-import { checkOwnership, isSafeWarning, isSchemaError, typingErrors } from "../../../../shared/cluster/apply/mod.ts";
+import {
+  checkOwnership,
+  isSafeWarning,
+  isSchemaError,
+  parseTypingErrors,
+} from "../../../../shared/cluster/apply/mod.ts";
 import { createRedactor, type Redact } from "../../../../shared/masking/mod.ts";
 import {
   isKubeMessage,
@@ -153,7 +158,7 @@ async function findDoubt(ctx: ReportContext & Surroundings, preview: CheckedPrev
 function listBlamedFields(preview: ObjectPreview, error: StatusError): string[] | undefined {
   const missing = findMissing(preview);
   if (missing) return hasPlaceholder(missing.name) ? [""] : undefined;
-  const typing = typingErrors(error.cause instanceof StatusError ? error.cause : error);
+  const typing = parseTypingErrors(error.cause instanceof StatusError ? error.cause : error);
   const causes = error.status.details?.causes ?? [];
   const texts = typing ?? [error.message, ...causes.map(({ message }) => message)];
   if (VALUELESS.some((type) => texts.some((text) => isKubeMessage(text, type)))) return undefined;

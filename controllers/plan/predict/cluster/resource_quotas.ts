@@ -21,7 +21,7 @@ import {
 import { createManifestFinder } from "../../../../shared/hub/mod.ts";
 import { isHook } from "../../../../shared/render/pipeline/mod.ts";
 import { entryId, type EntryKey } from "../../../../shared/status/inventory/mod.ts";
-import { countPods, isWorkload, needsSurge } from "./pods.ts";
+import { countPods, hasPodTemplate, needsSurge } from "./pods.ts";
 import { type Limit, listLimits } from "./quota_limits.ts";
 import {
   addScaleTargets,
@@ -240,7 +240,7 @@ function formatExcess(
 
 /** Whether another part of the change may make room for the workload's Pods. */
 function affectsOthers(change: ObjectChange, all: readonly ObjectChange[]): boolean {
-  return all.some((other) => other !== change && (isWorkload(other.key) || isQuota(other.key)));
+  return all.some((other) => other !== change && (hasPodTemplate(other.key) || isQuota(other.key)));
 }
 
 /** Only the dry run remains, which covers one more object. */

@@ -4,7 +4,7 @@
  * @module
  */
 import { findKey, type Flow, join, type ReplacedNames, select } from "./flow.ts";
-import { type Action, type Operand, parseTemplate, type Pipeline } from "./template_syntax.ts";
+import { type Action, type Operand, parseGoTemplate, type Pipeline } from "./template_syntax.ts";
 
 export interface ChartTexts {
   templates: readonly string[];
@@ -76,7 +76,7 @@ class Tracer {
   }
 
   #parse(text: string): Action[] {
-    const actions = parseTemplate(text);
+    const actions = parseGoTemplate(text);
     for (const { keyword, pipeline, body } of actions) {
       if (keyword !== "define" && keyword !== "block") continue;
       const name = String(pipeline[0]![0]).slice(1, -1);

@@ -17,7 +17,7 @@ export interface Action {
 const TOKEN = /\/\*[^]*?(?:\*\/|$)|"(?:[^"\\\n]|\\.)*"|`[^`]*`|'\\?.'|-?}}|\)(?:\.\w+)*|:?=|[(|]|[^\s(),|:="`}]+/g;
 const BLOCKS = ["if", "with", "range", "define", "block"];
 
-export function parseTemplate(text: string): Action[] {
+export function parseGoTemplate(text: string): Action[] {
   const root: Action[] = [];
   const open: { action: Action; parent: Action[] }[] = [];
   let list = root;

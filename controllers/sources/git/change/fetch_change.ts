@@ -4,7 +4,7 @@ import { isCommit } from "../../../../shared/render/pipeline/mod.ts";
 import { type FetchedArtifact, printable, SourceFailure } from "../../common/mod.ts";
 import { toApiHost } from "../../registry/mod.ts";
 import { type FetchContext, type FetchSpec, openRemote, type Secrets, verify } from "../fetch_source.ts";
-import { isPartial, readFiles, type SubmoduleCheck } from "../read_files.ts";
+import { readCommitFiles, type SubmoduleCheck, usesPartialClone } from "../read_files.ts";
 import { formatRevision, isInvalidName, pickRef, type RefSpec, type ResolvedRef } from "../remote_refs.ts";
 import type { FetchedCommit, RemoteRepository } from "../repository.ts";
 import { readCommit } from "../read_commit.ts";
@@ -39,13 +39,13 @@ export async function fetchChange(
   const { remote, options } = await openRemote(spec, secrets, ctx, signal);
   const store = async (name: string, commit: string, checkSubmodule: SubmoduleCheck): Promise<FetchedArtifact> => ({
     revision: formatRevision({ name, commit }),
-    digest: await ctx.artifacts.putEntries(readFiles(remote, commit, { ...options, checkSubmodule })),
+    digest: await ctx.artifacts.putEntries(readCommitFiles(remote, commit, { ...options, checkSubmodule })),
   });
   try {
     const listing = await remote.listRefs([spec.ref ?? {}, ...listMeanings(change.ref)]);
     const followed = await remote.resolve(spec.ref ?? {}, listing);
     const isFixed = followed.ref === "" || followed.ref.startsWith("refs/tags/");
-    const omit = isPartial(options) ? "content" : undefined;
+    const omit = usesPartialClone(options) ? "content" : undefined;
     const fetchHistory = isFixed ? fetchTips : fetchMergeHistory;
     const history = await fetchHistory(remote, [followed, pickHead(change.ref, listing)], omit);
     const { head } = history;
@@ -58,7 +58,7 @@ export async function fetchChange(
       return ctx.checkSubmodule?.(address);
     });
     const changed = await commitFiles(head.commit, change.files ?? [], remote.git);
-    const commit = await merge(remote, history, changed, isPartial(options));
+    const commit = await merge(remote, history, changed, usesPartialClone(options));
     const result = {
       ref: followed.ref,
       headCommit: head.commit,

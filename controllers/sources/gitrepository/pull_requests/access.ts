@@ -5,7 +5,10 @@ import { findDefaultAddress } from "../../../common/git_host/mod.ts";
 import { SourceFailure } from "../../common/mod.ts";
 
 /** The API must belong to the host of `spec.url`, or be an allowed host. @throws SourceFailure */
-export function resolveAddress(spec: GitRepositorySpec, hosts: HostAllowlist): { apiURL: string; repository: string } {
+export function resolveApiAddress(
+  spec: GitRepositorySpec,
+  hosts: HostAllowlist,
+): { apiURL: string; repository: string } {
   const defaults = findDefaultAddress(spec.pullRequests!.type, spec.url);
   const { apiURL = defaults?.apiURL, repository = defaults?.repository } = spec.pullRequests!;
   const url = URL.parse(apiURL ?? "");

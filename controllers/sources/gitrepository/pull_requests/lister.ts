@@ -35,7 +35,7 @@ import {
   withHostLimit,
   withTimeLimit,
 } from "../../common/mod.ts";
-import { resolveAddress } from "./access.ts";
+import { resolveApiAddress } from "./access.ts";
 import { type Listing, listPullRequests } from "./listing.ts";
 import { formatCount } from "../../../../shared/base/format/mod.ts";
 
@@ -131,7 +131,7 @@ export class PullRequestLister {
 
   /** Updates `poll.listing`. @throws SourceFailure or GitHostError */
   async #list(repository: GitRepository, poll: Poll, signal: AbortSignal): Promise<ListingCondition> {
-    const address = resolveAddress(repository.spec, getAllowedHosts(this.ctx.options));
+    const address = resolveApiAddress(repository.spec, getAllowedHosts(this.ctx.options));
     const ref = findFollowedRef(repository);
     if (ref === undefined) return { status: "Unknown", reason: "Pending", message: "Waiting for the first fetch" };
     const branch = /^refs\/heads\/(.+)$/.exec(ref)?.[1];

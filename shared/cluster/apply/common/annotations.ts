@@ -23,7 +23,7 @@ export interface Skip {
 }
 
 /** Returns the marker that forbids writing the object, if any. `live` is undefined if the object does not exist. */
-export function findSkip(manifest: Unstructured, live?: Unstructured): Skip | undefined {
+export function findSkipMarker(manifest: Unstructured, live?: Unstructured): Skip | undefined {
   const excluded = EXCLUSIONS.find(([key, value]) => hasMarker(manifest, key, value));
   if (excluded) return { reason: "Excluded", marker: excluded.join(": ") };
   if (!live) return undefined;
@@ -38,7 +38,7 @@ export function findSkip(manifest: Unstructured, live?: Unstructured): Skip | un
 
 /** Whether changes to the live object are neither reported nor corrected. */
 export function ignoresDrift(manifest: Unstructured, live?: Unstructured): boolean {
-  return findSkip(manifest, live) !== undefined || hasMarker(manifest, FLUX_DRIFT, "disabled") ||
+  return findSkipMarker(manifest, live) !== undefined || hasMarker(manifest, FLUX_DRIFT, "disabled") ||
     live !== undefined && hasLiveMarker(live, FLUX_DRIFT, "disabled");
 }
 

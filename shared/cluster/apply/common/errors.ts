@@ -42,7 +42,7 @@ class SchemaError extends StatusError {}
 
 /** Whether the manifest does not fit the schema, which Server-Side Apply reports as an internal error. */
 export function isSchemaError(error: StatusError): boolean {
-  return error instanceof SchemaError || typingErrors(error) !== undefined;
+  return error instanceof SchemaError || parseTypingErrors(error) !== undefined;
 }
 
 /** Whether a server warning can be shown without revealing Secret data. */
@@ -88,13 +88,13 @@ function explainInvalidBase64(message: string, object: Unstructured): string | u
 }
 
 /** Returns the schema errors that server-side apply found in the manifest, or undefined for any other error. */
-export function typingErrors({ message }: StatusError): string[] | undefined {
+export function parseTypingErrors({ message }: StatusError): string[] | undefined {
   return parseKubeMessage(message, "TypingErrors")[0]?.split("\n").map((line) => line.trim());
 }
 
 function explainTypingErrors(error: StatusError, object: Unstructured): string | undefined {
   // Sort the errors, because the server's order varies between requests.
-  const texts = typingErrors(error)?.map((text) => explainTypingError(text, object)).sort();
+  const texts = parseTypingErrors(error)?.map((text) => explainTypingError(text, object)).sort();
   return texts && truncateMiddle(texts.join("; "));
 }
 

@@ -9,7 +9,7 @@ import { hasExpired } from "../../../api/state/mod.ts";
 import { canonicalJson, cloneJson, equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { jsonPatch, mergePatch, PatchError } from "../../../kube/patch/mod.ts";
 import { parseApiVersion, parseKubeMessage, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
-import { findSkip } from "../common/annotations.ts";
+import { findSkipMarker } from "../common/annotations.ts";
 import { findDroppedFields, mergeByKey, type MissingItems } from "./mutation_lists.ts";
 import { ObjectSizes } from "../common/size_limits.ts";
 
@@ -172,11 +172,11 @@ function addStep(effect: MutationEffect, { mutation, before, after, added, skipp
   if (effect.warning) return;
   const dropped = mutation.mergePatch ? findDroppedFields(before, mutation.mergePatch as JsonObject) : [];
   // A mutation is meant for an object that exists.
-  const skip = findSkip(before, before);
+  const skip = findSkipMarker(before, before);
   if (dropped.length > 0) {
     effect.warning = `mergePatch replaces whole lists, so ${title} loses ${dropped.slice(0, 3).join("; ")}. ` +
       "To keep them, use strategicMergePatch or jsonPatch";
-  } else if (skip && findSkip(after, after)) {
+  } else if (skip && findSkipMarker(after, after)) {
     effect.warning = `${title} is not updated, because it has ${skip.marker}`;
   } else if (added.length > 0) {
     effect.warning = `the patch adds ${

@@ -2,7 +2,7 @@
 import type { Release } from "../../../api/mod.ts";
 import { isKubeMessage, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL, type Target } from "../../target/mod.ts";
-import { findSkip } from "../common/annotations.ts";
+import { findSkipMarker } from "../common/annotations.ts";
 import { findAutoscaledPaths } from "../preserve/autoscaled.ts";
 import { type ClusterRules, resolveApplyPolicy } from "../preserve/policy.ts";
 import { withoutIgnoredPaths } from "../preserve/ignored_paths.ts";
@@ -73,7 +73,7 @@ export async function dryRunApply(
       ? cached
       : await getLive(target, resource, objectKey(desired), requests.signal, requests.impersonate);
     if (!live) return undefined;
-    if (findSkip(desired, live)) return { live, result: live };
+    if (findSkipMarker(desired, live)) return { live, result: live };
     const autoscaled = await findAutoscaledPaths(target, release, desired, live, { ...requests, manifests });
     const policy = resolveApplyPolicy(release, desired, live, target, autoscaled);
     const { body } = withoutIgnoredPaths(desired, live, policy);

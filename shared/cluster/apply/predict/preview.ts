@@ -3,11 +3,11 @@ import type { Release } from "../../../api/mod.ts";
 import { parseJson, stringifyJson } from "../../../base/json/mod.ts";
 import { isKubeMessage, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
 import type { Target } from "../../target/mod.ts";
-import { findSkip } from "../common/annotations.ts";
+import { findSkipMarker } from "../common/annotations.ts";
 import { type ApplyOptions, type ApplyOutcome, findObstacle } from "../apply.ts";
 import { copyLeaves, findOverwrittenLeaves } from "../ownership/attribution.ts";
 import { dryRunApply, predictTakeover } from "./dry_run.ts";
-import { explainRejection, typingErrors } from "../common/errors.ts";
+import { explainRejection, parseTypingErrors } from "../common/errors.ts";
 import {
   checkRecreation,
   createTrialCopy,
@@ -43,7 +43,7 @@ export async function previewApply(
   release: Release,
   { skipsValidation, isStrict = false, ...options }: PreviewOptions = {},
 ): Promise<ApplyPreview> {
-  const skipped = findSkip(desired);
+  const skipped = findSkipMarker(desired);
   if (skipped) return { kind: "unchanged", object: desired, adopted: false, skipped };
   const apply: Recreation = { target, resource, desired, release, options };
   try {
@@ -68,7 +68,9 @@ async function validateCreation(apply: Recreation): Promise<void> {
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     // An object that is pruned may still hold the address or port.
-    if (typingErrors(error) || (error.code === 422 && !isKubeMessage(error.message, "AlreadyAllocated"))) throw error;
+    if (parseTypingErrors(error) || (error.code === 422 && !isKubeMessage(error.message, "AlreadyAllocated"))) {
+      throw error;
+    }
   }
 }
 

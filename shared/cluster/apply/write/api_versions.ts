@@ -12,7 +12,7 @@ import {
 } from "../../../kube/client/mod.ts";
 import { unionFields } from "../common/manager.ts";
 import { withFields } from "./managed_fields.ts";
-import { typingErrors } from "../common/errors.ts";
+import { parseTypingErrors } from "../common/errors.ts";
 
 export function hasOtherVersions({ apiVersion, metadata }: Unstructured): boolean {
   return metadata.managedFields?.some((entry) => entry.apiVersion !== apiVersion) ?? false;
@@ -20,7 +20,7 @@ export function hasOtherVersions({ apiVersion, metadata }: Unstructured): boolea
 
 /** Whether migrating the object's `managedFields` to its current API version may fix the error. */
 export function needsMigration(live: Unstructured, error: StatusError): boolean {
-  return error.code === 500 && !typingErrors(error) && isKubeMessage(error.message, "ConversionFailed") &&
+  return error.code === 500 && !parseTypingErrors(error) && isKubeMessage(error.message, "ConversionFailed") &&
     hasOtherVersions(live);
 }
 

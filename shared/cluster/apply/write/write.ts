@@ -20,7 +20,7 @@ import { removeIncompatibleFields } from "./incompatible.ts";
 import { FALLBACK_MANAGER } from "../common/manager.ts";
 import { mergeManifest } from "./merge.ts";
 import { immutableFields } from "./recreate.ts";
-import { typingErrors } from "../common/errors.ts";
+import { parseTypingErrors } from "../common/errors.ts";
 import { type RequestOptions, sendApply, sendChanges, withCreatePrecondition } from "./requests.ts";
 
 export interface WriteContext {
@@ -112,7 +112,7 @@ function lostEmptyMap(desired: unknown, before: unknown, after: unknown): boolea
 }
 
 function needsClientSideMerge(error: StatusError, manifest: Unstructured): boolean {
-  const errors = typingErrors(error);
+  const errors = parseTypingErrors(error);
   if (errors) {
     const isAllowedField = (text: string): boolean =>
       isKubeMessage(text, "UndeclaredField") && allowsUnknownFields(manifest);

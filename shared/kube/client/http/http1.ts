@@ -4,7 +4,7 @@ import { ConnectionAgent, type ConnectOptions } from "../../../base/net/mod.ts";
 import type { TransportRequest, TransportResponse } from "../contract.ts";
 import type { ClientIdentity } from "./http_pool.ts";
 import { LostConnectionError } from "./http_errors.ts";
-import { joinChunks, splitLines } from "./lines.ts";
+import { joinChunks, streamLines } from "./lines.ts";
 
 export class Http1Agent {
   readonly #base: URL;
@@ -80,6 +80,6 @@ function toTransportResponse(incoming: http.IncomingMessage, signal: AbortSignal
     headers: Object.fromEntries(Object.entries(incoming.headers).map(([k, v]) => [k, String(v)])),
     text: (limit) => joinChunks(readChunks(), limit),
     chunks: readChunks,
-    lines: (limit, options) => splitLines(readChunks(), limit, options),
+    lines: (limit, options) => streamLines(readChunks(), limit, options),
   };
 }

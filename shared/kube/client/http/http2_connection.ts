@@ -3,7 +3,7 @@ import http2 from "node:http2";
 import type { TransportRequest, TransportResponse } from "../contract.ts";
 import { LostConnectionError, markNotProcessed } from "./http_errors.ts";
 import type { Clock } from "../../../base/runtime/mod.ts";
-import { joinChunks, splitLines } from "./lines.ts";
+import { joinChunks, streamLines } from "./lines.ts";
 
 const { NGHTTP2_CANCEL, NGHTTP2_NO_ERROR, NGHTTP2_REFUSED_STREAM } = http2.constants;
 
@@ -157,7 +157,7 @@ export class Http2Connection {
       headers: plain,
       text: (limit) => joinChunks(readChunks(), limit),
       chunks: readChunks,
-      lines: (limit, options) => splitLines(readChunks(), limit, options),
+      lines: (limit, options) => streamLines(readChunks(), limit, options),
     };
   }
 

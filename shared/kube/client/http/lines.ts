@@ -13,7 +13,7 @@ export async function joinChunks(chunks: AsyncIterable<string>, limit?: ByteLimi
  * Yields the lines of a stream, including an unterminated last line. Empty lines are skipped unless `keepEmpty` is set.
  * Runs in linear time. The stream is canceled as soon as a line exceeds the limit.
  */
-export async function* splitLines(
+export async function* streamLines(
   chunks: AsyncIterable<string> | Iterable<string>,
   limit?: ByteLimit,
   { keepEmpty = false } = {},

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { splitLines } from "./lines.ts";
+import { streamLines } from "./lines.ts";
 
 async function collectLines(chunks: string[]): Promise<string[]> {
   const lines: string[] = [];
-  for await (const line of splitLines(chunks)) lines.push(line);
+  for await (const line of streamLines(chunks)) lines.push(line);
   return lines;
 }
 
-Deno.test("splitLines() yields the same lines regardless of chunk boundaries", async () => {
+Deno.test("streamLines() yields the same lines regardless of chunk boundaries", async () => {
   await fc.assert(fc.asyncProperty(
     fc.array(fc.string({ unit: fc.constantFrom("a", "\n", "ü", " ", "}") })),
     async (chunks) => {
@@ -18,7 +18,7 @@ Deno.test("splitLines() yields the same lines regardless of chunk boundaries", a
   ));
 });
 
-Deno.test("splitLines() handles a very long line in linear time", async () => {
+Deno.test("streamLines() handles a very long line in linear time", async () => {
   // A quadratic implementation would time out on this 20 MB line of 20,000 chunks.
   const chunk = "x".repeat(1000);
   assert.equal((await collectLines([...Array<string>(20_000).fill(chunk), "\n"]))[0]!.length, 20_000_000);

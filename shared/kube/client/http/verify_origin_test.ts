@@ -12,7 +12,7 @@ import {
   createRestMapper,
   type KubeClient,
   type Resource,
-  splitLines,
+  streamLines,
   TransportError,
 } from "../mod.ts";
 
@@ -44,7 +44,7 @@ function connect(fallback: ProxyResponse, routes: Record<string, ProxyResponse> 
         status,
         headers: { ...headers, "content-length": `${body.length}` },
         text,
-        lines: () => splitLines([body]),
+        lines: () => streamLines([body]),
       };
     },
     close() {},

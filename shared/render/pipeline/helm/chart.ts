@@ -72,7 +72,7 @@ interface ChartObjects {
 }
 
 /** Parses Helm's output. Errors are added to `problems` and warnings to `notes`. */
-export function readChart(
+export function parseChartOutput(
   output: HelmOutput,
   { includeCRDs, runTests, namespace }: { includeCRDs: boolean; runTests: boolean; namespace: string },
   problems: RenderProblem[],

@@ -128,7 +128,7 @@ async function readPlainFolder(
 }
 
 /** Returns the subdirectories that are built with Kustomize. */
-export async function listKustomizations(source: SourceFiles, path: string, settings: Settings): Promise<string[]> {
+export async function listKustomizedFolders(source: SourceFiles, path: string, settings: Settings): Promise<string[]> {
   return [...await findKustomizations(selectFiles(source, path, settings), path)];
 }
 

@@ -1,6 +1,6 @@
 /** Finds the remotes that the kustomizations of a Release reference. @module */
 import { resolvePath } from "../../artifact/mod.ts";
-import { listKustomizations, resolveRenderType } from "./collect_files.ts";
+import { listKustomizedFolders, resolveRenderType } from "./collect_files.ts";
 import { RenderError } from "../common/error.ts";
 import type { RenderSettings } from "./job.ts";
 import { Localizer } from "../kustomize/localizer.ts";
@@ -43,7 +43,7 @@ export async function findRemotes(
   try {
     const type = resolveRenderType(files, path, selection);
     const bases = type === "Manifests"
-      ? await listKustomizations(files, path, selection)
+      ? await listKustomizedFolders(files, path, selection)
       : type === "Helm"
       ? []
       : [path];

@@ -4,7 +4,7 @@
  * @module
  */
 import { cloneJson, equalJson, isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import { prune, pruneNulls } from "../../../../apiserver/generic/schema/prune.ts";
+import { pruneNulls, pruneUnknownFields } from "../../../../apiserver/generic/schema/prune.ts";
 import { compileSchema } from "../../../../shared/kube/ssa/mod.ts";
 import type { TestKind } from "./kinds.ts";
 import type { Step } from "./steps.ts";
@@ -53,7 +53,7 @@ function appliesHiddenValues(kind: TestKind, { verb, body }: Step): boolean {
   const empty = isObject(metadata) && Object.values(metadata).some(isEmpty);
   const node = compileSchema(kind.def.versions[0]!.schema);
   const pruned: string[] = [];
-  prune(node, rest, pruned);
+  pruneUnknownFields(node, rest, pruned);
   const before = cloneJson(rest);
   pruneNulls(node, rest);
   return empty || pruned.length > 0 || !equalJson(before, rest);

@@ -10,7 +10,7 @@ import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import { GROUP, RELEASES } from "../../api/resources.ts";
 import { findCondition } from "../common/conditions.tsx";
 import type { DiffRequest } from "../common/diff.tsx";
-import { formatObject, formatRevision } from "../common/format.ts";
+import { abbreviateRevision, formatObject } from "../common/format.ts";
 import { describeRender } from "../common/renders.ts";
 import { activePin, describeRollbackGap, hasDrifted } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
@@ -291,7 +291,7 @@ function rollBackTo(release: Release, target: RenderRow): Action {
     ...rollBack(release, target),
     id: `rollback/${target.renderRef}`,
     label: "Roll back to this",
-    title: `Roll back ${release.metadata.name} to ${formatRevision(target.revision)}`,
+    title: `Roll back ${release.metadata.name} to ${abbreviateRevision(target.revision)}`,
     access: access(release, "update", "pin"),
     body: ({ reason = "Rollback" }) => ({ renderRef: target.renderRef, reason }),
   };

@@ -4,7 +4,7 @@ import { activeRender } from "../../../../../shared/api/browser/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { useGet } from "../../api/hooks.ts";
 import { apiPath, RELEASES } from "../../api/resources.ts";
-import { formatRevision } from "../common/format.ts";
+import { abbreviateRevision } from "../common/format.ts";
 import { findRevision } from "../common/renders.ts";
 
 interface ReleaseSource {
@@ -23,8 +23,8 @@ export function SourceRevision({ release }: { release: Release }): JSX.Element {
     !next && "The result cannot be previewed: the source is rendered again, which may change objects or fail.",
     error && `The source's revision cannot be read: ${error.message}`,
     revision && previewed && revision !== previewed &&
-    `The source is at ${formatRevision(revision)}, but the ${next ? "pending" : "deployed"} revision is ${
-      formatRevision(previewed)
+    `The source is at ${abbreviateRevision(revision)}, but the ${next ? "pending" : "deployed"} revision is ${
+      abbreviateRevision(previewed)
     }.`,
   ];
   return <span>{sentences.filter(Boolean).join(" ")}</span>;

@@ -4,7 +4,7 @@ import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
 import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
-import { formatRevision, shortenCommits } from "./format.ts";
+import { abbreviateRevision, shortenCommits } from "./format.ts";
 import { Time } from "./time.tsx";
 import { TONES } from "../../fleet/model.ts";
 
@@ -51,7 +51,7 @@ export function ConditionBadge({ condition }: { condition: Condition | undefined
 
 function describe(condition: Condition | undefined): string {
   if (!condition) return "Not reported yet";
-  return toneOf(condition) === "bad" ? shortenCommits(condition.message) : formatRevision(condition.message);
+  return toneOf(condition) === "bad" ? shortenCommits(condition.message) : abbreviateRevision(condition.message);
 }
 
 interface ConditionsProps {

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useList } from "../../api/hooks.ts";
 import { EVENTS, type KubeObject } from "../../api/resources.ts";
 import { Await, Badge, type Column, Empty, Table } from "../../components/mod.ts";
-import { formatRevision } from "./format.ts";
+import { abbreviateRevision } from "./format.ts";
 import type { ObjectKey } from "./layout.tsx";
 import { Time } from "./time.tsx";
 
@@ -25,7 +25,7 @@ const COLUMNS: Column<Event>[] = [
     cell: (e) => e.type === "Warning" ? <Badge tone="warn">Warning</Badge> : <span class="muted">{e.type}</span>,
   },
   { title: "Reason", width: "12rem", cell: (e) => e.reason },
-  { title: "Message", cell: (e) => <span class="message">{formatRevision(e.message ?? "")}</span> },
+  { title: "Message", cell: (e) => <span class="message">{abbreviateRevision(e.message ?? "")}</span> },
   { title: "Count", width: "5rem", isSecondary: true, cell: (e) => e.count ?? 1 },
 ];
 

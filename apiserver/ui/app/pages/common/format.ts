@@ -2,7 +2,7 @@
 import { HUB_CLUSTER } from "../../../../../shared/api/browser/mod.ts";
 
 /** Shortens the hash in a revision such as `main@sha1:…`, also within a message. */
-export function formatRevision(revision: string): string {
+export function abbreviateRevision(revision: string): string {
   return shortenCommits(revision).replace(/(?<=^|@)sha\d+:([0-9a-f]{7})[0-9a-f]+/g, "$1");
 }
 

@@ -10,7 +10,7 @@ export interface ObjectRef extends ObjectKey {
   resource: Resource;
 }
 
-export function getSourceRef(source: Release["spec"]["source"], ownNamespace: string): ObjectRef {
+export function getSourceObjectRef(source: Release["spec"]["source"], ownNamespace: string): ObjectRef {
   const namespace = source.namespace ?? ownNamespace;
   if (source.chart) return { resource: HELM_REGISTRIES, namespace, name: source.chart.registry };
   if (source.oci) return { resource: OCI_REGISTRIES, namespace, name: source.oci.registry };

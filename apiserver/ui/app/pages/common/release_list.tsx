@@ -6,9 +6,9 @@ import { formatVersionChange, readImages, summarizeVersion } from "../../../../.
 import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts";
 import { RELEASES } from "../../api/resources.ts";
 import { type Column, SignalBadge, SIGNALS } from "../../components/mod.ts";
-import { readStep } from "../../fleet/model.ts";
+import { getMemberStep } from "../../fleet/model.ts";
 import { findCondition, SIGNAL_TITLES, StateBadge } from "./conditions.tsx";
-import { formatCluster, formatRevision } from "./format.ts";
+import { abbreviateRevision, formatCluster } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
 import { VersionText } from "./version_text.tsx";
 
@@ -50,7 +50,7 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
       title: "Revision",
       width: "8rem",
       isSecondary: true,
-      cell: ({ status }) => <code>{formatRevision(status?.source?.revision ?? "")}</code>,
+      cell: ({ status }) => <code>{abbreviateRevision(status?.source?.revision ?? "")}</code>,
     },
   ];
   return (
@@ -59,7 +59,7 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
       value={{ data: selected, error }}
       resourceOf={() => RELEASES}
       columns={columns}
-      stepOf={readStep}
+      stepOf={getMemberStep}
       keywordsOf={({ spec }) => spec.cluster.name}
     >
       None of the Releases that you may read belongs here.

@@ -1,7 +1,7 @@
 /** Describes the Renders of a Release. @module */
 import { activeRender } from "../../../../../shared/api/browser/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import { formatRenderRef, formatRevision } from "./format.ts";
+import { abbreviateRevision, formatRenderRef } from "./format.ts";
 
 /**
  * Returns the revision that lists show for a Render. A commit that changes none of its objects leaves the applied
@@ -21,7 +21,7 @@ export function describeRender(
   const { status } = release;
   const revision = findRevision(release, render);
   const subject = status?.history?.findLast((entry) => entry.revision === revision)?.commit?.subject;
-  const text = `${formatRevision(revision)}${subject ? ` “${subject}”` : ""}`;
+  const text = `${abbreviateRevision(revision)}${subject ? ` “${subject}”` : ""}`;
   if (!asOption) return text;
   const role = render === activeRender(status) ? " (active)" : render === status?.next ? " (pending)" : "";
   return `${formatRenderRef(render.renderRef)}${role} · ${text}`;

@@ -7,10 +7,13 @@ import { type Column, PageHeader } from "../../components/mod.ts";
 import { useNamespace } from "../../namespace.ts";
 import { ObjectList } from "../common/object_list.tsx";
 import { Time } from "../common/time.tsx";
-import { describeChange, PlanBadge } from "./plan_state.tsx";
+import { describePlannedChange, PlanBadge } from "./plan_state.tsx";
 
 const COLUMNS: Column<Plan>[] = [
-  { title: "Change", cell: (plan) => plan.spec.pullRequest ? `#${plan.spec.pullRequest}` : describeChange(plan) },
+  {
+    title: "Change",
+    cell: (plan) => plan.spec.pullRequest ? `#${plan.spec.pullRequest}` : describePlannedChange(plan),
+  },
   { title: "Result", width: "11rem", cell: (plan) => <PlanBadge plan={plan} /> },
   { title: "Repository", width: "14%", isSecondary: true, cell: ({ spec }) => spec.source.name },
   { title: "Requested by", width: "15%", isSecondary: true, cell: ({ spec }) => spec.requester?.username ?? "Convoy" },
@@ -34,7 +37,7 @@ export function PlanList({ plans }: { plans: Loaded<Plan[]> }): JSX.Element {
       resourceOf={() => PLANS}
       columns={COLUMNS}
       rankOf={({ metadata }) => -Date.parse(metadata.creationTimestamp!)}
-      keywordsOf={(plan) => `${describeChange(plan)} ${plan.spec.source.name}`}
+      keywordsOf={(plan) => `${describePlannedChange(plan)} ${plan.spec.source.name}`}
     >
       Run <code>convoy plan</code>, or select Plan on the page of a GitRepository. Plans are deleted after a day.
     </ObjectList>

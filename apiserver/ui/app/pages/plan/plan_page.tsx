@@ -10,7 +10,7 @@ import { findCondition } from "../common/conditions.tsx";
 import { Banner, type ObjectKey, ObjectPage } from "../common/layout.tsx";
 import { ObjectLink } from "../common/links.tsx";
 import { Time } from "../common/time.tsx";
-import { describeChange, formatCommit, isOutdated } from "./plan_state.tsx";
+import { describePlannedChange, formatCommit, isPlanOutdated } from "./plan_state.tsx";
 import { Report } from "../common/report.tsx";
 
 export function PlanPage({ namespace, name }: ObjectKey): JSX.Element {
@@ -75,10 +75,10 @@ function Details({ plan }: { plan: Plan }): JSX.Element {
   );
   return (
     <>
-      <PageHeader title={`Plan for ${describeChange(plan)}`} subtitle={subtitle}>
+      <PageHeader title={`Plan for ${describePlannedChange(plan)}`} subtitle={subtitle}>
         {report.error && <button type="button" onClick={() => setAttempt(attempt + 1)}>Try again</button>}
       </PageHeader>
-      {isOutdated(plan, repository) && (
+      {isPlanOutdated(plan, repository) && (
         <Banner tone="stale">
           Outdated: the repository is no longer at the base commit of this plan, so a merge can have another effect.
         </Banner>

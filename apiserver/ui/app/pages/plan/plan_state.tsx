@@ -18,13 +18,13 @@ export function formatCommit(ref: string): string {
   return /^[0-9a-f]{40,}$/.test(ref) ? ref.slice(0, 7) : ref;
 }
 
-export function describeChange({ spec: { pullRequest, ref, files } }: Plan): string {
+export function describePlannedChange({ spec: { pullRequest, ref, files } }: Plan): string {
   if (pullRequest) return `pull request #${pullRequest}`;
   return formatCommit(ref) + (files?.length ? ` with ${formatCount(files.length, "local file")}` : "");
 }
 
 /** Whether the repository has moved past the commit into which the plan merged the change. */
-export function isOutdated({ metadata, status }: Plan, repository: GitRepository | undefined): boolean {
+export function isPlanOutdated({ metadata, status }: Plan, repository: GitRepository | undefined): boolean {
   const artifact = repository?.status?.artifact;
   if (!artifact || !status?.baseCommit || artifact.revision.endsWith(status.baseCommit)) return false;
   // A plan fetches the branch itself, so its base can be newer than an artifact from before it.

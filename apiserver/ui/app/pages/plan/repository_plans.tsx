@@ -11,7 +11,7 @@ import { findCondition } from "../common/conditions.tsx";
 import { formatCount } from "../common/format.ts";
 import { Banner, type ObjectKey } from "../common/layout.tsx";
 import { PlanList } from "./plan_list.tsx";
-import { formatCommit, isOutdated, PlanBadge } from "./plan_state.tsx";
+import { formatCommit, isPlanOutdated, PlanBadge } from "./plan_state.tsx";
 import type { Action } from "../actions/action_bar.tsx";
 
 const COLUMNS: Column<PullRequest>[] = [
@@ -44,7 +44,7 @@ export function PullRequests({ repository }: { repository: GitRepository }): JSX
     if (!plan) return <span class="muted">No plan for this commit</span>;
     return (
       <a class="toolbar" href={objectHref(PLANS, namespace, plan.metadata.name)}>
-        {isOutdated(plan, repository) ? <Badge tone="stale">Outdated</Badge> : <PlanBadge plan={plan} />}
+        {isPlanOutdated(plan, repository) ? <Badge tone="stale">Outdated</Badge> : <PlanBadge plan={plan} />}
         View plan
       </a>
     );

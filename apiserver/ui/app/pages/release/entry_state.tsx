@@ -33,7 +33,7 @@ export const STATE_TONES: Record<ObjectResult["state"], Tone> = {
   Unknown: "unknown",
 };
 
-export function describeProblem(entry: InventoryEntry): string {
+export function describeEntryProblem(entry: InventoryEntry): string {
   return listObjectProblems(entry).join("\n").replace(" (rule: built-in)", "");
 }
 

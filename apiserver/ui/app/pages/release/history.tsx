@@ -11,7 +11,7 @@ import { Badge, type Column, Empty, Table, type Tone } from "../../components/mo
 import { withQuery } from "../../router.ts";
 import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { historyActions } from "../actions/release_actions.tsx";
-import { formatRevision } from "../common/format.ts";
+import { abbreviateRevision } from "../common/format.ts";
 import { HistoryGap } from "../common/history_gap.tsx";
 import { formatElapsed, Time } from "../common/time.tsx";
 
@@ -54,10 +54,12 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
       title: "Revision",
       cell: ({ revision, valuesRevision, images = {} }) => (
         <>
-          <code title={revision}>{formatRevision(revision)}</code>
-          {valuesRevision && <p class="muted small" title={valuesRevision}>Values: {formatRevision(valuesRevision)}</p>}
+          <code title={revision}>{abbreviateRevision(revision)}</code>
+          {valuesRevision && (
+            <p class="muted small" title={valuesRevision}>Values: {abbreviateRevision(valuesRevision)}</p>
+          )}
           {Object.entries(images).map(([name, image]) => (
-            <p key={name} class="muted small" title={image}>{formatRevision(image.replace(/^.*\//, ""))}</p>
+            <p key={name} class="muted small" title={image}>{abbreviateRevision(image.replace(/^.*\//, ""))}</p>
           ))}
         </>
       ),
@@ -78,7 +80,7 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
       cell: (row) => (
         <>
           <span class="message">{describeTrigger(row)}</span>
-          <p class="message muted small">{formatRevision(describeHistoryRow(row))}</p>
+          <p class="message muted small">{abbreviateRevision(describeHistoryRow(row))}</p>
         </>
       ),
     },

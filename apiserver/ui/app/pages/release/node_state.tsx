@@ -4,7 +4,7 @@ import { activeRender, isObserved } from "../../../../../shared/api/browser/mod.
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { Badge, type Tone } from "../../components/mod.ts";
-import { describeProblem, HealthBadge, ResultBadge, STATE_TONES } from "./entry_state.tsx";
+import { describeEntryProblem, HealthBadge, ResultBadge, STATE_TONES } from "./entry_state.tsx";
 import type { Live } from "./live_api.ts";
 import type { TreeNode } from "./tree_model.ts";
 import { readHookState, type Staleness } from "../../../../../shared/api/state/mod.ts";
@@ -38,7 +38,7 @@ function selectLiveTone({ live, severity }: TreeNode): Tone {
 export function describeNode({ entry, hook, live }: TreeNode, release: Release): string {
   if (entry) {
     const isCurrent = entry.renderRef === activeRender(release.status)?.renderRef || isObserved(entry);
-    return entry.cause || describeProblem(entry) || (isCurrent ? entry.message ?? "" : "From an earlier Render");
+    return entry.cause || describeEntryProblem(entry) || (isCurrent ? entry.message ?? "" : "From an earlier Render");
   }
   if (hook) return readHookState(hook).message;
   if (!live?.containers || live.status === "Succeeded") return live?.cause ?? "";

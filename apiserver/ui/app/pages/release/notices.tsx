@@ -4,7 +4,7 @@ import type { Release } from "../../../../../shared/api/mod.ts";
 import { explainHolds, type Hold, listWarnings, readReleaseState } from "../../../../../shared/api/state/mod.ts";
 import type { Tone } from "../../components/mod.ts";
 import { type Action, ActionButton } from "../actions/action_bar.tsx";
-import { formatRevision, shortenCommits } from "../common/format.ts";
+import { abbreviateRevision, shortenCommits } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
 
 export interface Notice {
@@ -55,7 +55,7 @@ export function Notices({ release, actions }: { release: Release; actions: Actio
     const action = actions.find(({ id }) => id === actionId);
     return (
       <span key={title} class="line">
-        <strong>{title}:</strong> {tone === "bad" ? shortenCommits(message) : formatRevision(message)}
+        <strong>{title}:</strong> {tone === "bad" ? shortenCommits(message) : abbreviateRevision(message)}
         {command && (
           <>
             . To end that, run <code>{command}</code>

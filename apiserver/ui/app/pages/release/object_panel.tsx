@@ -15,7 +15,7 @@ import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { ObjectEvents } from "./object_events.tsx";
 import { ObjectSummary } from "./object_summary.tsx";
 import { PodLogs } from "./pod_logs.tsx";
-import { canOwnPods, listPods, parseId, selectionHref, type TreeNode } from "./tree_model.ts";
+import { canOwnPods, listPodNodes, parseId, selectionHref, type TreeNode } from "./tree_model.ts";
 import { hasDrifted, isHookFailing, rankProblem } from "../../../../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../../../shared/base/yaml/mod.ts";
@@ -50,7 +50,7 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
   const ref = useRef<HTMLElement>(null);
   const [query] = useQuery("view");
   const [isMaximized, setMaximized] = useState(false);
-  const hasLogs = canOwnPods(key, (node?.entry ?? node?.hook)?.cause) || (node ? listPods(node).length > 0 : false);
+  const hasLogs = canOwnPods(key, (node?.entry ?? node?.hook)?.cause) || (node ? listPodNodes(node).length > 0 : false);
   // The view does not change under the reader when the object's state does.
   const [defaultView] = useState(() => selectDefaultView(node, hasLogs));
   const view = VIEWS.find((name) => name.toLowerCase() === query) ?? defaultView;

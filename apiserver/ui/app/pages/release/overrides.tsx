@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { activePin, hasExpired } from "../../../../../shared/api/state/mod.ts";
-import { formatCount, formatObject, formatRevision } from "../common/format.ts";
+import { abbreviateRevision, formatCount, formatObject } from "../common/format.ts";
 import { Section } from "../common/layout.tsx";
 import { describeRender } from "../common/renders.ts";
 import { Time, useNow } from "../common/time.tsx";
@@ -27,7 +27,7 @@ export function Overrides({ release }: { release: Release }): JSX.Element | null
           <Override
             request={pin}
             title={`Pinned to ${
-              pinned ? describeRender(release, pinned) : formatRevision(pin.revision ?? pin.renderRef!)
+              pinned ? describeRender(release, pinned) : abbreviateRevision(pin.revision ?? pin.renderRef!)
             }`}
           />
         )}

@@ -20,10 +20,10 @@ import { Failure, SIGNALS } from "../../components/mod.ts";
 import { RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { objectHref, withQuery } from "../../router.ts";
 import { Conditions } from "../common/conditions.tsx";
-import { formatObject, formatRenderRef, formatRevision } from "../common/format.ts";
+import { abbreviateRevision, formatObject, formatRenderRef } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
-import { describeProblem, EntryBadges, ResultBadge, Waves } from "./entry_state.tsx";
+import { describeEntryProblem, EntryBadges, ResultBadge, Waves } from "./entry_state.tsx";
 import { Overrides } from "./overrides.tsx";
 import { canOwnPods, type Inventory, selectionHref } from "./tree_model.ts";
 
@@ -51,9 +51,9 @@ export function Overview(
           {!rollout ? <p class="muted">Nothing has been rolled out yet.</p> : (
             <Fields
               values={{
-                Revision: <code title={rollout.revision}>{formatRevision(rollout.revision)}</code>,
+                Revision: <code title={rollout.revision}>{abbreviateRevision(rollout.revision)}</code>,
                 Values: rollout.valuesRevision && (
-                  <code title={rollout.valuesRevision}>{formatRevision(rollout.valuesRevision)}</code>
+                  <code title={rollout.valuesRevision}>{abbreviateRevision(rollout.valuesRevision)}</code>
                 ),
                 Follows: describeImages(rollout.images),
                 Commit: rollout.commit?.subject,
@@ -125,7 +125,7 @@ function Problems(
               {rankProblem(entry) === 4 && canOwnPods(entry, entry.cause) && <ViewLink object={entry} view="logs" />}
               {entry.drift?.state === "Drifted" && <ViewLink object={entry} view="difference" />}
             </div>
-            <p class="message">{describeProblem(entry)}</p>
+            <p class="message">{describeEntryProblem(entry)}</p>
           </li>
         ))}
       </ul>

@@ -12,7 +12,7 @@ import { LogViewer } from "./log_viewer.tsx";
 import type { TreeContext } from "./node_state.tsx";
 import { ObjectEvents } from "./object_events.tsx";
 import { describeContainer } from "./object_summary.tsx";
-import { listPods, type TreeNode } from "./tree_model.ts";
+import { listPodNodes, type TreeNode } from "./tree_model.ts";
 import { selectRelevantPods } from "../../../../../shared/api/state/mod.ts";
 
 const select = (changes: Record<string, string>): void => navigate(withQuery(changes), { replace: true });
@@ -20,7 +20,7 @@ const select = (changes: Record<string, string>): void => navigate(withQuery(cha
 export function PodLogs({ node, context }: { node: TreeNode | undefined; context: TreeContext }): JSX.Element {
   const { release, live } = context;
   const [podQuery] = useQuery("pod");
-  const pods = node ? listPods(node) : [];
+  const pods = node ? listPodNodes(node) : [];
   const isFailing = node !== undefined && (node.severity > 2 || node.entry?.state === "Progressing");
   // The log stays on the screen when another Pod fails, or when its own Pod is deleted.
   const shown = useRef<LiveNode | undefined>(undefined);

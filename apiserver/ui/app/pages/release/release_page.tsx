@@ -21,7 +21,7 @@ import { findCondition, SIGNAL_TITLES, StateBadge } from "../common/conditions.t
 import { Events } from "../common/events.tsx";
 import { formatCount } from "../common/format.ts";
 import { type ObjectKey, ObjectPage, SearchBox, Tabs } from "../common/layout.tsx";
-import { getSourceRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
+import { getSourceObjectRef, ObjectLink, type ObjectRef } from "../common/links.tsx";
 import { ChartValues } from "./chart_values.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
 import { FieldOwners } from "./field_owners.tsx";
@@ -29,7 +29,7 @@ import { History } from "./history.tsx";
 import { Hooks } from "./hooks.tsx";
 import { Notices } from "./notices.tsx";
 import { Overview } from "./overview.tsx";
-import { buildTree, findWorstProblem, type Inventory, listRows, selectionHref } from "./tree_model.ts";
+import { buildObjectTree, findWorstProblem, type Inventory, listRows, selectionHref } from "./tree_model.ts";
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
 import { navigate, useQuery, withQuery } from "../../router.ts";
 import { WORST_PROBLEM } from "./cause_link.ts";
@@ -116,7 +116,7 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
 }
 
 function Origin({ release: { metadata: { namespace = "", labels }, spec } }: { release: Release }): JSX.Element {
-  const source = getSourceRef(spec.source, namespace);
+  const source = getSourceObjectRef(spec.source, namespace);
   const set = labels?.[`${GROUP}/release-set`];
   return (
     <div class="origin">
@@ -160,7 +160,7 @@ function Objects(
   const [selected] = useQuery("object");
   const [expanded, setExpanded] = useState<ReadonlyMap<string, boolean>>(new Map());
   const live = useLive<LiveTree>(isHubOnly(release) ? undefined : { release, subresource: "objects" });
-  const tree = useMemo(() => buildTree(inventory, live.data?.objects), [inventory, live.data]);
+  const tree = useMemo(() => buildObjectTree(inventory, live.data?.objects), [inventory, live.data]);
   const { rows, matches } = useMemo(
     () => listRows(tree, { search, wave, problemsOnly: problems !== "", expanded }),
     [tree, search, wave, problems, expanded],

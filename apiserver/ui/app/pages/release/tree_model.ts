@@ -58,7 +58,7 @@ export function selectionHref(key: LiveKey | undefined, view = ""): string {
   return withQuery({ tab: "objects", object: key ? formatId(key) : "", view, pod: "", container: "", previous: "" });
 }
 
-export function buildTree({ entries, hooks }: Inventory, objects: LiveNode[] = []): Tree {
+export function buildObjectTree({ entries, hooks }: Inventory, objects: LiveNode[] = []): Tree {
   const nodes = new Map<string, TreeNode>();
   function add({ group = "", kind, namespace = "", name }: LiveKey): TreeNode {
     const key = { group, kind, namespace, name };
@@ -106,8 +106,8 @@ const hasSucceeded = ({ key, hook, entry, live }: TreeNode): boolean =>
 /** Workloads come first, then hooks. The order ignores live data, so that rows stay in place when it arrives. */
 const rank = ({ key, hook }: TreeNode): number => hook ? 1 : POD_OWNERS.has(key.kind) ? 0 : 2;
 
-export function listPods(node: TreeNode): LiveNode[] {
-  return node.live?.containers ? [node.live] : node.children.flatMap(listPods);
+export function listPodNodes(node: TreeNode): LiveNode[] {
+  return node.live?.containers ? [node.live] : node.children.flatMap(listPodNodes);
 }
 
 /** Whether an object can have logs, as far as its kind and the inventory show. */

@@ -9,7 +9,7 @@ import type {
 } from "../../../../../shared/api/mod.ts";
 import { Badge, type Column, Icon, Table, type Tone } from "../../components/mod.ts";
 import { Conditions } from "../common/conditions.tsx";
-import { formatRevision, shortenCommits } from "../common/format.ts";
+import { abbreviateRevision, shortenCommits } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
 import { CLUSTER_STATES, ClusterBar } from "./cluster_bar.tsx";
@@ -17,7 +17,7 @@ import type { SetAction } from "./set_action.ts";
 import { getRevision, listShownSteps, readSetHeadline } from "../../../../../shared/api/state/mod.ts";
 import { useList } from "../../api/hooks.ts";
 import { CLUSTERS } from "../../api/resources.ts";
-import { getSourceRef, ObjectLink } from "../common/links.tsx";
+import { getSourceObjectRef, ObjectLink } from "../common/links.tsx";
 import { withQuery } from "../../router.ts";
 import { ActionButton } from "../actions/action_bar.tsx";
 import { findRemedy } from "./set_actions.ts";
@@ -84,7 +84,7 @@ export function Overview({ set, actions }: { set: ReleaseSet; actions: SetAction
               Finished: status.finishedAt && <Time at={status.finishedAt} />,
               Sources: status.sources?.map((s, i) => (
                 <div key={i}>
-                  {s.name} <code>{formatRevision(s.revision ?? "")}</code>
+                  {s.name} <code>{abbreviateRevision(s.revision ?? "")}</code>
                 </div>
               )),
               "Unmatched Releases": unmatched &&
@@ -149,7 +149,7 @@ export function Pipeline({ set, actions }: { set: ReleaseSet; actions: SetAction
 
 function SourceCard({ set }: { set: ReleaseSet }): JSX.Element {
   const { git, chart } = set.spec.template.spec.source;
-  const source = getSourceRef(set.spec.template.spec.source, set.metadata.namespace!);
+  const source = getSourceObjectRef(set.spec.template.spec.source, set.metadata.namespace!);
   const hasExpression = `${source.namespace}/${source.name}`.includes("${{");
   const newest = getRevision(set, set.status?.revision);
   return (

@@ -11,7 +11,7 @@ import { RELEASE_SETS } from "../../api/resources.ts";
 import type { Action, Remedy } from "../actions/action_bar.tsx";
 import { suspendAction } from "../actions/suspend_action.ts";
 import { findCondition } from "../common/conditions.tsx";
-import { formatCount, formatRevision } from "../common/format.ts";
+import { abbreviateRevision, formatCount } from "../common/format.ts";
 import { listGateActions } from "./gate_actions.tsx";
 import { listPinActions } from "./pin_actions.tsx";
 import { getAccess, type SetAction } from "./set_action.ts";
@@ -54,7 +54,7 @@ export function findRemedy(set: ReleaseSet, actions: readonly SetAction[]): Reme
 
 function listSources({ status }: ReleaseSet): { title: string; items: string[] } {
   const items = (status?.sources ?? []).map((s) =>
-    `${s.kind} ${s.name}: ${formatRevision(s.revision ?? "not fetched")}`
+    `${s.kind} ${s.name}: ${abbreviateRevision(s.revision ?? "not fetched")}`
   );
   return { title: "Source revisions", items };
 }
