@@ -18,6 +18,7 @@ import type {
   RETIREMENT_GATES,
   ROLLOUT_GATES,
 } from "../../shared/release/gates/gates.ts";
+import { readCells, readEntries } from "../../scripts/docs/comments.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../harness/simulated_fleet.ts";
 
 type Step = (fleet: SimulatedFleet) => Promise<unknown>;
@@ -62,6 +63,14 @@ async function plan(fleet: SimulatedFleet, files: Record<string, string | undefi
     ...consequences.map(({ type, object, message = "" }) => `${type} ${object?.name} ${message}`),
     ...holds.map((hold) => `Hold ${hold}`),
   ].join("\n");
+}
+
+/** Checks that `Applied` has a reason that the gate's comment, and therefore the manual, lists. */
+async function checkReason(fleet: SimulatedFleet, name: string, table: string, gate: string): Promise<void> {
+  const entry = readEntries("shared/release/gates/gates.ts", table).find(({ key }) => key === gate)!;
+  const listed = readCells(entry, ["reason"])[1]!.split(/,? /);
+  const [reason] = (await fleet.describe(RELEASES, name, "Applied")).split(":");
+  assert.ok(listed.includes(reason === "Applied" ? "none" : reason!), `${entry.location} lacks @reason ${reason}`);
 }
 
 interface GateRow {
@@ -148,6 +157,7 @@ for (const [gate, rows] of Object.entries(GATES)) {
       await run(fleet, [commit({ ...UPDATE, ...change })]);
       assert.match(await fleet.output(`${dryRun} --dry-run`), new RegExp(`would keep waiting: .*${hold.source}`, "i"));
       assert.match(await fleet.output(`status ${name}`), hold);
+      await checkReason(fleet, name, "ROLLOUT_GATES", gate);
       await run(fleet, [cli(dryRun)]);
       assert.equal(await fleet.read("web"), "1 -");
       await run(fleet, open);
@@ -222,6 +232,7 @@ for (const [gate, { prepare, object, cause }] of Object.entries(REJECTIONS)) {
     assert.match(await fleet.output("unpause web --dry-run"), cause);
     await run(fleet, [cli("unpause web")]);
     assert.match(await fleet.output("status web"), cause);
+    await checkReason(fleet, "web", "RENDER_GATES", gate);
     assert.equal(await fleet.read("web"), "1 -");
   });
 }
@@ -263,6 +274,7 @@ for (const [gate, { close, open, hold, dryRun }] of Object.entries(UNINSTALLS)) 
     else await fleet.convoy.client.delete(RELEASES, { namespace: "default", name: "web" });
     await fleet.expect({ web: "1 -" }, 8);
     assert.match(await fleet.output("status web"), hold);
+    await checkReason(fleet, "web", dryRun === "retire web" ? "RETIREMENT_GATES" : "DELETION_GATES", gate);
     await run(fleet, open);
     await fleet.expect({ web: "- -" });
   });

@@ -1,6 +1,7 @@
 /**
  * Sends every kind of Secret input through every output. No output may show a Secret value, and each must show a plain
  * change. The tables have the product's settings, commands and subresources as keys, so a new one needs a row to compile.
+ * `deno task docs` copies the outputs, and the comments of the inputs, to docs/reference/masking.md.
  */
 import assert from "node:assert/strict";
 import type { planReads, releaseReads, releaseSetReads } from "../../apiserver/convoy/renders/mod.ts";
@@ -67,27 +68,37 @@ type PlainOrigin =
   | "warnings" | "runTests" | "hookSamples" | "notes" | "reads";
 
 const INPUTS: Record<Exclude<Origin, PlainOrigin> | "clusterNamespace", Input> = {
+  /** A Secret in `valuesFrom` */
   valuesFrom: inChart(".Values.p", { helm: { valuesFrom: [VALUE] } }),
+  /** A Secret in `variablesFrom` */
   variablesFrom: { uses: VARIABLES, render: { substitute: { variablesFrom: [FROM] } } },
+  /** Such a Secret on the target cluster (`clusterNamespace`) */
   clusterNamespace: {
     uses: VARIABLES,
     render: { substitute: { variablesFrom: [{ ...FROM, clusterNamespace: "apps" }] } },
   },
+  /** Such a variable in `helm.values` */
   target: inChart(".Values.p", {
     helm: { values: { p: "${p}" } },
     substitute: { target: "Values", variablesFrom: [FROM] },
   }),
+  /** A manifest that SOPS encrypted */
   decryption: {
     uses: ["a", "b"],
     render: DECRYPTION,
     files: { "kustomization.yaml": COPY, "login.yaml": readFixture("secret.yaml") },
   },
+  /** A values file that SOPS encrypted */
   valuesFiles: inChart(".Values.stringData.password", { ...DECRYPTION, helm: { valuesFiles: ["sops.yaml"] } }, {
     "sops.yaml": readFixture("secret.yaml"),
   }),
+  /** A Secret that a chart reads with `lookup` */
   lookups: inChart('lookup "v1" "Secret" "apps" "input" | dig "data" "p" "" | b64dec'),
+  /** A value that a chart generates */
   generated: inChart("randAlpha 20"),
+  /** A value that `keepGenerated` preserves */
   keepGenerated: inChart("randAlpha 20", { helm: { keepGenerated: true } }),
+  /** An unencrypted Secret manifest */
   manifests: {
     uses: ["a", "b"],
     files: {
@@ -185,13 +196,13 @@ type Subresource =
   | `releasesets/${keyof ReturnType<typeof releaseSetReads>}`
   | `plans/${keyof ReturnType<typeof planReads>}`;
 /** These return their data in full, and each needs a permission of its own. */
-type Unmasked = "releases/render" | "releases/log" | "logs" | "backup" | "api";
+type Unmasked = "releases/render" | "releases/log" | "logs" | "backup";
 /** These print the same preview as `sync`, or what a subresource returns. */
 type Relaying = "approve" | "unpause" | "unpin" | "suspend" | "resume" | "switch" | "plan" | "ui";
 // deno-fmt-ignore
 type WithoutManifests =
   | "run" | "demo" | "up" | "cluster" | "create" | "bootstrap" | "import" | "wait" | "pause" | "restart" | "retire"
-  | "history" | "delete" | "validate" | "health" | "check" | "restore" | "storage";
+  | "history" | "delete" | "validate" | "health" | "check" | "restore" | "storage" | "api";
 
 const DIALOG = { from: "applied", to: "next", output: "text", mask: "strict" };
 
@@ -206,6 +217,7 @@ const OUTPUTS: Record<Exclude<Subresource | CommandName, Unmasked | Relaying | W
   ],
   "releases/values": [ofChart(({ reads }) => reads.text("values", {}))],
   // Without --show, it prints releases/render. A value that the notes generate is in no object, so the pattern checks it.
+  /** only a Release's values and notes */
   render: [
     ofChart("render release/db --show values"),
     ofChart("render release/db --show notes", [...CHANGE, /5432(\n(Example: )?\*\*\*)+\n$/]),
@@ -225,6 +237,7 @@ const OUTPUTS: Record<Exclude<Subresource | CommandName, Unmasked | Relaying | W
   mutate: [deployed("mutate db --image postgres:18 --dry-run", [/postgres:17/, /postgres:18/])],
   tree: [deployed("tree db -o json", [/"db-\w+-\w+"/])],
   status: [deployed("status db -o json", [/postgres:17/])],
+  /** only the status of objects */
   get: [deployed("get releases -o yaml", [/postgres:17/])],
   events: [deployed("events db", [/RolloutSucceeded/])],
 };

@@ -1,5 +1,5 @@
 /**
- * Reads field ownership from `managedFields`, and defines the expected owners from docs/development/status-ownership.md.
+ * Reads field ownership from `managedFields`, and defines the expected owners independently of the writers' own lists.
  * @module
  */
 import { isObject } from "../../shared/base/json/mod.ts";
@@ -53,6 +53,9 @@ export function statusOwner(path: string): string | undefined {
   return undefined;
 }
 
+const HEALTH_FIELD =
+  /^\.(state|message|cause|hasOutdatedPods|isPromoting|promotedAt|(lastHealthy|pods|recovery)(\.\w+)?|assessedRenderRef)$/;
+
 /** Returns the field managers that may own an inventory path. Only list keys have more than one. */
 export function inventoryOwners(path: string): string[] | undefined {
   const entry = /^\.inventory\[\{.*?\}\](.*)$/.exec(path);
@@ -64,13 +67,7 @@ export function inventoryOwners(path: string): string[] | undefined {
     if (/^\.(version|renderRef|observedRenderRef|wave|unchanged|stale)$/.test(field)) {
       return ["convoy-release-inventory"];
     }
-    if (
-      /^\.(state|message|cause|hasOutdatedPods|isPromoting|promotedAt|lastHealthy(\.\w+)?|assessedRenderRef)$/.test(
-        field,
-      )
-    ) {
-      return ["convoy-health"];
-    }
+    if (HEALTH_FIELD.test(field)) return ["convoy-health"];
     if (/^\.drift\b/.test(field)) return ["convoy-drift"];
     return undefined;
   }

@@ -1,6 +1,8 @@
 /** Fails when a second writer of a status or inventory field appears in the source. */
 import assert from "node:assert/strict";
 import { buildReleaseContent } from "../../shared/api/releaseset/mod.ts";
+import { loadWriters } from "../../scripts/docs/owners.ts";
+import { inventoryOwners, statusOwner } from "./owners.ts";
 import { walkSource } from "./source_files.ts";
 import { sendOwned, writeHealth, writeInSync, writeReleaseStatus } from "../../shared/status/release/mod.ts";
 
@@ -77,6 +79,18 @@ async function findFiles(pattern: RegExp): Promise<string[]> {
 Deno.test("each field manager name appears only in its writer", async () => {
   for (const [name, files] of Object.entries(OWNERS)) {
     assert.deepEqual(await findFiles(new RegExp(`"${name}"`)), files.toSorted(), name);
+  }
+});
+
+Deno.test("each writer declares the fields that the other tests expect it to own", async () => {
+  for (const { manager, fields } of await loadWriters()) {
+    for (const [parent, names] of Object.entries(fields)) {
+      for (const name of names) {
+        const field = parent === "status.conditions" ? `[{"type":"${name}"}]` : `.${name}`;
+        const path = `.${parent.replace("[]", "[{}]")}${field}`;
+        assert.deepEqual(inventoryOwners(path) ?? [statusOwner(path)], [manager], `${path} in tests/rules/owners.ts`);
+      }
+    }
   }
 });
 

@@ -7,7 +7,28 @@ import { isCurrent } from "./is_current.ts";
 import { getPinnedImage, selectImage, toImageRevisions } from "./selected_images.ts";
 import { getValuesUse, listGenerators, listImageUses, type ReleaseLookup } from "../queries/source_uses.ts";
 
-export type InputKind = "Source" | "Values" | "Image" | "Generator";
+/** `deno task docs` copies the comment of each kind to docs/reference/revisions.md. */
+export type InputKind =
+  /**
+   * `spec.source`
+   * @revision A commit, a chart version or a digest
+   */
+  | "Source"
+  /**
+   * [`helm.valuesRepository`](docs/reference/helm.md)
+   * @revision A commit
+   */
+  | "Values"
+  /**
+   * An entry of [`spec.images`](docs/reference/images.md)
+   * @revision A tag with its digest
+   */
+  | "Image"
+  /**
+   * A Release in [`generatedBy`](docs/reference/helm.md#generated-configmaps-and-secrets)
+   * @revision The revision of that Release's source
+   */
+  | "Generator";
 
 export interface Input {
   kind: InputKind;

@@ -1,6 +1,9 @@
 /**
  * Lists everything that holds a Release back, in order of precedence. The controller reports the first hold, and plans and
  * dry runs list all of them. See "Adding a gate" in docs/development/architecture.md.
+ *
+ * `deno task docs` copies the comment of each gate to docs/reference/holds.md: its cause, the reasons of `Applied` that it
+ * reports, and what ends it.
  * @module
  */
 import { checkPromotion } from "./promotion.ts";
@@ -24,33 +27,125 @@ export type Gate<T, Context = GateContext> = {
 
 /** These reject a Render, so waiting does not help. */
 export const RENDER_GATES = {
+  /**
+   * An object for the hub exceeds [`spec.hub.scope`](docs/reference/gitops.md#permissions).
+   * @reason NotGranted
+   * @end Change the object or the scope.
+   */
   HubScope: ({ release }, { objects, target }) => checkHubObjects(objects, release, target.grant !== undefined),
+  /**
+   * An object exceeds the Release's [Grant](docs/reference/grants.md).
+   * @reason NotGranted
+   * @end Change the object or the Grant.
+   */
   Grant: ({ release }, { objects, target }) => checkGrantedObjects(objects, release, target),
 } satisfies Record<string, Gate<Uses<"objects" | "target">, Uses<"release">>>;
 
 /** These make a valid Render wait. */
 export const ROLLOUT_GATES = {
+  /**
+   * The Release is [paused](docs/reference/actions.md#pausing) (`spec.suspend`).
+   * @reason Suspended
+   * @end Run `convoy unpause NAME`.
+   */
   Pause: checkPause,
+  /**
+   * Its Cluster is paused.
+   * @reason Suspended
+   * @end Run `convoy unpause cluster/NAME`.
+   */
   ClusterPause: checkClusterPause,
+  /**
+   * The Release is [pinned](docs/reference/actions.md#pins), and has the flag `Pinned`.
+   * @reason none
+   * @end Run `convoy unpin NAME`.
+   */
   Pin: checkPin,
+  /**
+   * Dependencies and cluster waves form a cycle.
+   * @reason DependencyCycle
+   * @end Change `dependsOn` or `clusterWave`.
+   */
   Cycle: checkOrderIsPossible,
+  /**
+   * The Release has [manual sync](docs/reference/manual-sync.md).
+   * @reason WaitingForSync
+   * @end Run `convoy sync NAME`.
+   */
   ManualSync: checkApproval,
+  /**
+   * The Cluster is [frozen](docs/reference/freezes.md).
+   * @reason Frozen
+   * @end Wait, or pass `--override-freeze`.
+   */
   Freeze: checkFreeze,
+  /**
+   * A gate of its ReleaseSet has [closed again](docs/reference/release-sets.md#withdrawn-revisions).
+   * @reason WaitingForPromotion
+   * @end The gate opens.
+   */
   Promotion: checkPromotion,
+  /**
+   * A [dependency](docs/reference/rollouts.md#dependencies) or a lower
+   * [cluster wave](docs/reference/rollouts.md#cluster-waves) is not ready.
+   * @reason WaitingForDependency WaitingForClusterWave
+   * @end That Release becomes ready.
+   */
   Predecessors: checkPredecessors,
+  /**
+   * An object [moves](docs/reference/pruning.md#moving-objects-between-releases) here from a Release that its
+   * ReleaseSet has yet to delete or update.
+   * @reason WaitingForDependency WaitingForPromotion
+   * @end The set does so.
+   */
   LeavingOwner: checkLeavingOwners,
 } satisfies Record<string, Gate<PendingRollout>>;
 
 export const RETIREMENT_GATES = {
+  /**
+   * The Release is paused.
+   * @reason Suspended
+   * @end Run `convoy unpause NAME`.
+   */
   Pause: checkPause,
+  /**
+   * Its Cluster is paused.
+   * @reason Suspended
+   * @end Run `convoy unpause cluster/NAME`.
+   */
   ClusterPause: checkClusterPause,
+  /**
+   * The Cluster is frozen.
+   * @reason Frozen
+   * @end Wait, or pass `--override-freeze`.
+   */
   Freeze: checkFrozenUninstall,
 } satisfies Record<string, Gate<unknown>>;
 
 export const DELETION_GATES = {
+  /**
+   * The Cluster is frozen.
+   * @reason Frozen
+   * @end Wait, or set [`spec.freezeOverride`](docs/reference/freezes.md#overriding-a-freeze).
+   */
   Freeze: checkFrozenUninstall,
+  /**
+   * A Release of a higher cluster wave is being deleted too.
+   * @reason Deleting
+   * @end That deletion finishes.
+   */
   HigherWaves: checkHigherWaves,
+  /**
+   * A dependent is being deleted too.
+   * @reason Deleting
+   * @end That deletion finishes.
+   */
   Dependents: checkDependents,
+  /**
+   * A ReleaseSet is going to take over its objects.
+   * @reason Deleting
+   * @end The set does so. `pruneHandover: None` deletes them instead, with their data.
+   */
   Successor: checkWaitingSuccessors,
 } satisfies Record<string, Gate<unknown>>;
 

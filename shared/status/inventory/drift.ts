@@ -1,10 +1,19 @@
 /** The only writer of the `drift` field of inventory entries. The drift loop calls it. @module */
 import { type InventoryEntry, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
-import { patchHeader, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "../release/mod.ts";
+import {
+  type Ownership,
+  patchHeader,
+  sendOwned,
+  skipWrite,
+  type WriterDeps,
+  type WriteResult,
+} from "../release/mod.ts";
 import { entryId, type EntryKey, entryKey, monitoredEntries } from "./entries.ts";
 
 const MANAGER = "convoy-drift";
+
+export const OWNERSHIP: Ownership = { manager: MANAGER, fields: { "inventory[]": ["drift"] } };
 
 export type Drift = NonNullable<InventoryEntry["drift"]>;
 

@@ -1,9 +1,4 @@
-/**
- * The only writer of the inventory's health fields: `state`, `message` and `cause`, an entry's `lastHealthy`,
- * `hasOutdatedPods`, `isPromoting`, `promotedAt`, `pods`, `recovery` and `assessedRenderRef`, and a hook's `assessedRun`
- * and `finishedAt`. The health loop calls it.
- * @module
- */
+/** The only writer of the health fields of inventory entries and hooks. The health loop calls it. @module */
 import {
   type HealthState,
   type HookRecord,
@@ -12,7 +7,15 @@ import {
   type ReleaseInventory,
 } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
-import { patchHeader, pickDefined, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "../release/mod.ts";
+import {
+  type Ownership,
+  patchHeader,
+  pickDefined,
+  sendOwned,
+  skipWrite,
+  type WriterDeps,
+  type WriteResult,
+} from "../release/mod.ts";
 import { entryId, type EntryKey, entryKey, hookId, type HookKey, monitoredEntries, recordedHooks } from "./entries.ts";
 
 const MANAGER = "convoy-health";
@@ -28,6 +31,12 @@ const ENTRY_FIELDS = [
   "recovery",
   "assessedRenderRef",
 ] as const;
+const HOOK_FIELDS = ["state", "assessedRun", "finishedAt", "message", "cause"] as const;
+
+export const OWNERSHIP: Ownership = {
+  manager: MANAGER,
+  fields: { "inventory[]": ENTRY_FIELDS, "hooks[]": HOOK_FIELDS },
+};
 
 export interface AssessedEntry extends HealthFields {
   state: HealthState;
@@ -91,7 +100,7 @@ function ownedEntryFields(entry: HealthFields): HealthFields {
 }
 
 function ownedHookFields(hook: HookRecord) {
-  return pickDefined(hook, ["name", "phase", "state", "assessedRun", "finishedAt", "message", "cause"]);
+  return pickDefined(hook, ["name", "phase", ...HOOK_FIELDS]);
 }
 
 function mergeEntries(inventory: ReleaseInventory, results: ReadonlyMap<string, AssessedEntry>): HealthFields[] {

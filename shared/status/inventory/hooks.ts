@@ -4,7 +4,15 @@
  * @module
  */
 import { type HookRecord, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
-import { patchHeader, pickDefined, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "../release/mod.ts";
+import {
+  type Ownership,
+  patchHeader,
+  pickDefined,
+  sendOwned,
+  skipWrite,
+  type WriterDeps,
+  type WriteResult,
+} from "../release/mod.ts";
 import { hookId, type HookKey, recordedHooks } from "./entries.ts";
 
 const MANAGER = "convoy-release-hooks";
@@ -19,6 +27,8 @@ const OWNED_FIELDS = [
   "waitingSince",
   "timeoutSeconds",
 ] as const;
+
+export const OWNERSHIP: Ownership = { manager: MANAGER, fields: { "hooks[]": OWNED_FIELDS } };
 
 /** The fields of a hook record that the hooks writer owns. */
 export type HookEntry = HookKey & Pick<HookRecord, typeof OWNED_FIELDS[number]> & { renderRef: string };

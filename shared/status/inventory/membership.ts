@@ -10,11 +10,24 @@ import {
   RELEASES,
 } from "../../api/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
-import { patchHeader, pickDefined, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "../release/mod.ts";
+import {
+  type Ownership,
+  patchHeader,
+  pickDefined,
+  sendOwned,
+  skipWrite,
+  type WriterDeps,
+  type WriteResult,
+} from "../release/mod.ts";
 import { entryId, type EntryKey, entryKey, isObserved, type ManagedEntry } from "./entries.ts";
 
 const MANAGER = "convoy-release-inventory";
 const ROW_FIELDS = ["version", "renderRef", "observedRenderRef", "wave", "unchanged", "stale"] as const;
+
+export const OWNERSHIP: Ownership = {
+  manager: MANAGER,
+  fields: { "inventory[]": ROW_FIELDS, metadata: ["annotations", "ownerReferences"] },
+};
 
 /** The fields of an inventory entry that the membership writer owns. */
 export interface MembershipEntry extends EntryKey {

@@ -4,9 +4,14 @@ import { equalJson } from "../../base/json/mod.ts";
 import type { Condition } from "../../kube/client/mod.ts";
 import { findCondition, setCondition } from "../../kube/controller/mod.ts";
 import type { ConditionResult } from "./in_sync.ts";
-import { patchHeader, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "./writer.ts";
+import { type Ownership, patchHeader, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "./writer.ts";
 
 const MANAGER = "convoy-health";
+
+export const OWNERSHIP: Ownership = {
+  manager: MANAGER,
+  fields: { "status.conditions": ["Healthy"], status: ["healthSummary", "assessedRenderRef"] },
+};
 
 export type HealthSummary = NonNullable<ReleaseStatus["healthSummary"]>;
 

@@ -2,9 +2,14 @@
 import { type Release, RELEASES } from "../../api/mod.ts";
 import type { Condition } from "../../kube/client/mod.ts";
 import { findCondition, setCondition } from "../../kube/controller/mod.ts";
-import { patchHeader, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "./writer.ts";
+import { type Ownership, patchHeader, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "./writer.ts";
 
 const MANAGER = "convoy-drift";
+
+export const OWNERSHIP: Ownership = {
+  manager: MANAGER,
+  fields: { "status.conditions": ["InSync"], status: ["checkedRenderRef"] },
+};
 
 /** The fields of a condition that the drift or health loop computes. The writer adds the remaining fields. */
 export type ConditionResult = Pick<Condition, "status" | "reason" | "message"> & {

@@ -29,6 +29,12 @@ export { type HealthSummary, writeHealth } from "./health.ts";
 export { type ConditionResult, writeInSync } from "./in_sync.ts";
 export * from "./write_delay.ts";
 export { WriteThrottle } from "./write_throttle.ts";
-export * from "./release_controller.ts";
+export {
+  CONTROLLER_CONDITIONS,
+  ownedStatusApplyConfig,
+  resolveRetention,
+  statusChanged,
+  writeReleaseStatus,
+} from "./release_controller.ts";
 export { WriteThroughCache } from "./write_through_cache.ts";
 export * from "./writer.ts";

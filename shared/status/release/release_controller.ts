@@ -6,7 +6,15 @@ import { type Release, RELEASES, type ReleaseSpec, type ReleaseStatus } from "..
 import { equalJson } from "../../base/json/mod.ts";
 import type { KubeObject } from "../../kube/client/mod.ts";
 import { rfc3339 } from "../../base/runtime/mod.ts";
-import { patchHeader, pickDefined, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "./writer.ts";
+import {
+  type Ownership,
+  patchHeader,
+  pickDefined,
+  sendOwned,
+  skipWrite,
+  type WriterDeps,
+  type WriteResult,
+} from "./writer.ts";
 
 const MANAGER = "convoy-release-controller";
 export const CONTROLLER_CONDITIONS: readonly string[] = [
@@ -58,6 +66,11 @@ const OWNED_FIELDS = [
 ] as const;
 /** Owned lists that are omitted when they are empty. */
 const OWNED_LISTS = ["corrections", "degradedBeforeRollout", "warnings", "waves", "renders", "history"] as const;
+
+export const OWNERSHIP: Ownership = {
+  manager: MANAGER,
+  fields: { "status.conditions": CONTROLLER_CONDITIONS, status: [...OWNED_FIELDS, ...OWNED_LISTS] },
+};
 
 /** Returns the owned fields that have a value. Server-side apply clears the others, such as `pin` after an unpin. */
 function ownedFields(status: ReleaseStatus): ReleaseStatus {

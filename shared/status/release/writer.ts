@@ -7,6 +7,13 @@ import { WriteThroughCache } from "./write_through_cache.ts";
 /** The outcome of a write. It is `skipped` if nothing changed or the object no longer exists. */
 export type WriteResult = "written" | "skipped";
 
+/** The fields that a writer owns. Each writer exports one as `OWNERSHIP`, from which `deno task docs` builds its table. */
+export interface Ownership {
+  manager: string;
+  /** Field names by the path of their parent, such as `status` or `hooks[]`. `status.conditions` lists condition types. */
+  fields: Record<string, readonly string[]>;
+}
+
 /** The dependencies of the status and inventory writers. Each loop has its own instance. */
 export interface WriterDeps {
   client: KubeClient;
