@@ -127,7 +127,8 @@ async function* readSubmodule(
     if (!(error instanceof SourceFailure) || error instanceof SubmoduleFailure) throw error;
     const hint = trusted || !/^(AuthFailed|SecretMissing|NotFound)$/.test(error.reason)
       ? ""
-      : ` (credentials from spec.secretRef are sent only to ${parent.host}; use spec.exclude to skip this submodule)`;
+      : " (credentials from spec.secretRef are sent only to submodules with the protocol, host and port of spec.url; " +
+        "use spec.exclude to skip this submodule)";
     throw new SubmoduleFailure(error.reason, path, `${error.message}${hint}`, { cause: error });
   } finally {
     await child?.close();

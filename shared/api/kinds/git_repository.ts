@@ -68,7 +68,7 @@ export const gitRepositorySpec = z.object({
   include: globs("Glob patterns of files to include. Defaults to all files."),
   exclude: globs("Glob patterns of files to exclude."),
   recurseSubmodules: z.boolean().optional().describe(
-    "Also fetches submodules. Credentials are sent only to submodules on the same host.",
+    "Also fetches submodules. Credentials are sent only to submodules with the same protocol, host and port.",
   ),
   verify,
   pullRequests: pullRequestsSpec.optional(),

@@ -119,7 +119,7 @@ export const releaseSpec = z.object({
     "Custom health checks by kind, as CEL expressions over `object`. They are evaluated in the order degraded, suspended, progressing, healthy, and before any HealthRule.",
   ),
   adoptManagers: set(text(128), 100).optional().describe(
-    "Field managers whose fields Convoy takes over, so that fields absent from the manifest are removed. Defaults to those of kubectl apply and Helm.",
+    "Field managers whose fields Convoy takes over, so that fields absent from the manifest are removed. Defaults to those of kubectl apply, Helm, Flux and Argo CD.",
   ),
   retentionPolicy: z.object(retention).optional().describe("Limits on the number and age of retained Renders."),
   pin: pin.optional().describe("Pins the Release to a Render or a source revision. Set by PUT …/pin."),
