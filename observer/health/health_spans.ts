@@ -8,7 +8,10 @@ import type { ConditionResult, HealthSummary } from "../../shared/status/release
 /** A change of health later than this after a successful rollout is not part of its trace. */
 const SETTLE_MS = 60_000;
 
-/** The spans of one Release. Each lasts from the start of the rollout, or from the previous verdict, to a verdict. */
+/**
+ * The spans of one Release. Each lasts from the start of the rollout, or from the previous verdict, to a verdict. A
+ * rollout that changes only hooks may have no span.
+ */
 export class HealthSpans {
   #rolloutStart: string | undefined;
   #since = 0;

@@ -11,7 +11,12 @@ const MIN_REFETCH_MS = 10_000;
 /** No user can log in with a new key during the wait, so Retry-After has a lower limit than elsewhere. */
 const MAX_REFETCH_MS = 600_000;
 
-/** Caches the issuer's keys. Only one fetch runs at a time, and cached keys stay in use while the issuer is down. */
+/**
+ * Caches the issuer's keys. Only one fetch runs at a time, and cached keys stay in use while the issuer is down.
+ *
+ * Unlike in kube-apiserver, an unusable key is skipped. If a key has `use`, `alg` or `key_ops`, they must be `sig`, the
+ * algorithm of the token and `["verify"]`.
+ */
 export class IssuerKeys {
   #keys: JWK[] | undefined;
   #fetchedAt = -Infinity;

@@ -1,6 +1,6 @@
 /**
  * Lists everything that holds a Release back, in order of precedence. The controller reports the first hold, and plans and
- * dry runs list all of them. See "Adding a gate" in docs/development/architecture.md.
+ * dry runs list all of them. See "Adding a gate" in docs/development/extending.md.
  *
  * `deno task docs` copies the comment of each gate to docs/reference/holds.md: its cause, the reasons of `Applied` that it
  * reports, and what ends it.

@@ -1,4 +1,4 @@
-/** Compares Convoy with Helm on the charts in the folder `CONVOY_CORPUS`. CONTRIBUTING.md describes that folder. */
+/** Compares Convoy with Helm on the charts in the folder `CONVOY_CORPUS`. tests/external/README.md describes it. */
 import assert from "node:assert/strict";
 import { compareWithHelm } from "../kube/helm_differential/mod.ts";
 
