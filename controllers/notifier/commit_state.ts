@@ -85,6 +85,7 @@ export type FindIncompleteSets = (repository: GitRepository, existing: Map<strin
  * Returns the next status to send, or undefined if the last one stands.
  * @param all the Releases of the namespace
  * @param missingSets the labels of the ReleaseSets that are not found, but may return
+ * @param recovering the keys of the parents whose failure the commit may still end
  * @throws NotificationFailure (SourceNotReady)
  */
 export async function planCommitStatus(
@@ -93,6 +94,7 @@ export async function planCommitStatus(
   all: readonly Release[],
   findIncompleteSets: FindIncompleteSets,
   missingSets: ReadonlySet<string> = new Set(),
+  recovering: ReadonlySet<string> = new Set(),
 ): Promise<CommitUpdate | undefined> {
   const { status } = notification;
   const repository = getFollowedRepository(inputs, notification);
@@ -136,7 +138,10 @@ export async function planCommitStatus(
     return closed.commit.state === "Success" && await findUnfinished(last.sha) ? supersede(last) : closed;
   }
 
+  const known = last?.sha === sha ? last : undefined;
+  const isOpen = known === undefined || known.state === "Pending";
   const byProgress = Map.groupBy(releases, (release): Progress => {
+    if (isOpen && recovering.has(keyOf(release))) return "RollingOut";
     const set = inputs.findSet(release);
     const results = listRead(release).map((group) => readGroupProgress(inputs, release, group, sha));
     const progress = WORST_FIRST.find((progress) => results.includes(progress))!;
@@ -144,7 +149,6 @@ export async function planCommitStatus(
     if (verdict === "Waiting") return progress === "Succeeded" ? verdict : progress;
     return verdict && progress !== "Failed" ? verdict : progress;
   });
-  const known = last?.sha === sha ? last : undefined;
   let summary = summarizeProgress(byProgress, known?.state);
   if (summary.state === "Success" && known?.state !== "Success") {
     const unfinished = await findUnfinished(sha);

@@ -19,7 +19,7 @@ import type { RoleContext } from "../../shared/role/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import { updateStatus } from "../common/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
-import { type CommitUpdate, planCommitStatus } from "./commit_state.ts";
+import { type CommitUpdate, getFollowedRepository, planCommitStatus } from "./commit_state.ts";
 import { createDeliveryContext, deliver, type Delivery, type DeliveryContext } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
 import { IncompleteSetFinder } from "./incomplete_sets.ts";
@@ -27,6 +27,7 @@ import { MissingSetTracker } from "./missing_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
 import { rankPost } from "./pacing.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
+import { findRecoveringParents } from "./recovering_parents.ts";
 import { isSelected } from "./selection.ts";
 import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.ts";
 
@@ -170,9 +171,21 @@ export class NotificationReconciler {
     const elapsed = this.ctx.clock.monotonic();
     const missing = missingSets.track(all, elapsed);
     const findIncomplete = sets.find.bind(sets, notification);
-    const update = await planCommitStatus(this.inputs, notification, all, findIncomplete, new Set(missing.keys()));
+    const recovering = findRecoveringParents(
+      getFollowedRepository(this.inputs, notification),
+      all,
+      this.ctx.clock.now(),
+    );
+    const update = await planCommitStatus(
+      this.inputs,
+      notification,
+      all,
+      findIncomplete,
+      new Set(missing.keys()),
+      new Set(recovering.keys()),
+    );
     if (update?.isRefresh && elapsed < refreshAt) return { waits: [refreshAt - elapsed] };
-    return { update, waits: [...missing.values()] };
+    return { update, waits: [...missing.values(), ...recovering.values()] };
   }
 
   /** Queues a message once the transitions have settled. Returns the ms that remain until then. */
