@@ -50,7 +50,7 @@ Deno.test("convoy render DIR substitutes variables, with later files and --set-v
 });
 
 Deno.test("convoy render DIR --age-key-file decrypts SOPS manifests and values files", async () => {
-  const fixture = (name: string) => new URL(`../../shared/render/sops/testdata/${name}`, import.meta.url).pathname;
+  const fixture = (name: string) => new URL(`../../../shared/render/sops/testdata/${name}`, import.meta.url).pathname;
   const secret = await Deno.readTextFile(fixture("secret.yaml"));
   await withFiles({ "app/a.yaml": secret }, async (dir) => {
     const app = join(dir, "app");
