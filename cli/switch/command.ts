@@ -1,8 +1,8 @@
 /** Implements `convoy switch`, which moves Releases from Argo CD or Flux to Convoy and back. @module */
 import { type Command, Option } from "commander";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
-import { addChangeOptions, type DeletionOptions } from "../commands/change.ts";
-import { addConnectOptions, type CommandIo } from "../commands/shared.ts";
+import { addChangeOptions, type DeletionOptions } from "../commands/common/change.ts";
+import { addConnectOptions, type CommandIo } from "../commands/common/shared.ts";
 import { type ApiConnection, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { serialize, UsageError } from "../common/output.ts";
@@ -15,7 +15,7 @@ import {
 } from "../common/targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { formatPlan, toReport } from "./format_plan.ts";
-import { createPlan, type Plan } from "./plan.ts";
+import { createSwitchPlan, type Plan } from "./plan.ts";
 import { runPlan } from "./run_plan.ts";
 import { type SiteOptions, Sites } from "./sites.ts";
 
@@ -70,7 +70,7 @@ async function runSwitch(args: string[], options: Options, io: CommandIo): Promi
   const action = options.back ? "Back" : options.finish ? "Finish" : "Switch";
   await withConnection(options, io.clock, async (api) => {
     using sites = new Sites(api, options);
-    const plan = await createPlan(api, sites, await readReleases(api, selection), action, options.reason);
+    const plan = await createSwitchPlan(api, sites, await readReleases(api, selection), action, options.reason);
     if (!options.dryRun) io.printError(formatPlan(plan));
     else if (format === "text") io.print(formatPlan(plan));
     try {

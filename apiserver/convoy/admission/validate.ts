@@ -17,7 +17,7 @@ import { healthRuleError } from "../../../shared/cluster/health/mod.ts";
 import { asArray, getObject } from "../../../shared/base/json_fields/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
 import {
-  hasExpression,
+  hasSetExpression,
   usesExpressions,
   validateOverride,
   validateWindow,
@@ -25,9 +25,9 @@ import {
 import { Range } from "../../../shared/base/semver/mod.ts";
 import type { FieldError } from "../../generic/mod.ts";
 import { checkImage, checkImageVariables } from "./images.ts";
-import { checkPlanUpdate } from "./plan_erasure.ts";
-import { checkPlanFiles, checkPlanRef } from "./plan_fields.ts";
-import { checkSetExpressions } from "./set_expressions.ts";
+import { checkPlanUpdate } from "./plans/plan_erasure.ts";
+import { checkPlanFiles, checkPlanRef } from "./plans/plan_fields.ts";
+import { checkSetExpressions } from "./sets/set_expressions.ts";
 
 const MAX_ERRORS = 50;
 const MAX_QUOTED_CHARS = 200;
@@ -143,7 +143,7 @@ export function createValidator(
     for (const [path, check] of checks) {
       visitChanged(object, old, path.split("."), "", (value, field) => {
         // The result of an expression is checked when the set writes the Release.
-        if (!(isExpanded && field.startsWith("spec.template.") && hasExpression(value))) {
+        if (!(isExpanded && field.startsWith("spec.template.") && hasSetExpression(value))) {
           errors.push(...check(value, field));
         }
       });
