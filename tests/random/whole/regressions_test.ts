@@ -134,6 +134,14 @@ const SCRIPTS = {
     "app a set; promote a; edit a-c1; commit a:own; sleep 18",
   "a root succeeds and names its set that waits for approval":
     "app a approval child; app b child; sleep 30; rootdone; waitroot; promote a; commit a:own; sleep 8; rootdone; waitroot",
+  "a pinned step keeps a relabeled cluster, so the first step passes without it":
+    "app a set; pinstep a 2 1 override; relabel c2 canary; commit a:own; sleep 40",
+  "a sync reports the image that it has read, although the set then deploys another":
+    "app a tagged parallel; sleep 8; tag a; sync a-c1 --no-fetch --wait",
+  "a plan does not cover a chart version that arrives during it":
+    "app a values; kill manager 20; commit a:crash; plan a:values",
+  "an edit of the steps that moves no cluster does not stop a pinned set":
+    "app a set; pinstep a 2 2 60; commit a:own; layout a same",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -166,7 +166,9 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
   for (const claim of claims) {
     const { reporter, release } = claim;
     world.reporters.add(reporter);
-    const snapshots = lagMs === 0 ? [release.live] : release.since(madeAt - lagMs);
+    // A set can start the next rollout between the command's last read and its exit, before any time has passed.
+    const current = reporter === "sync --wait" && release.app.has("set") ? release.since(world.now) : [release.live];
+    const snapshots = lagMs === 0 ? current : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);
     const versions = world.listVersions(release.app).filter((version) =>
       claim.commit?.isIn(version, release) ?? release.app.isAt(version.revision, revision)

@@ -27,6 +27,8 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   const lacksDependency = app.has("set") && app.dependency?.currentSettings.isNarrowed === true;
   // With `onChange: Queue`, the other clusters of that step wait with it.
   if (lacksDependency && (release.cluster === "c2" || app.has("queue") && app.has("parallel"))) return undefined;
+  // That Release also uses up `maxUnavailable: 1`, so the cluster after it waits too.
+  if (lacksDependency && app.has("serial") && release.cluster === "c3") return undefined;
   const newest = world.findNewest(app);
   if (!newest) return "its newest revision does not render";
   if (!release.contains(newest)) return `the cluster does not have ${formatObjects(release.render(newest))}`;

@@ -76,12 +76,13 @@ export async function recordPredictions(
   const stored = [...world.stored.values()].filter(({ kind }) => kind === "Release") as Release[];
   const unconfirmed = report.notChecked.length === 0 ? new Set(listed.keys()) : undefined;
   const names = new Set([...stored.map(({ metadata }) => metadata.name), ...listed.keys()]);
+  const duringPlan = world.history.filter((change) => change.at > startedAt);
+  const hasChanged = (name: string): boolean => duringPlan.some((change) => belongsTo(world, name, change));
   const predictions = [...names].map((name): Prediction => ({
     name,
     planned: listed.get(name),
     renderRef: world.readRelease({ name })?.status?.renderRef,
-    wasSettled: isSettled(world, name) &&
-      !world.history.some((change) => change.at > startedAt && belongsTo(world, name, change)),
+    wasSettled: isSettled(world, name) && !hasChanged(name),
     start: world.history.length,
     unconfirmed,
   }));
@@ -90,6 +91,8 @@ export async function recordPredictions(
     const release = findModel(world, name);
     const app = findApp(world, name);
     if (isUnchecked(report, app, name) || isRejected(planned) || app?.isRenamed) return false;
+    // A plan covers only Git, so a new version from a registry that arrives during it is not part of it.
+    if (app && !app.isInGit && hasChanged(name)) return false;
     return (planned || wasSettled) && !(release && isVolatile(world, release));
   });
 }

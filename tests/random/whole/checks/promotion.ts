@@ -116,8 +116,9 @@ export function isCertain(world: World, pin: StepPin): boolean {
   return world.isKnown(pin.step) && world.latestWallTime < pin.expiresAt - WRITE_DELAY_MS;
 }
 
-/** Whether the layout has changed under a pin, which stops the set. */
+/** Whether an edit of the steps has moved clusters under a pin, which stops the set. */
 function hasOutdatedPin(world: World, set: SetModel): boolean {
+  if (!set.app.currentSettings.isReordered) return false;
   const [edited, ...later] = set.app.layoutEdits;
   return world.isKnown(edited) && later.length === 0 && listSteps(set.app).some(({ number }) => {
     const pin = set.findStoredPin(number);
