@@ -57,6 +57,8 @@ async function trackWorkload(ctx: PodContext, result: EntryResult): Promise<numb
   if (isAhead || isObserved(entry)) {
     result.pods = isAhead ? known : { ...wanted, phase: "Stable" };
     if (!isAhead) delete cached.pods;
+    // Without `pods`, `lastHealthy` means that the workload is stable, and these Pods may have just started.
+    if (!result.pods) result.lastHealthy = entry.lastHealthy;
     return Infinity;
   }
   const workload = describeWorkload(ctx, result, object, wanted);
