@@ -21,8 +21,10 @@ import {
   isAtRest,
   listFileInputs,
   listInputs,
+  mayBeRepaired,
   type Neighbors,
   readReleaseState,
+  readSelectedProgress,
 } from "../../shared/api/state/mod.ts";
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import { ignoreForbidden, ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
@@ -74,6 +76,10 @@ export function waitForRollout(
     const replaced = options.evaluateFirst?.(release);
     const result = replaced ??
       evaluateRolloutWait(release, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
+    if ("failed" in result && !replaced && awaitsRepair(release, sources)) {
+      const family = await checkChildren(client, release, sources, revision, signal);
+      return "children" in family ? { pending: result.failed, failsIfLasting: result.failed } : family;
+    }
     if (!("done" in result)) return result;
     const family = replaced
       ? { children: [], waits: [] }
@@ -93,6 +99,11 @@ export function waitForRollout(
     }
     return result;
   }, options);
+}
+
+function awaitsRepair(release: Release, { states }: Sources): boolean {
+  const source = states.get(listFileInputs(release)[0]!.label);
+  return readSelectedProgress(release).state === "Failed" && mayBeRepaired(release, source?.object);
 }
 
 /**

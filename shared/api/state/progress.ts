@@ -1,5 +1,5 @@
 /** Decides how far a revision of an input has come. docs/reference/revisions.md has the table. @module */
-import type { Release } from "../kinds/types.ts";
+import type { GitRepository, Release } from "../kinds/types.ts";
 import { getSelectedRevisions, haveSameRevisions } from "../queries/input_revisions.ts";
 import { describeRemediation } from "../queries/remediation.ts";
 import { matchesRevision } from "../queries/revision.ts";
@@ -53,6 +53,19 @@ export function readSelectedProgress(release: Release): RevisionProgress {
   const result = findRolloutResult(state);
   if (result?.status === "False") return { state: "Failed", cause: result };
   return { state: hasRolledOut(state) ? "Succeeded" : "RollingOut", cause: isApplied && result ? result : applied };
+}
+
+/**
+ * Whether a parent has only failures from before the source's last fetch. It reports the failure of a child until the
+ * health loop has seen the repair, so such a failure is not yet the result of the fetched commit: its children decide.
+ */
+export function mayBeRepaired(release: Release, source: GitRepository | undefined): boolean {
+  const { Applied, Healthy, RolloutSucceeded } = readReleaseState(release).conditions;
+  // A failure of `Applied` is the parent's own, and no child can end it.
+  if (!release.spec.hub || Applied.stored?.status === "False") return false;
+  const fetchedAt = Date.parse(source?.status?.artifact?.lastUpdateTime ?? "");
+  const failures = [Healthy.stored, RolloutSucceeded.stored].filter((condition) => condition?.status === "False");
+  return failures.length > 0 && failures.every((failure) => Date.parse(failure!.lastTransitionTime) <= fetchedAt);
 }
 
 /** Whether a newer Render waits for a sync or the end of a freeze. Only the history then describes the active one. */

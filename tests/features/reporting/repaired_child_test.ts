@@ -6,10 +6,10 @@ import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_f
 
 const web = (image: string) => ({ "web/app.yaml": deployment("web", { image, namespace: "default" }) });
 const spec = { cluster: { name: "c1" }, ...inGit("web"), timeout: "20s" };
-const FILES = {
-  ...web("img:1"),
+const child = (spec: object) => ({
   "hub/web.yaml": JSON.stringify({ apiVersion: API_VERSION, kind: "Release", metadata: { name: "web" }, spec }),
-};
+});
+const FILES = { ...web("img:1"), ...child(spec) };
 
 /** Returns a function that joins the statuses of a commit. */
 async function breakChild(fleet: SimulatedFleet, notification: object = {}) {
@@ -60,4 +60,36 @@ testFleet("such a commit also fails if only the parent is selected", FILES, asyn
   await fleet.run(25);
   assert.match(await read(), /^failure: 1 of 1 Release failed: root$/m);
   assert.doesNotMatch(await read(), /success/);
+});
+
+/** Leaves the parent with a failed rollout whose timeout has passed. */
+async function failParent(fleet: SimulatedFleet) {
+  const statuses = await breakChild(fleet);
+  await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "root" }, {
+    type: "merge",
+    body: { spec: { timeout: "20s" } },
+  });
+  await fleet.commit(child({ ...spec, timeout: "40s" }));
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Failed/);
+  await fleet.run(25);
+  return statuses;
+}
+
+testFleet(
+  "a wait and a status for the commit that repairs a child outlast the parent's old failure",
+  FILES,
+  async (f) => {
+    const statuses = await failParent(f);
+    const sha = await f.commit(web("img:2-start-20s"));
+    assert.doesNotMatch(await f.output(`wait root --revision ${sha}`), /error/);
+    assert.match(await f.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+    await f.until(statuses(sha), /success/);
+    assert.doesNotMatch(await statuses(sha)(), /failure/);
+  },
+);
+
+testFleet("a wait for a commit that leaves a child broken fails, and names the child", FILES, async (fleet) => {
+  await failParent(fleet);
+  const sha = await fleet.commit({ "README.md": "Notes" });
+  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: Rollout of release "web" failed/);
 });
