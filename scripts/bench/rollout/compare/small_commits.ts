@@ -1,7 +1,9 @@
 /** Measures commits that each change one of many applications, in a series and after an idle period. @module */
 import { TestRepository } from "../../../../tests/support/sources/repository.ts";
+import { freePort } from "../../../../tests/support/base/ports.ts";
 import { median } from "../../apiserver/run.ts";
 import { readUsage, wait } from "../../convoy_process.ts";
+import { startProfile } from "../../cpu_profile.ts";
 import type { Row } from "../../rows.ts";
 import { countApiRequests, type Hub, startHub, sum } from "../hub.ts";
 import { changedFiles, spreadApps, startTarget } from "../kustomizations.ts";
@@ -38,10 +40,15 @@ export async function benchSmallCommits(options: SmallCommitOptions): Promise<Ro
   const results = new Results("small-commits", options.progress);
   const builds = await listBuilds(options.baseline);
   const installations: Installation[] = [];
-  for (const build of builds) installations.push(await install(stack, build, options));
+  const inspector = options.profile && `127.0.0.1:${await freePort()}`;
+  for (const build of builds) {
+    installations.push(await install(stack, build, options, build === builds[0] ? inspector : undefined));
+  }
+  const profile = inspector && await startProfile(inspector);
   for (let round = 0; round < rounds; round++) {
     for (const installation of installations) await measureSeries(installation, results);
   }
+  if (profile) await Deno.writeTextFile(options.profile!, JSON.stringify(await profile.end()));
   if (scale > 1) {
     const build = { ...builds[0]!, name: `${scale} times the Releases` };
     installations.push(await install(stack, build, { ...options, releases: releases * scale }));
@@ -77,10 +84,15 @@ async function measureSeries(installation: Installation, results: Results): Prom
   results.add(name, SPREAD, Math.max(...times) / median(times), "");
 }
 
-async function install(stack: AsyncDisposableStack, build: Build, options: CompareOptions): Promise<Installation> {
+async function install(
+  stack: AsyncDisposableStack,
+  build: Build,
+  options: CompareOptions,
+  inspector?: string,
+): Promise<Installation> {
   const { releases } = options;
   const target = stack.use(await startTarget(options.target));
-  const hub = stack.use(await startHub(undefined, [], build.command));
+  const hub = stack.use(await startHub(inspector, [], build.command));
   const repository = await TestRepository.create(hub.dir);
   const apps = Array.from({ length: releases }, (_, app) => app);
   let commit = await repository.commit(changedFiles({ apps, version: "first" }));
