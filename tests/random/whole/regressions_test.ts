@@ -142,6 +142,8 @@ const SCRIPTS = {
     "app a values; kill manager 20; commit a:crash; plan a:values",
   "an edit of the steps that moves no cluster does not stop a pinned set":
     "app a set; pinstep a 2 2 60; commit a:own; layout a same",
+  "a set succeeds once it no longer selects the cluster that waited for a window":
+    "app a implicit window zoned; sleep 30; narrow a",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

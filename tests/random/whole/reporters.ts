@@ -46,7 +46,7 @@ export function readConditions(world: World): Claim[] {
     }
     const setRevision = set?.status?.sources?.find(({ kind }) => release.app.isInGit || kind !== "GitRepository")
       ?.revision;
-    if (setRevision && listTrueConditions(set).includes("RolloutSucceeded")) {
+    if (setRevision && !release.isUnmatched && listTrueConditions(set).includes("RolloutSucceeded")) {
       claims.push({ reporter: "ReleaseSet", release, revision: setRevision, says: ["hasRunUnlessSkipped"] });
     }
     return claims;
