@@ -38,7 +38,8 @@ export function useViewport(): [RefObject<HTMLDivElement | null>, Viewport] {
 
 /** Returns the range of items to render. The margin lets the Tab key reach items outside the viewport. */
 export function visibleRange(offset: number, extent: number, size: number, count: number): [number, number] {
-  const length = Math.ceil(extent / size) + 5;
-  const start = Math.max(0, Math.min(Math.floor(offset / size) - 2, count - length));
+  const margin = size > 100 ? 1 : 2;
+  const length = Math.ceil(extent / size) + 2 * margin + 1;
+  const start = Math.max(0, Math.min(Math.floor(offset / size) - margin, count - length));
   return [start, Math.min(count, start + length)];
 }

@@ -26,12 +26,10 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
   const [ref, { top, left, width, height }] = useViewport();
   const { density, headerWidth, columnWidth } = selectLayout(width, columns.length);
   const [firstRow, endRow] = visibleRange(top, height, ROW_HEIGHT, rows.length);
-  const [firstColumn, endColumn] = visibleRange(left, width, columnWidth, columns.length);
-  const shown = columns.slice(firstColumn, endColumn);
-  const rowGap = (count: number) =>
-    count > 0 && <tr aria-hidden="true" style={{ height: `${count * ROW_HEIGHT}px` }} />;
-  const columnGap = (count: number) =>
-    count > 0 && <td aria-hidden="true" style={{ width: `${count * columnWidth}px`, padding: 0 }} />;
+  const [firstColumn, endColumn] = visibleRange(left, width - headerWidth, columnWidth, columns.length);
+  const props = { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth };
+  // The links depend on the query.
+  const table = useMemo(() => <GridTable {...props} />, [...Object.values(props), location.search]);
   return (
     <div
       class={`scroller fleet ${density}`}
@@ -41,38 +39,61 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
       aria-label="Applications by clusters"
       tabIndex={0}
     >
-      <table aria-rowcount={rows.length + 1} aria-colcount={columns.length + 1} onKeyDown={moveFocus}>
-        <thead>
-          <tr aria-rowindex={1}>
-            <th scope="col" aria-colindex={1}>Application</th>
+      {table}
+    </div>
+  );
+}
+
+interface GridTableProps {
+  rows: Line[];
+  columns: Line[];
+  firstRow: number;
+  endRow: number;
+  firstColumn: number;
+  endColumn: number;
+  density: Density;
+  columnWidth: number;
+}
+
+function GridTable(props: GridTableProps): JSX.Element {
+  const { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth } = props;
+  const shown = columns.slice(firstColumn, endColumn);
+  const rowGap = (count: number) =>
+    count > 0 && <tr aria-hidden="true" style={{ height: `${count * ROW_HEIGHT}px` }} />;
+  const columnGap = (count: number) =>
+    count > 0 && <td aria-hidden="true" style={{ width: `${count * columnWidth}px`, padding: 0 }} />;
+  return (
+    <table aria-rowcount={rows.length + 1} aria-colcount={columns.length + 1} onKeyDown={moveFocus}>
+      <thead>
+        <tr aria-rowindex={1}>
+          <th class="pinned" scope="col" aria-colindex={1}>Application</th>
+          {columnGap(firstColumn)}
+          {shown.map(({ key, name }, index) => (
+            <th key={key} scope="col" aria-colindex={firstColumn + index + 2}>
+              <a class="truncate" href={withQuery({ cluster: name })} title={`Show only the Releases on ${name}`}>
+                {density === "wide" && <Icon name="Clusters" />} {name}
+              </a>
+              {density === "wide" && (
+                <div class="signals" aria-hidden="true">{SIGNAL_TITLES.map((t) => <span key={t}>{t}</span>)}</div>
+              )}
+            </th>
+          ))}
+          {columnGap(columns.length - endColumn)}
+        </tr>
+      </thead>
+      <tbody>
+        {rowGap(firstRow)}
+        {rows.slice(firstRow, endRow).map((row, index) => (
+          <tr key={row.key} aria-rowindex={firstRow + index + 2}>
+            <RowHeader row={row} />
             {columnGap(firstColumn)}
-            {shown.map(({ key, name }, index) => (
-              <th key={key} scope="col" aria-colindex={firstColumn + index + 2}>
-                <a class="truncate" href={withQuery({ cluster: name })} title={`Show only the Releases on ${name}`}>
-                  {density === "wide" && <Icon name="Clusters" />} {name}
-                </a>
-                {density === "wide" && (
-                  <div class="signals" aria-hidden="true">{SIGNAL_TITLES.map((t) => <span key={t}>{t}</span>)}</div>
-                )}
-              </th>
-            ))}
+            <Cells row={row} columns={shown} firstColumn={firstColumn} density={density} />
             {columnGap(columns.length - endColumn)}
           </tr>
-        </thead>
-        <tbody>
-          {rowGap(firstRow)}
-          {rows.slice(firstRow, endRow).map((row, index) => (
-            <tr key={row.key} aria-rowindex={firstRow + index + 2}>
-              <RowHeader row={row} />
-              {columnGap(firstColumn)}
-              <Cells row={row} columns={shown} firstColumn={firstColumn} density={density} />
-              {columnGap(columns.length - endColumn)}
-            </tr>
-          ))}
-          {rowGap(rows.length - endRow)}
-        </tbody>
-      </table>
-    </div>
+        ))}
+        {rowGap(rows.length - endRow)}
+      </tbody>
+    </table>
   );
 }
 
@@ -89,7 +110,7 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
   const count = all.filter((release) => release.state === state).length;
   const { counts } = compareRowVersions(row);
   return (
-    <th scope="row" aria-colindex={1}>
+    <th class="pinned" scope="row" aria-colindex={1}>
       <div class="application">
         <a class="truncate" href={href} title={`Show only application ${name}`}>{name}</a>
         {counts.length > 1 && (

@@ -66,6 +66,11 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
     ref.current!.focus({ preventScroll: true });
     ref.current!.scrollIntoView({ block: "end" });
   }, []);
+  useLayoutEffect(() => {
+    const { classList } = ref.current!.closest("main")!;
+    classList.toggle("has-maximized", isMaximized);
+    return () => classList.remove("has-maximized");
+  }, [isMaximized]);
 
   function close(): void {
     const tree = ref.current!.previousElementSibling as HTMLElement;
