@@ -132,7 +132,8 @@ function checkExpected(
   if (isInSpec && applied.reason === "SourceFailed") return notApplied(release, describe(applied));
   const mayReturn = isFetched || isInSpec || source?.pending !== undefined;
   if ((state === "Superseded" || wasAttempted) && !mayReturn) {
-    const result = rollout ? `; its own rollout: ${[rollout.result, rollout.message].filter(Boolean).join(": ")}` : "";
+    const outcome = [rollout?.result, rollout?.message].filter(Boolean).join(": ");
+    const result = rollout ? `; its own rollout${rollout.hadFailed ? " had failed" : `: ${outcome}`}` : "";
     return {
       failed: `Revision ${revision} of release "${release.metadata.name}" was superseded by ${selected}${result}`,
     };

@@ -23,6 +23,7 @@ import {
   listInputs,
   mayBeRepaired,
   type Neighbors,
+  readProgress,
   readReleaseState,
   readSelectedProgress,
 } from "../../shared/api/state/mod.ts";
@@ -32,6 +33,7 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import { evaluateRolloutWait, type Expectation } from "./evaluate.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
+import { describeFailedStep, describeReplacedRollout } from "./replaced_children.ts";
 import { addUnrecordedCommits, areTwins, readSources, type Sources } from "./sources.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
@@ -117,10 +119,17 @@ async function checkChildren(
   expected: string | undefined,
   signal: AbortSignal,
 ): Promise<{ children: Release[]; waits: string[] } | Progress<never>> {
-  const { label, selected } = listFileInputs(root)[0]!;
+  const input = listFileInputs(root)[0]!;
+  const { label, selected } = input;
   const shared = states.get(label);
   // The source's revision is the same for all children only in Git.
   const revision = root.spec.source.git && matchesRevision(selected, expected ?? "") ? expected : undefined;
+  const overtaken = root.spec.source.git && expected && !revision
+    ? readProgress(root, input, expected).rollout
+    : undefined;
+  const supersede = (cause: string): Progress<never> => ({
+    failed: `Revision ${expected} of release "${root.metadata.name}" was superseded by ${selected}; ${cause}`,
+  });
   const family = new Map([[keyOf(root), root]]);
   const cache = new Map<string, GitRepository | undefined>();
   const waits: string[] = [];
@@ -131,6 +140,8 @@ async function checkChildren(
       const status = getRolloutCondition(set)?.status;
       const message = formatSetHeadline(set);
       const title = `ReleaseSet ${keyOf(set)}`;
+      const failedStep = overtaken && describeFailedStep(set, overtaken);
+      if (failedStep) return supersede(failedStep);
       if (!set.spec.suspend && isBehind(set, root, shared?.revision)) {
         pending ??= { pending: `${title} has not read ${shared!.revision}` };
       } else if (waiting.has(set)) waits.push(`${title} still waits: ${message}`);
@@ -150,6 +161,8 @@ async function checkChildren(
       const twins = [...sources.states.values()].filter((own) => areTwins(own, shared) && !own.object.spec.suspend);
       const refs = listInputs(child, sources.generators).map(({ use }) => getSourceRef(use));
       if (twins.length === 0 && !refs.some((ref) => equalJson(ref, getSourceRef(root)))) continue;
+      const replaced = overtaken && describeReplacedRollout(child, overtaken);
+      if (replaced) return supersede(replaced);
       const carried = await addUnrecordedCommits(client, child, sources, { signal, revision, releases: family });
       family.set(keyOf(child), carried);
       const behind = twins.find((twin) => parseCommit(twin.revision) !== parseCommit(shared!.revision));

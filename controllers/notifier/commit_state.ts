@@ -38,7 +38,8 @@ import { type BranchInput, type BranchLookup, groupBranchInputs } from "./branch
 import { NotificationFailure } from "./failure.ts";
 import { SET_GRACE_MINUTES } from "./missing_sets.ts";
 import { isSelected } from "./selection.ts";
-import { isFailedResult, readSignals, type Staleness } from "./signals.ts";
+import { isFailedResult } from "../../shared/api/history/mod.ts";
+import { readSignals, type Staleness } from "./signals.ts";
 import { carryRevisions } from "../../shared/hub/unaffected/mod.ts";
 
 export type Commit = NonNullable<NotificationStatus["commit"]>;
@@ -323,7 +324,7 @@ export function readCommitProgress(inputs: CommitInputs, release: Release, input
   if (state === "Succeeded" && Degraded.present) return "Degraded";
   if (state === "Succeeded") return release.status?.healthSummary?.promoting ? "RollingOut" : "Unverified";
   // A rollout that timed out during an outage has failed, although it can still finish.
-  const hasFailed = state === "Failed" || (state === "Held" && isFailedResult(rollout?.result ?? ""));
+  const hasFailed = state === "Failed" || (state === "Held" && isFailedResult(rollout?.result));
   const isUnrelated = cause?.reason === "SourceFailed" && !lacksFiles(inputs, release, input);
   if (hasFailed && Failed.present && !isUnrelated) return "Failed";
   const isDeployed = release.status?.source && matchesRevision(input.applied ?? input.selected, sha);

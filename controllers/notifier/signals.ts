@@ -57,7 +57,3 @@ function findRestoredFailure({ status }: Release): Condition | undefined {
   const applied = findCondition(status?.conditions, "Applied");
   return applied?.status === "False" && applied.reason !== "RestoreBlocked" ? applied : undefined;
 }
-
-export function isFailedResult(result: string): boolean {
-  return ["Failed", "TimedOut", "HookFailed"].includes(result);
-}

@@ -6,7 +6,8 @@ import {
   type Release,
 } from "../../shared/api/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { isFailedResult, type Problem, readSignals, type Staleness } from "./signals.ts";
+import { isFailedResult } from "../../shared/api/history/mod.ts";
+import { type Problem, readSignals, type Staleness } from "./signals.ts";
 import { truncate } from "./text.ts";
 
 /** At 21 bytes for each Release, `status.reported` stays below 420 kB. */

@@ -1,4 +1,5 @@
 /** Computes the controller's part of the status from the outcome of a reconcile. @module */
+import { isFailedResult } from "../../../shared/api/history/mod.ts";
 import {
   activeRender,
   durationMs,
@@ -151,7 +152,9 @@ function recordResult({ release, status, now }: StatusBuilder, verdict: RolloutV
   // A rollout that succeeds while suspended has run no Pod. It gets its own result, so that no rollback selects it.
   const reason = verdict.status === "True" && release.spec.desiredState === "Suspended" ? "Suspended" : verdict.reason;
   const history = setRolloutResult(status.history, { ...verdict, reason }, now);
-  if (history) status.history = history;
+  if (!history) return;
+  const recovers = release.spec.hub && verdict.status !== "False" && isFailedResult(status.history!.at(-1)!.result);
+  status.history = recovers ? history.with(-1, { ...history.at(-1)!, hadFailed: true }) : history;
 }
 
 function recordRetirement(builder: StatusBuilder, retirement: Outcome["retirement"]): void {

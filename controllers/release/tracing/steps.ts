@@ -1,5 +1,5 @@
 /** Lists the steps of a Release's latest rollout, as its status and inventory record them. @module */
-import type { HistoryEntry } from "../../../shared/api/history/mod.ts";
+import { type HistoryEntry, isFailedResult } from "../../../shared/api/history/mod.ts";
 import { durationMs, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import type { FinishedSpan } from "../../../shared/base/tracing/mod.ts";
 import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
@@ -15,8 +15,6 @@ export interface Step extends Omit<FinishedSpan, "end" | "result"> {
   finishedAt?: number | undefined;
 }
 
-const FAILURES: readonly (string | undefined)[] = ["Failed", "TimedOut", "HookFailed"];
-
 /** Returns the steps by a key that is stable across reconciles. */
 export function listTracedSteps(
   release: Release,
@@ -31,7 +29,7 @@ export function listTracedSteps(
   const rolloutKey = getRolloutKey(release, last);
   const add = (id: string, name: string, start: string, result: string | undefined, more: Partial<Step>): void => {
     const attributes = { ...common.attributes, ...more.attributes };
-    const step = { ...common, name, start: Date.parse(start), result, isFailure: FAILURES.includes(result) };
+    const step = { ...common, name, start: Date.parse(start), result, isFailure: isFailedResult(result) };
     steps.set(id, { ...step, parent: rolloutKey, ...more, attributes });
   };
   add(rolloutKey, last.rollbackOf ? "rollback" : "rollout", last.startedAt, getResult(last), {
@@ -58,7 +56,7 @@ export function listTracedSteps(
     const finishedAt = finishTime(hook);
     const deadline = Date.parse(startedAt) +
       (timeoutSeconds ? timeoutSeconds * 1000 : durationMs(release.spec.timeout));
-    const isTimedOut = FAILURES.includes(last.result) && now >= deadline;
+    const isTimedOut = isFailedResult(last.result) && now >= deadline;
     const result = finishedAt !== undefined ? hook.state : isTimedOut ? "TimedOut" : undefined;
     add(`hook ${name} ${phase} ${run}`, "hook", startedAt, result, {
       finishedAt,

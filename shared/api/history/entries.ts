@@ -6,6 +6,10 @@ export type HistoryEntry = NonNullable<ReleaseStatus["history"]>[number];
 /** A rollout, or an operation, which has no result. */
 export type HistoryRow = Partial<HistoryEntry> & Pick<HistoryEntry, "revision" | "renderRef" | "startedAt">;
 
+export function isFailedResult(result: string | undefined): boolean {
+  return result === "Failed" || result === "TimedOut" || result === "HookFailed";
+}
+
 /** Returns each rollout followed by its operations, oldest first. */
 export function listHistoryRows(status: ReleaseStatus | undefined): HistoryRow[] {
   return (status?.history ?? []).flatMap((entry): HistoryRow[] => {
@@ -24,7 +28,8 @@ export function listHistoryRows(status: ReleaseStatus | undefined): HistoryRow[]
 
 /** Describes a row's subject, reason and remediation, and the cause of its failure. */
 export function describeHistoryRow(row: HistoryRow): string {
-  const { trigger, detail, reason, retries, rollbackOf, message, freezeOverrides = [] } = row;
+  const { trigger, detail, reason, retries, rollbackOf, hadFailed, freezeOverrides = [] } = row;
+  const message = row.message ?? (hadFailed && "Had failed before it recovered");
   const overrides = freezeOverrides.map(({ by, reason }) => [`Freeze overridden${by ? ` by ${by}` : ""}`, reason]);
   // A later change to the same Render inherits rollbackOf.
   const isRollback = rollbackOf && (trigger ?? "Remediation") === "Remediation";

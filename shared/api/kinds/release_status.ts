@@ -183,6 +183,9 @@ export const releaseStatus = z.object({
           "Result of the rollout. Superseded means that a newer rollout started first. Suspended means that it was applied with zero replicas, so its health is unverified.",
         ),
       message: z.string().optional().describe("Cause of the failure."),
+      hadFailed: z.boolean().optional().describe(
+        "Whether the rollout of a parent had failed before its children recovered, possibly through a later commit.",
+      ),
       ...cause,
       trigger: cause.trigger.optional().describe("What started the rollout. Earlier versions did not record it."),
       attemptStartedAt: time().optional().describe(

@@ -28,6 +28,8 @@ export function readProgress(release: Release, input: Input, revision: string): 
   if (isInPlace && isWithheld(release) && !matches(input.read(next))) return readLastRollout(release, rollout);
   if (matches(input.selected)) return { ...readSelectedProgress(release), rollout };
   if (pin) return { state: "Held", cause: { type: "Pin", reason: "Pinned", message: "spec.pin is set" }, rollout };
+  // The later revision may be what has repaired a child.
+  if (isInPlace && rollout.hadFailed) return { state: "Superseded", cause: applied, rollout };
   if (isInPlace) return { ...readSelectedProgress(release), rollout };
   if (matches(input.read(next))) return { state: "Held", cause: applied, rollout };
   return { state: rollout ? "Superseded" : "Waiting", cause: applied, rollout };

@@ -1,6 +1,6 @@
 /** A parent reports the failure of a child until the health loop has seen its repair. That fails no good commit. */
 import assert from "node:assert/strict";
-import { API_VERSION, NOTIFICATIONS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { API_VERSION, NOTIFICATIONS, RELEASE_SETS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
 import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
 
@@ -11,21 +11,25 @@ const child = (spec: object) => ({
 });
 const FILES = { ...web("img:1"), ...child(spec) };
 
-/** Returns a function that joins the statuses of a commit. */
-async function breakChild(fleet: SimulatedFleet, notification: object = {}) {
-  const { receiver, sources } = fleet.platform;
-  const { url } = sources.specs.git as { url: string };
+async function installRoot(fleet: SimulatedFleet) {
+  const { url } = fleet.platform.sources.specs.git as { url: string };
   await fleet.cli(...`bootstrap root --git ${url} --branch main --path hub --no-wait`.split(" "));
   await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "root" }, {
     type: "merge",
     body: { spec: inGit("hub") },
   });
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+}
+
+/** Returns a function that joins the statuses of a commit. */
+async function breakChild(fleet: SimulatedFleet, notification: object = {}) {
+  const { receiver } = fleet.platform;
+  await installRoot(fleet);
   await fleet.apply(SECRETS, "github", { stringData: { token: "dummy" } });
   const commitStatus = { source: { name: "apps" }, repository: "team/apps", apiURL: receiver.url };
   await fleet.apply(NOTIFICATIONS, "github", {
     spec: { type: "GitHub", commitStatus, secretRef: { name: "github" }, ...notification },
   });
-  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
   await fleet.commit(web("img:broken"));
   await fleet.until(() => fleet.describe(RELEASES, "root", "Healthy"), /^Degraded/);
   await fleet.run(30);
@@ -92,4 +96,60 @@ testFleet("a wait for a commit that leaves a child broken fails, and names the c
   await failParent(fleet);
   const sha = await fleet.commit({ "README.md": "Notes" });
   assert.match(await fleet.output(`wait root --revision ${sha}`), /error: Rollout of release "web" failed/);
+});
+
+testFleet("a wait for a parent's commit fails if only a later one has repaired the child", FILES, async (fleet) => {
+  await failParent(fleet);
+  const sha = await fleet.commit({ "README.md": "Notes" });
+  await fleet.cli("sync", "root");
+  await fleet.run(8);
+  await fleet.commit(web("img:2"));
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+  const output = await fleet.output(`wait root --revision ${sha}`);
+  assert.match(output, /error: .* was superseded by .* release "web" ended as TimedOut/);
+});
+
+testFleet("a wait for a parent's commit accepts a later commit to a child that was healthy", FILES, async (fleet) => {
+  await installRoot(fleet);
+  const settings = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "settings", namespace: "default" } };
+  const sha = await fleet.commit({ "hub/settings.yaml": JSON.stringify(settings) });
+  await fleet.run(10);
+  await fleet.commit(web("img:2"));
+  await fleet.run(10);
+  assert.match(await fleet.output(`wait root --revision ${sha}`), /release "root" rolled out/);
+});
+
+testFleet("a wait for a parent's commit fails if a child could not render it", FILES, async (fleet) => {
+  await installRoot(fleet);
+  const sha = await fleet.commit({ ...child({ ...spec, timeout: "40s" }), "web/app.yaml": "kind: [" });
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Failed/);
+  await fleet.commit(web("img:2"));
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .* was superseded by .*had failed/);
+  assert.match(await fleet.output("history root"), /Succeeded .*Had failed before it recovered/);
+});
+
+testFleet("a wait for a parent's commit fails if a later one replaced it in a child", FILES, async (fleet) => {
+  await installRoot(fleet);
+  const sha = await fleet.commit({ ...child({ ...spec, timeout: "60s" }), ...web("img:broken") });
+  await fleet.run(10);
+  await fleet.commit(web("img:2"));
+  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .* release "web" .*Superseded/);
+});
+
+testFleet("a wait for a parent's commit fails if that commit later failed in a set", FILES, async (fleet) => {
+  await installRoot(fleet);
+  const strategy = { steps: [{ clusters: { names: ["c2"] }, soak: "90s" }] };
+  const template = { spec: inGit("api") };
+  const set = { apiVersion: API_VERSION, kind: "ReleaseSet", metadata: { name: "api" } };
+  const api = (image: string) => ({ "api/app.yaml": deployment("api", { image, namespace: "default" }) });
+  const sha = await fleet.commit({
+    "hub/api.yaml": JSON.stringify({ ...set, spec: { clusters: { names: ["c2"] }, template, strategy } }),
+    ...api("img:1-crash-45s"),
+  });
+  await fleet.until(() => fleet.describe(RELEASE_SETS, "api", "RolloutSucceeded"), /^Soaking/);
+  await fleet.run(60);
+  await fleet.commit(api("img:2"));
+  await fleet.run(30);
+  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .*step 1 of ReleaseSet "api" failed/);
 });
