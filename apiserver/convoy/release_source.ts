@@ -19,14 +19,14 @@ import {
 import { createKubeClient, failure, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { type ApiHandler, inProcessTransport, notFound, type ReadHandler } from "../generic/mod.ts";
 import { LOOPBACK_USER } from "../serving/mod.ts";
-import { readCarried } from "../../shared/hub/unaffected/mod.ts";
+import { addEqualRevisions, carryRevisions, type CommitLookup, readCarried } from "../../shared/hub/unaffected/mod.ts";
 
 const KIND = "ReleaseSource";
 
 /**
  * Responds with the fields of the source that describe the Release's own artifact. `part=values` selects its values
  * repository, and `part=images&registry=NAME` a registry of its images. `part=carried` adds the status fields of the
- * Release that advance with commits that do not affect it, because the paths that a commit changes are not shown.
+ * Release that follow from commits that do not affect it, because the paths that a commit changes are not shown.
  */
 export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
   return {
@@ -58,7 +58,7 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
       const requested = images?.map(requestedImage) ?? [requestedArtifact(release.spec)];
       const ready = status?.conditions?.find(({ type }) => type === "Ready");
       const original = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
-      const carried = part === "carried" ? await readCarried(client, own) : own;
+      const carried = part === "carried" ? await readCarried(client, own, {}, undefined, addUnaffectingCommits) : own;
       const body = {
         apiVersion: API_VERSION,
         kind: KIND,
@@ -88,10 +88,15 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
   };
 }
 
+function addUnaffectingCommits(hub: CommitLookup, release: Release): Release {
+  return addEqualRevisions(hub, carryRevisions(hub, release));
+}
+
 function describeCarried({ metadata: { resourceVersion }, status }: Release): object {
-  const { source, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators } = status!;
+  const { source, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators, history } = status!;
   return {
     resourceVersion,
     status: { source, sourceRender, attemptedRevision, attemptedValuesRevision, attemptedGenerators },
+    equalRevisions: history?.at(-1)?.equalRevisions,
   };
 }

@@ -18,7 +18,7 @@ import {
 import type { NamespaceFlag, NextStep } from "./next_steps.ts";
 import { formatRows } from "../common/output.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
-import { getRolloutCondition } from "../set/progress.ts";
+import { getRolloutCondition } from "../wait/set_progress.ts";
 
 interface PipelineStep extends StepStatus, RevisionSummary {
   pin?: StepPin | undefined;

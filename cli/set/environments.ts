@@ -8,8 +8,7 @@ import { waitForRollout } from "../wait/rollout.ts";
 import { listHealthWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { checkSetHealth } from "./health.ts";
-import { checkStatus, describeRollout, getRolloutCondition } from "./progress.ts";
-import { formatSet } from "./selection.ts";
+import { checkStatus, describeRollout, formatSet, getRolloutCondition } from "../wait/set_progress.ts";
 
 /** Waits for the Releases of the pull request whose head is `revision`, or else for all Releases. @throws Error */
 export async function waitForEnvironments(

@@ -15,8 +15,7 @@ import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.t
 import { checkHealth } from "../wait/rollout.ts";
 import type { Progress } from "../wait/poll.ts";
 import { listMembers } from "./client.ts";
-import { describeMissingClusters } from "./progress.ts";
-import { formatSet } from "./selection.ts";
+import { describeMissingClusters, formatSet } from "../wait/set_progress.ts";
 
 interface Problem {
   subject: string;

@@ -12,7 +12,7 @@ import {
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { poll, type Progress, rereadRelease, type WaitOptions } from "../wait/poll.ts";
 import { findOwningSet, listMembers, rereadSet } from "./client.ts";
-import { formatSet } from "./selection.ts";
+import { formatSet } from "../wait/set_progress.ts";
 
 /** Returns immediately if the Release has no set that the user may read. @throws Error */
 export async function waitForSetUpdate(client: KubeClient, release: Release, options: WaitOptions): Promise<void> {

@@ -5,6 +5,7 @@ import { describeRevision, FINAL_STEP_NAME, findRevisions, findStep } from "../.
 import type { Resource } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../common/output.ts";
 import type { Selection } from "../common/targets.ts";
+import { formatSet } from "../wait/set_progress.ts";
 
 export interface StepOptions {
   step?: string;
@@ -63,8 +64,4 @@ export function unknownRevision(set: ReleaseSet, text: string): Error {
     `${formatSet(set)} has no revision "${text}". --revision takes an ID, a commit of at least 7 digits or a version ` +
       `that "convoy history releaseset/${set.metadata.name}" or "convoy status" lists${restored}`,
   );
-}
-
-export function formatSet({ metadata }: ReleaseSet): string {
-  return `ReleaseSet "${metadata.name}"`;
 }

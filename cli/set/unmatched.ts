@@ -6,8 +6,7 @@ import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { evaluateDeletion } from "../wait/deletion.ts";
 import { poll, type WaitOptions } from "../wait/poll.ts";
 import { listMembers, rereadSet } from "./client.ts";
-import { getRolloutCondition } from "./progress.ts";
-import { formatSet } from "./selection.ts";
+import { formatSet, getRolloutCondition } from "../wait/set_progress.ts";
 
 /** @param approved the response to the approval */
 export function waitForUnmatchedDeletion(

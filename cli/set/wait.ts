@@ -12,16 +12,14 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import {
-  activePin,
   describeRevision,
   describeStep,
   findReleaseStep,
   findRevisions,
-  followsSource,
   getRevision,
   hasUnrecordedInputs,
   isCurrent,
-  readReleaseState,
+  isReachedBySet,
 } from "../../shared/api/state/mod.ts";
 import { ifReadable, ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
@@ -36,10 +34,10 @@ import {
   checkStatus,
   describeOtherRevisions,
   describeRollout,
+  formatSet,
   getRolloutCondition,
   RevisionTracker,
-} from "./progress.ts";
-import { formatSet } from "./selection.ts";
+} from "../wait/set_progress.ts";
 
 const SOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
 const MAX_NAMES = 5;
@@ -78,7 +76,7 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   } else {
     for (const text of [...result.warnings, ...listHealthWarnings(relevant)]) options.report(`warning: ${text}`);
   }
-  const held = relevant.filter((release) => !isReached(release)).map(({ metadata }) => metadata.name);
+  const held = relevant.filter((release) => !isReachedBySet(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0) {
     options.report(
       `warning: these Releases are held or unreachable, and may not run it: ${formatNames(held, MAX_NAMES)}`,
@@ -186,15 +184,6 @@ async function findNewest(
   return { done: newest };
 }
 
-/** Whether the Release deploys what its set gives it. A set does not wait for the others. */
-function isReached(release: Release): boolean {
-  const state = readReleaseState(release);
-  const isManual = release.spec.syncPolicy === "Manual" && state.mode === "Manage" && !activePin(release) &&
-    !release.spec.suspend;
-  const reason = state.conditions.Applied.current?.reason ?? "";
-  return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);
-}
-
 /** Waits for the rollout of each Release that is not held, and returns their source revisions. */
 async function waitForMembers(
   client: KubeClient,
@@ -203,7 +192,7 @@ async function waitForMembers(
   options: SetWaitOptions,
 ): Promise<string[]> {
   const revisions = new Set<string>();
-  for (const release of members.filter(isReached)) {
+  for (const release of members.filter(isReachedBySet)) {
     const timeoutMessage = `Release "${release.metadata.name}" of ${formatSet(set)} was not rolled out`;
     const { status } = await waitForRollout(client, release, { ...options, timeoutMessage, isSetMember: true });
     revisions.add(status!.source!.revision);

@@ -9,6 +9,7 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import {
+  findRollout,
   getSelectedRevisions,
   type Input,
   isWithheld,
@@ -108,8 +109,8 @@ function findNamedInputs({ release, revision }: Observation, inputs: readonly Fe
   // An image's tag could equal a version of the source that has not arrived.
   const named =
     inputs.filter(({ image }) => !image).find(({ source, selected, read }) =>
-      [source?.revision, source?.equivalentRevision, selected, ...release.status!.history?.map(read) ?? []]
-        .some((known) => matchesRevision(known, revision))
+      [source?.revision, source?.equivalentRevision, selected].some((known) => matchesRevision(known, revision)) ||
+      findRollout(release.status!.history ?? [], read, revision)
     ) ?? inputs[0]!;
   return inputs.filter((input) => input === named || areTwins(input.source, named.source));
 }

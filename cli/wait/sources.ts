@@ -17,10 +17,10 @@ import {
   requestedArtifact,
   type SourceRef,
 } from "../../shared/api/mod.ts";
-import { activePin, type Fetch, listInputs, readFetch } from "../../shared/api/state/mod.ts";
+import { activePin, type Fetch, listInputs, readFetch, type Revisions } from "../../shared/api/state/mod.ts";
 import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { readSource } from "../common/read_source.ts";
-import { readCarried } from "../../shared/hub/unaffected/mod.ts";
+import { addEqualRevisions, type Carry, carryRevisions, readCarried } from "../../shared/hub/unaffected/mod.ts";
 
 export interface SourceState extends Fetch {
   /** Kind and name, for messages. */
@@ -39,6 +39,13 @@ export interface Sources {
   states: Map<string, SourceState>;
   /** Set if a user paused a source. */
   pauseWarning?: string | undefined;
+}
+
+/** The response to `part=carried` of `releases/source`. */
+interface Carried {
+  resourceVersion: string;
+  status: ReleaseStatus;
+  equalRevisions?: Revisions[];
 }
 
 /** @param cache shares the source objects between several Releases */
@@ -79,7 +86,7 @@ export async function addUnrecordedCommits(
   client: KubeClient,
   release: Release,
   { states, generators }: Sources,
-  { signal, revision, releases = new Map() }: {
+  { signal, revision, releases }: {
     signal: AbortSignal;
     revision?: string | undefined;
     releases?: ReleaseLookup;
@@ -91,18 +98,47 @@ export async function addUnrecordedCommits(
   );
   const isRecorded = inputs.every(({ label, selected }) => (states.get(label)?.revision ?? selected) === selected);
   if (isRecorded || isOvertaken) return release;
+  const decided = await decide(client, release, states, { signal, releases }, carryRevisions);
+  return decided ??
+    { ...release, status: { ...release.status, ...(await askServer(client, release, signal))?.status } };
+}
+
+/** Returns the Release with the earlier commits that have the result of its last rollout. */
+export async function addEarlierCommits(
+  client: KubeClient,
+  release: Release,
+  { states }: Sources,
+  options: { signal: AbortSignal; releases?: ReleaseLookup },
+): Promise<Release> {
+  const decided = await decide(client, release, states, options, addEqualRevisions);
+  if (decided) return decided;
+  const { equalRevisions } = await askServer(client, release, options.signal) ?? {};
+  const { history = [] } = release.status ?? {};
+  if (!equalRevisions) return release;
+  return {
+    ...release,
+    status: { ...release.status, history: history.with(-1, { ...history.at(-1)!, equalRevisions }) },
+  };
+}
+
+/** Returns undefined if the user may not read a shared source or a parent. */
+function decide(
+  client: KubeClient,
+  release: Release,
+  states: Sources["states"],
+  { signal, releases = new Map() }: { signal: AbortSignal; releases?: ReleaseLookup | undefined },
+  carry: Carry,
+): Promise<Release | undefined> {
   const readable = [...states.values()].map(({ object }) => object).filter(({ kind }) => kind === "GitRepository");
   const repositories = new Map(readable.map((object) => [keyOf(object), object]));
-  const decided = await ifReadable(readCarried(client, release, { repositories, releases }, signal));
-  if (decided) return decided;
-  // The API server decides for a user who may not read a shared source or a parent.
-  const { namespace, name, resourceVersion } = release.metadata;
-  const path = `/apis/${API_VERSION}/namespaces/${namespace}/releases/${name}/source?part=carried`;
-  const { carried } = await ifReadable(
-    client.raw<{ carried?: { resourceVersion: string; status: ReleaseStatus } }>({ method: "GET", path, signal }),
-  ) ?? {};
-  if (!carried || carried.resourceVersion !== resourceVersion) return release;
-  return { ...release, status: { ...release.status, ...carried.status } };
+  return ifReadable(readCarried(client, release, { repositories, releases }, signal, carry));
+}
+
+/** Returns the API server's decision, if it is about this version of the Release. */
+async function askServer(client: KubeClient, { metadata }: Release, signal: AbortSignal): Promise<Carried | undefined> {
+  const path = `/apis/${API_VERSION}/namespaces/${metadata.namespace}/releases/${metadata.name}/source?part=carried`;
+  const { carried } = await ifReadable(client.raw<{ carried?: Carried }>({ method: "GET", path, signal })) ?? {};
+  return carried?.resourceVersion === metadata.resourceVersion ? carried : undefined;
 }
 
 /** Whether the sources are two GitRepositories that get the same commits. */

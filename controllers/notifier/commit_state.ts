@@ -21,9 +21,11 @@ import {
   DesignedWaits,
   findReleaseStep,
   findRevisions,
+  followsSource,
   getRolloutCondition,
   type Input,
   isCurrent,
+  isReachedBySet,
   listFileInputs,
   readProgress,
   readReleaseState,
@@ -37,7 +39,7 @@ import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { type BranchInput, type BranchLookup, groupBranchInputs } from "./branch_inputs.ts";
 import { NotificationFailure } from "./failure.ts";
 import { SET_GRACE_MINUTES } from "./missing_sets.ts";
-import { isSelected } from "./selection.ts";
+import { isSelected, listUnselectedChildren } from "./selection.ts";
 import { isFailedResult } from "../../shared/api/history/mod.ts";
 import { readSignals, type Staleness } from "./signals.ts";
 import { carryRevisions } from "../../shared/hub/unaffected/mod.ts";
@@ -125,7 +127,11 @@ export async function planCommitStatus(
     if (!parents.every((parent) => hasApplied(parent, listRead(parent), commit))) {
       return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
     }
-    if (releases.some(({ status }) => status?.healthSummary?.undeployed)) {
+    const children = listUnselectedChildren(inputs, notification, all)
+      .filter((child) => deploysCommits(child) && !getPullRequestRef(child) && isUser(child));
+    const isAwaited = (child: Release): boolean =>
+      awaitsChild(inputs, carryRevisions(inputs, child), listRead(child), commit);
+    if (releases.some(({ status }) => status?.healthSummary?.undeployed) || children.some(isAwaited)) {
       return { state: "Pending", description: "Waiting for the children of a parent Release" };
     }
     const existing = all.flatMap((one) =>
@@ -231,6 +237,19 @@ function describeHold(
 function hasApplied(release: Release, groups: readonly Input[][], sha: string): boolean {
   return readReleaseState(release).conditions.Applied.current?.status === "True" &&
     groups.every((group) => group.some(({ applied }) => parseCommit(applied) === sha));
+}
+
+/** A parent learns of its children only through their health, which says nothing about a commit that they have yet to try. */
+function awaitsChild(inputs: CommitInputs, child: Release, groups: readonly BranchInput[][], sha: string): boolean {
+  const set = inputs.findSet(child);
+  if (set && set.spec.strategy.commits !== "Follow") {
+    const hasRead = set.status?.sources?.some(({ revision }) => parseCommit(revision) === sha);
+    return !hasRead || !isCurrent(set.status, set) || getRolloutCondition(set)?.status !== "True";
+  }
+  if (!followsSource(readReleaseState(child)) || !isReachedBySet(child) || new DesignedWaits().find(child) === "Held") {
+    return false;
+  }
+  return groups.some((group) => readGroupProgress(inputs, child, group, sha) !== "Succeeded");
 }
 
 /** An adopted Release also stands for the one that its set would have created. */
@@ -383,7 +402,10 @@ function closeCommit(
   const failed = results.filter(isFailedResult).length;
   const total = formatCount(releases.length, "Release");
   if (failed > 0) return { commit: { ...commit, state: "Failure" }, description: `${failed} of ${total} failed` };
-  const isStandalone = releases.every(({ metadata }) => metadata.labels?.[RELEASE_SET] === undefined);
+  // A parent's rollout can have succeeded through a later commit to a child.
+  const isStandalone = releases.every(({ metadata, spec }) =>
+    metadata.labels?.[RELEASE_SET] === undefined && !spec.hub
+  );
   return isStandalone && results.every((result) => result === "Succeeded")
     ? { commit: { ...commit, state: "Success" }, description: `Rolled out to ${total}` }
     : supersede(commit);

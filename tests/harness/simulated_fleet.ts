@@ -109,12 +109,19 @@ export class SimulatedFleet {
   }
 
   /** Returns what a command prints, whatever its exit code. Time passes while it runs. */
-  async output(line: string): Promise<string> {
+  output(line: string): Promise<string> {
+    return this.start(line)();
+  }
+
+  /** Starts a command, and returns the function that ends like {@link output}. */
+  start(line: string): () => Promise<string> {
     let text: string | undefined;
     const running = this.runCommand(line.split(" ")).then(({ out, err }) => text = `${out}\n${err}`);
-    await this.platform.settle();
-    while (text === undefined) await this.run(1);
-    return await running;
+    return async () => {
+      await this.platform.settle();
+      while (text === undefined) await this.run(1);
+      return await running;
+    };
   }
 
   /** Plans the changes that {@link commit} would make. */

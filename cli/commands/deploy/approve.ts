@@ -28,8 +28,8 @@ import {
   type SetRequestResult,
   warnIfPaused,
 } from "../common/set_run.ts";
-import { findRevisionFailure } from "../../set/progress.ts";
-import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../../set/selection.ts";
+import { findRevisionFailure, formatSet } from "../../wait/set_progress.ts";
+import { addStepOption, findOnlyRevision, unknownRevision } from "../../set/selection.ts";
 import { waitForUnmatchedDeletion } from "../../set/unmatched.ts";
 import { waitForSet } from "../../set/wait.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../../common/targets.ts";

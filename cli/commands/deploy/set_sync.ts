@@ -36,9 +36,9 @@ import type { Selection } from "../../common/targets.ts";
 import { requireUnpaused, waitForFetch } from "../../wait/fetch.ts";
 import { poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
 import { findOwningSet, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
-import { checkStatus, describeRollout, RevisionTracker } from "../../set/progress.ts";
+import { checkStatus, describeRollout, formatSet, RevisionTracker } from "../../wait/set_progress.ts";
 import { runSetRequest, type SetOptions, warnIfPaused } from "../common/set_run.ts";
-import { formatSet, resolveStep } from "../../set/selection.ts";
+import { resolveStep } from "../../set/selection.ts";
 import { waitForSet, waitForSetSync } from "../../set/wait.ts";
 
 const NO_FETCH = "To reapply the current revision instead, pass --no-fetch";

@@ -30,7 +30,7 @@ import type { Selection } from "../../common/targets.ts";
 import { poll, type Progress } from "../../wait/poll.ts";
 import { listMembers, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
 import { checkSetHealth } from "../../set/health.ts";
-import { checkStatus, describeRollout } from "../../set/progress.ts";
+import { checkStatus, describeRollout, formatSet } from "../../wait/set_progress.ts";
 import {
   runSetRequest,
   type SetOptions,
@@ -38,7 +38,7 @@ import {
   type SetRequestResult,
   warnIfPaused,
 } from "../common/set_run.ts";
-import { findOnlyRevision, formatSet, resolveStep, unknownRevision } from "../../set/selection.ts";
+import { findOnlyRevision, resolveStep, unknownRevision } from "../../set/selection.ts";
 import { waitForSet, waitForSetSync } from "../../set/wait.ts";
 
 interface PinOptions extends SetOptions {

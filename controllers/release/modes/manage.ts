@@ -22,7 +22,9 @@ import { withRenderReports } from "../status/waiting.ts";
 import { continueObservation } from "./observe.ts";
 import { storeRender, updateChartRecord } from "../retention.ts";
 import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/release/gates/gates.ts";
-import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { getOwner, type Target } from "../../../shared/cluster/target/mod.ts";
+import type { HistoryEntry } from "../../../shared/api/history/mod.ts";
+import { addEqualRevisions, withCarriedRevisions } from "../../../shared/hub/unaffected/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { pickRevisions } from "../../../shared/api/state/mod.ts";
 import { NotReadyError } from "../../../shared/kube/controller/mod.ts";
@@ -76,6 +78,14 @@ function evaluate(ctx: ReconcileContext, settled: SettledState, blocked: Blocked
   return { blocked, rollout, sourceRender, action: evaluateAction(ctx, rollout, blocked) };
 }
 
+/** A wait for a parent needs to know which commits a child's last rollout stood for, also after it is replaced. */
+async function readEqualRevisions(ctx: ReconcileContext): Promise<HistoryEntry["equalRevisions"]> {
+  const { release } = ctx;
+  if (!getOwner(release) && !release.status?.source?.reads?.releases) return undefined;
+  const { status } = await withCarriedRevisions(ctx, release, addEqualRevisions);
+  return status?.history?.at(-1)?.equalRevisions;
+}
+
 /**
  * Starts or continues the rollout of a Render, and then advances the lifecycle action.
  * @param blocked set if the subject is the fallback
@@ -94,7 +104,7 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   if (stored && rendered.notes?.length) events.event(release, "Normal", "RenderNotes", formatList(rendered.notes));
   const outcome: Outcome = {
     blocked,
-    started: recordStart(ctx, desired, stored),
+    started: recordStart(ctx, desired, stored, plan.rollout ? await readEqualRevisions(ctx) : undefined),
     ...blocked ? {} : {
       notes: computeWarnings(ctx, desired),
       sourceRender: describeSourceRender(desired.source, rendered.renderRef),

@@ -6,6 +6,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 const MAX_ENTRIES = 20;
 const MAX_OPERATIONS = 20;
 const MAX_MESSAGE = 1024;
+const MAX_EQUAL_REVISIONS = 10;
 
 /**
  * Appends a rollout and marks an unfinished one as superseded.
@@ -59,6 +60,20 @@ function dropOldEntries(history: readonly HistoryEntry[]): HistoryEntry[] {
   return groupByRender(history).slice(-MAX_ENTRIES).flatMap((group) => {
     const best = group.findLast(({ result }) => result === "Succeeded") ?? group.at(-1);
     return group.filter((entry) => entry === best || recent.has(entry));
+  });
+}
+
+/** Records the other revisions of the last rollout, which is about to be replaced. Those of older ones give way. */
+export function setEqualRevisions(
+  history: readonly HistoryEntry[],
+  equalRevisions: NonNullable<HistoryEntry["equalRevisions"]>,
+): HistoryEntry[] {
+  const entries = history.with(-1, { ...history.at(-1)!, equalRevisions });
+  const newestFirst = entries.toReversed().flatMap((entry) => entry.equalRevisions ?? []);
+  const retained = new Set(newestFirst.slice(0, MAX_EQUAL_REVISIONS));
+  return entries.map(({ equalRevisions = [], ...entry }) => {
+    const remaining = equalRevisions.filter((one) => retained.has(one));
+    return remaining.length > 0 ? { ...entry, equalRevisions: remaining } : entry;
   });
 }
 

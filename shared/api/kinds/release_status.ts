@@ -161,6 +161,10 @@ export const releaseStatus = z.object({
       revision: z.string().describe("Revision that was rolled out."),
       valuesRevision,
       images: imageRevisions,
+      equalRevisions: atomicList(z.object({ revision: z.string().describe("Revision of the source."), valuesRevision }))
+        .optional().describe(
+          "For a replaced rollout of a child Release, other revisions that had the same objects. The history keeps the last 10.",
+        ),
       commit: commit(),
       renderRef: z.string().describe("Name of the Render that was rolled out."),
       action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(

@@ -143,7 +143,9 @@ export const sourceStatusFields = {
     paths: atomicList(z.string()).describe(
       "The files that differ in the next artifact, or directories that contain them.",
     ),
-  })).optional().describe("The artifacts that were replaced in the minute up to the current one, newest first."),
+  })).optional().describe(
+    "The last 20 replaced artifacts, and any others of the minute up to the current one, newest first.",
+  ),
   lastFetchTime: time().optional().describe("Time when the source was last checked for changes."),
   observedRef: z.string().optional().describe("The ref that the artifact came from, such as refs/heads/main."),
   handledSyncRequests: handledSyncRequests(),

@@ -1,6 +1,6 @@
 /** Decides how far a revision of an input has come. docs/reference/revisions.md has the table. @module */
 import type { GitRepository, Release } from "../kinds/types.ts";
-import { getSelectedRevisions, haveSameRevisions } from "../queries/input_revisions.ts";
+import { getSelectedRevisions, haveSameRevisions, type Revisions } from "../queries/input_revisions.ts";
 import { describeRemediation } from "../queries/remediation.ts";
 import { matchesRevision } from "../queries/revision.ts";
 import type { Input } from "./inputs.ts";
@@ -12,7 +12,7 @@ export interface RevisionProgress {
   state: "Waiting" | "Held" | "RollingOut" | "Succeeded" | "Failed" | "Superseded";
   /** The condition or the result that explains the state. Unset until the controller has handled the current spec. */
   cause?: { type: string; reason: string; message: string } | undefined;
-  /** The last rollout that was started with the revision. */
+  /** The last rollout that was started with the revision, or else with the same objects. */
   rollout?: HistoryEntry | undefined;
 }
 
@@ -21,7 +21,7 @@ export function readProgress(release: Release, input: Input, revision: string): 
   const { history = [], next, pin, observedSince } = release.status ?? {};
   const applied = readReleaseState(release).conditions.Applied.current;
   const matches = (candidate: string | undefined): boolean => matchesRevision(candidate, revision);
-  const rollout = history.findLast((entry) => matches(input.read(entry)));
+  const rollout = findRollout(history, input.read, revision);
   if (!applied) return { state: "Waiting", rollout };
   // A later revision that starts no rollout leaves the objects of this one in place.
   const isInPlace = rollout !== undefined && rollout === history.at(-1) && applied.status !== "False" && !observedSince;
@@ -29,10 +29,21 @@ export function readProgress(release: Release, input: Input, revision: string): 
   if (matches(input.selected)) return { ...readSelectedProgress(release), rollout };
   if (pin) return { state: "Held", cause: { type: "Pin", reason: "Pinned", message: "spec.pin is set" }, rollout };
   // The later revision may be what has repaired a child.
-  if (isInPlace && rollout.hadFailed) return { state: "Superseded", cause: applied, rollout };
+  const hadFailed = rollout?.hadFailed && matches(input.read(rollout));
+  if (isInPlace && hadFailed) return { state: "Superseded", cause: applied, rollout };
   if (isInPlace) return { ...readSelectedProgress(release), rollout };
   if (matches(input.read(next))) return { state: "Held", cause: applied, rollout };
   return { state: rollout ? "Superseded" : "Waiting", cause: applied, rollout };
+}
+
+/** Returns the history entry that has the result of a revision. */
+export function findRollout(
+  history: readonly HistoryEntry[],
+  read: (record: Revisions) => string | undefined,
+  revision: string,
+): HistoryEntry | undefined {
+  const matches = (record: Revisions): boolean => matchesRevision(read(record), revision);
+  return history.findLast(matches) ?? history.findLast(({ equalRevisions }) => equalRevisions?.some(matches));
 }
 
 /** Returns the progress that the selected revisions of all inputs share. */

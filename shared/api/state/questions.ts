@@ -1,9 +1,10 @@
 /** The questions that readers ask about a Release. Every intended difference between their answers is in this file. @module */
+import type { Release } from "../kinds/types.ts";
 import { hasUnappliedAttempt } from "../queries/input_revisions.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { activePin } from "./expiry.ts";
 import { isCurrent } from "./is_current.ts";
-import { findPendingRevision, type ReleaseState, type StoredCondition } from "./release_state.ts";
+import { findPendingRevision, readReleaseState, type ReleaseState, type StoredCondition } from "./release_state.ts";
 
 /** What a Release must have reached. `RolledOut` is `Healthy` and a successful rollout. */
 export type Milestone = "Applied" | "Healthy" | "RolledOut";
@@ -110,4 +111,13 @@ export function followsSource({ release: { spec }, mode, holds }: ReleaseState):
 
 function describeCondition(type: string, condition: StoredCondition | undefined): string {
   return `${type} is ${condition ? `${condition.status}, ${condition.reason}` : "not reported yet"}`;
+}
+
+/** Whether the Release deploys what its set gives it. A set does not wait for the others. */
+export function isReachedBySet(release: Release): boolean {
+  const state = readReleaseState(release);
+  const isManual = release.spec.syncPolicy === "Manual" && state.mode === "Manage" && !activePin(release) &&
+    !release.spec.suspend;
+  const reason = state.conditions.Applied.current?.reason ?? "";
+  return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);
 }

@@ -2,39 +2,26 @@
 import {
   getRestoreState,
   getValuesUse,
-  type GitRepository,
-  listGeneratorNames,
   listGenerators,
   type Release,
-  type ReleaseLookup,
-  SET_REVISION,
   sourceObjectKey,
   SYNC_REQUESTED_AT,
 } from "../../api/mod.ts";
-import { hasUnappliedAttempt, isCurrent, pickRevisions, selectMode } from "../../api/state/mod.ts";
-import { getOwner } from "../../cluster/target/mod.ts";
+import { hasUnappliedAttempt, pickRevisions, selectMode } from "../../api/state/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
-import { findCondition } from "../../kube/controller/mod.ts";
 import { sharesRevisions } from "../source_use/mod.ts";
 import { arePathsUnchanged } from "./changed_paths.ts";
+import {
+  type CommitLookup,
+  type GitInput,
+  isTrue,
+  listGitInputs,
+  listManagers,
+  NO_REGISTRIES,
+  type Repositories,
+} from "./release_inputs.ts";
 
-type Repositories = Pick<ReadonlyMap<string, GitRepository>, "get">;
-
-export interface CommitLookup {
-  repositories: Repositories;
-  /** A Release must be no older than its parent, which may have just changed its spec. One informer ensures that. */
-  releases: ReleaseLookup;
-}
-
-/** A Git input, as the last complete apply recorded it. */
-interface GitInput {
-  use: Release;
-  revision: string | undefined;
-  digest?: string | undefined;
-  paths?: string[] | undefined;
-}
-
-const NO_REGISTRIES = { HelmRegistry: new Map(), OCIRegistry: new Map() };
+type ReadRevision = Pick<GitInput, "use" | "revision">;
 
 /**
  * Returns the Release with the revisions that its next reconcile is going to record, if the fetched commits are known
@@ -96,7 +83,11 @@ function hasAppliedFiles(repositories: Repositories, release: Release): boolean 
  * Whether the commits bring nothing more through other Releases. A parent need only have applied them, because a new
  * spec shows in the generation. New values do not show, so the files of a Release that supplies them must be unchanged.
  */
-function areManagersDone({ releases, repositories }: CommitLookup, release: Release, outdated: GitInput[]): boolean {
+function areManagersDone(
+  { releases, repositories }: CommitLookup,
+  release: Release,
+  outdated: ReadRevision[],
+): boolean {
   const sources = { repositories, registries: NO_REGISTRIES };
   const queue = listManagers(release, false);
   const seen = new Set<string>();
@@ -119,33 +110,10 @@ function areManagersDone({ releases, repositories }: CommitLookup, release: Rele
   return true;
 }
 
-function listManagers(release: Release, suppliesValues: boolean): { key: string; suppliesValues: boolean }[] {
-  const { metadata, status } = release;
-  const generators = listGeneratorNames(release).map((name) => `${metadata.namespace}/${name}`);
-  const suppliers = [...generators, ...status!.source!.reads!.releases ?? []]
-    .map((key) => ({ key, suppliesValues: true }));
-  // A set that has adopted the Release writes its spec, even while its former parent still owns it.
-  const parent = metadata.annotations?.[SET_REVISION] ? undefined : getOwner(release);
-  return parent ? [{ key: parent.release, suppliesValues }, ...suppliers] : suppliers;
-}
-
-function listGitInputs(release: Release): GitInput[] {
-  const { revision, digest, valuesRevision, reads } = release.status?.source ?? {};
-  const inputs = release.spec.source.git ? [{ use: release, revision, digest, paths: reads?.paths }] : [];
-  const use = getValuesUse(release);
-  if (use) inputs.push({ use, revision: valuesRevision, digest: reads?.valuesDigest, paths: reads?.valuesPaths });
-  return inputs;
-}
-
 function getArtifact(repositories: Repositories, use: Release): { revision: string; digest: string } | undefined {
   return repositories.get(sourceObjectKey(use))?.status?.artifact;
 }
 
-function isNewest(repositories: Repositories, { use, revision }: GitInput): boolean {
+function isNewest(repositories: Repositories, { use, revision }: ReadRevision): boolean {
   return getArtifact(repositories, use)?.revision === revision;
-}
-
-function isTrue(release: Release, type: string): boolean {
-  const condition = findCondition(release.status?.conditions, type);
-  return condition?.status === "True" && isCurrent(condition, release);
 }

@@ -99,5 +99,7 @@ Deno.test("the lists of paths are bounded, and still cover every path", () => {
   const paths = Array.from({ length: 1_000 }, (_, i) => `apps/${i}/deployment.yaml`);
   const entry = (minute: number) => ({ revision: "A", digest: "A", replacedAt: `2030-01-01T00:0${minute}:00Z`, paths });
   const full = [0, 0, 0, 1].map(entry).reduce(addChanges, []);
-  assert.deepEqual([full.length, full[0]!.paths[0], addChanges(full, entry(3)).length], [2, "apps/0", 1]);
+  assert.deepEqual([full.length, full[0]!.paths[0]], [2, "apps/0"]);
+  const recent = Array.from({ length: 30 }, () => ({ ...entry(0), paths: ["a"] })).reduce(addChanges, []);
+  assert.deepEqual([recent.length, addChanges(recent, { ...entry(3), paths: ["a"] }).length], [30, 20]);
 });

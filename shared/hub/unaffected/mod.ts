@@ -3,6 +3,8 @@
  * Release lists the paths that it read, so every reader can decide this before the controller has recorded the commit.
  * @module
  */
-export { carryRevisions, type CommitLookup, hasRecordedCommits, hasUnchangedFiles } from "./carry_revisions.ts";
+export { carryRevisions, hasRecordedCommits, hasUnchangedFiles } from "./carry_revisions.ts";
 export { addChanges, isFetched, summarizePaths } from "./changed_paths.ts";
-export { type KnownObjects, loadCarried, readCarried, withCarriedRevisions } from "./read_carried.ts";
+export { addEqualRevisions } from "./equal_revisions.ts";
+export { type Carry, type KnownObjects, loadCarried, readCarried, withCarriedRevisions } from "./read_carried.ts";
+export type { CommitLookup } from "./release_inputs.ts";

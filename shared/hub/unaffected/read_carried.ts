@@ -1,11 +1,15 @@
-/** Runs {@link carryRevisions} for readers that have no cache of all Releases. @module */
+/** Runs {@link carryRevisions}, or a similar decision, for readers that have no cache of all Releases. @module */
 import { GIT_REPOSITORIES, type GitRepository, type Release, RELEASES } from "../../api/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type KubeObject, type Resource } from "../../kube/client/mod.ts";
 import type { Shard } from "../../role/mod.ts";
-import { carryRevisions, type CommitLookup } from "./carry_revisions.ts";
+import { carryRevisions } from "./carry_revisions.ts";
+import type { CommitLookup } from "./release_inputs.ts";
 
 /** The objects that need no request. The Releases must not have been read after the one that is carried. */
 export type KnownObjects = Partial<CommitLookup>;
+
+/** Returns the same Release if it has nothing to add. */
+export type Carry = (hub: CommitLookup, release: Release) => Release;
 
 type Load = <T extends KubeObject>(resource: Resource, key: string) => Promise<T | undefined>;
 
@@ -13,11 +17,12 @@ type Load = <T extends KubeObject>(resource: Resource, key: string) => Promise<T
 export async function withCarriedRevisions(
   deps: CommitLookup & { client: KubeClient; shard?: Shard; signal: AbortSignal },
   release: Release,
+  carry: Carry = carryRevisions,
 ): Promise<Release> {
   const { client, shard, repositories, signal } = deps;
-  if (shard) return await readCarried(client, release, { repositories }, signal);
+  if (shard) return await readCarried(client, release, { repositories }, signal, carry);
   const hasNewSpec = deps.releases.get(keyOf(release))?.metadata.generation !== release.metadata.generation;
-  return hasNewSpec ? release : carryRevisions(deps, release);
+  return hasNewSpec ? release : carry(deps, release);
 }
 
 /** Decides from the API. @throws StatusError if the client may not read a source or a manager of the Release */
@@ -26,6 +31,7 @@ export async function readCarried(
   release: Release,
   known: KnownObjects = {},
   signal: AbortSignal = new AbortController().signal,
+  carry: Carry = carryRevisions,
 ): Promise<Release> {
   let hasReadManager = false;
   const load = async <T extends KubeObject>(resource: Resource, key: string): Promise<T | undefined> => {
@@ -34,7 +40,7 @@ export async function readCarried(
     hasReadManager ||= resource === RELEASES;
     return await ignoreNotFound(client.get<T>(resource, { namespace, name }, { signal }));
   };
-  const { carried, managers } = await loadCarried(release, known, load);
+  const { carried, managers } = await loadCarried(release, known, load, carry);
   if (carried === release || !hasReadManager) return carried;
   // A parent that was read later may have applied a new spec in the meantime.
   for (const earlier of [release, ...managers]) {
@@ -49,6 +55,7 @@ export async function loadCarried(
   release: Release,
   known: KnownObjects,
   load: Load,
+  carry: Carry = carryRevisions,
 ): Promise<{ carried: Release; managers: Release[] }> {
   const requests: Promise<unknown>[] = [];
   const createLookup = <T extends KubeObject>(resource: Resource, cache?: { get(key: string): T | undefined }) => {
@@ -63,7 +70,7 @@ export async function loadCarried(
   const releases = createLookup<Release>(RELEASES, known.releases);
   const repositories = createLookup<GitRepository>(GIT_REPOSITORIES, known.repositories);
   while (true) {
-    const carried = carryRevisions({ releases, repositories }, release);
+    const carried = carry({ releases, repositories }, release);
     if (requests.length === 0) return { carried, managers: [...releases.objects.values()].flatMap((one) => one ?? []) };
     await Promise.all(requests.splice(0));
   }

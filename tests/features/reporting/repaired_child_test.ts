@@ -22,7 +22,7 @@ async function installRoot(fleet: SimulatedFleet) {
 }
 
 /** Returns a function that joins the statuses of a commit. */
-async function breakChild(fleet: SimulatedFleet, notification: object = {}) {
+async function reportStatuses(fleet: SimulatedFleet, notification: object = {}) {
   const { receiver } = fleet.platform;
   await installRoot(fleet);
   await fleet.apply(SECRETS, "github", { stringData: { token: "dummy" } });
@@ -30,14 +30,19 @@ async function breakChild(fleet: SimulatedFleet, notification: object = {}) {
   await fleet.apply(NOTIFICATIONS, "github", {
     spec: { type: "GitHub", commitStatus, secretRef: { name: "github" }, ...notification },
   });
-  await fleet.commit(web("img:broken"));
-  await fleet.until(() => fleet.describe(RELEASES, "root", "Healthy"), /^Degraded/);
-  await fleet.run(30);
   return (sha: string) => () =>
     Promise.resolve(
       receiver.requests.filter(({ path }) => path.endsWith(sha))
         .map(({ text }) => JSON.parse(text)).map(({ state, description }) => `${state}: ${description}`).join("\n"),
     );
+}
+
+async function breakChild(fleet: SimulatedFleet, notification: object = {}) {
+  const statuses = await reportStatuses(fleet, notification);
+  await fleet.commit(web("img:broken"));
+  await fleet.until(() => fleet.describe(RELEASES, "root", "Healthy"), /^Degraded/);
+  await fleet.run(30);
+  return statuses;
 }
 
 testFleet("the commit that repairs a child does not fail while the parent's health is behind", FILES, async (fleet) => {
@@ -106,7 +111,7 @@ testFleet("a wait for a parent's commit fails if only a later one has repaired t
   await fleet.commit(web("img:2"));
   await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
   const output = await fleet.output(`wait root --revision ${sha}`);
-  assert.match(output, /error: .* was superseded by .* release "web" ended as TimedOut/);
+  assert.match(output, /error: .* was superseded by .* Release default\/web ended as TimedOut/);
 });
 
 testFleet("a wait for a parent's commit accepts a later commit to a child that was healthy", FILES, async (fleet) => {
@@ -134,7 +139,7 @@ testFleet("a wait for a parent's commit fails if a later one replaced it in a ch
   const sha = await fleet.commit({ ...child({ ...spec, timeout: "60s" }), ...web("img:broken") });
   await fleet.run(10);
   await fleet.commit(web("img:2"));
-  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .* release "web" .*Superseded/);
+  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .* Release default\/web ended as Superseded/);
 });
 
 testFleet("a wait for a parent's commit fails if that commit later failed in a set", FILES, async (fleet) => {
@@ -151,5 +156,54 @@ testFleet("a wait for a parent's commit fails if that commit later failed in a s
   await fleet.run(60);
   await fleet.commit(api("img:2"));
   await fleet.run(30);
-  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .*step 1 of ReleaseSet "api" failed/);
+  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .*ReleaseSet "api" failed in step 1/);
+});
+
+testFleet("a commit that breaks a child has no success if only the parent is selected", FILES, async (fleet) => {
+  const statuses = await reportStatuses(fleet, { releases: { names: ["root"] } });
+  const good = statuses(await fleet.commit(web("img:2")));
+  await fleet.until(good, /success/);
+  fleet.convoy.killProcess("observer");
+  const bad = statuses(await fleet.commit(web("img:broken")));
+  await fleet.run(8);
+  fleet.convoy.startProcess("observer");
+  await fleet.until(bad, /failure/);
+  assert.doesNotMatch(await bad(), /success/);
+});
+
+testFleet("the status of a selected parent waits for its set, but not for a held Release", FILES, async (fleet) => {
+  const statuses = await reportStatuses(fleet, { releases: { names: ["root"] } });
+  const set = { apiVersion: API_VERSION, kind: "ReleaseSet", metadata: { name: "api" } };
+  const api = (image: string) => ({ "api/app.yaml": deployment("api", { image, namespace: "default" }) });
+  const template = { spec: { ...inGit("api"), timeout: "20s" } };
+  const first = await fleet.commit({
+    "hub/api.yaml": JSON.stringify({ ...set, spec: { clusters: { names: ["c1", "c2"] }, template } }),
+    ...api("img:1"),
+    ...child({ ...spec, syncPolicy: "Manual" }),
+  });
+  await fleet.until(statuses(first), /success/);
+  await fleet.until(statuses(await fleet.commit({ ...web("img:2"), ...api("img:2") })), /success/);
+  fleet.convoy.killProcess("observer");
+  const bad = statuses(await fleet.commit(api("img:broken")));
+  await fleet.run(8);
+  fleet.convoy.startProcess("observer");
+  await fleet.until(bad, /failure/);
+  assert.doesNotMatch(await bad(), /success/);
+});
+
+testFleet("a parent's rollout that a later commit has repaired gives its commit no success", FILES, async (fleet) => {
+  const statuses = await reportStatuses(fleet, { releases: { names: ["root"] } });
+  const read = statuses(await fleet.commit({ ...child({ ...spec, timeout: "60s" }), ...web("img:broken") }));
+  await fleet.until(read, /pending/);
+  const suspend = (suspend: boolean) =>
+    fleet.convoy.client.patch(NOTIFICATIONS, { namespace: "default", name: "github" }, {
+      type: "merge",
+      body: { spec: { suspend } },
+    });
+  await suspend(true);
+  const repair = statuses(await fleet.commit(web("img:2")));
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+  await suspend(false);
+  await fleet.until(repair, /success/);
+  assert.doesNotMatch(await read(), /success/);
 });

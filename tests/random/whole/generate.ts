@@ -93,6 +93,8 @@ const SET_THEMES = [
   ["plan", "plan", "plan", "plan", "approve", "pinstep", "pauseset", "narrow", "configmap", "option", "freeze"],
 ];
 
+const ROOT_THEME = ["commit", "commit", "commit", "option", "waitroot", "waitroot", "wait", "kill", "approve"];
+
 const PREVIEW_THEME = ["open", "open", "push", "label", "closepull", "host", "kill", "network", "backup", "restore"];
 
 export interface Limits {
@@ -131,6 +133,7 @@ function listConcerned({ releases }: World, args: readonly string[]): ReleaseMod
 
 function chooseTheme({ apps, gitHost }: World, random: Random): string[] | undefined {
   if (gitHost) return PREVIEW_THEME;
+  if (apps.some((app) => app.has("child")) && random.chance(0.35)) return ROOT_THEME;
   if (apps.some((app) => app.has("set")) && random.chance(0.7)) return random.pick(SET_THEMES);
   return random.chance(0.5) ? random.pick(THEMES) : undefined;
 }

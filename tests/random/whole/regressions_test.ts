@@ -134,6 +134,12 @@ const SCRIPTS = {
     "app a set; promote a; edit a-c1; commit a:own; sleep 18",
   "a root succeeds and names its set that waits for approval":
     "app a approval child; app b child; sleep 30; rootdone; waitroot; promote a; commit a:own; sleep 8; rootdone; waitroot",
+  "a later commit's repair of a child does not pass a wait for the root":
+    "app a child; sleep 18; kill observer 20; commit a:syntax a:option; sleep 8; commit a:own; sleep 18; waitroot 1",
+  "a later commit's repair of a set does not pass a wait for the root":
+    "app a set child; app b child; promote a; commit a:image b:option; sleep 3; commit a:own; promote a; waitroot 1",
+  "later commits to other children do not fail a wait for the root":
+    "app a child; app b child; app c approval child; sleep 30; commit a:own; sleep 8; commit b:own; sleep 3; commit c:own; sleep 18; waitroot 2 due",
   "a pinned step keeps a relabeled cluster, so the first step passes without it":
     "app a set; pinstep a 2 1 override; relabel c2 canary; commit a:own; sleep 40",
   "a sync reports the image that it has read, although the set then deploys another":

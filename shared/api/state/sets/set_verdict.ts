@@ -24,7 +24,8 @@ type Outcome =
   | { state: "Failed"; cause: "ReleaseBlocked"; status: StepStatus }
   | { state: "Failed"; cause: "Incomplete" | "Paused" }
   | { state: "Failed"; cause: "Pinned"; pin: StepPin }
-  | { state: "Failed"; cause: "Superseded"; step: number; wasUndone: boolean }
+  /** `wasHeld` means that the revision was waiting for the step's approval or for a window. */
+  | { state: "Failed"; cause: "Superseded"; step: number; wasUndone: boolean; wasHeld: boolean }
   | { state: "Waiting"; cause: "SuccessorOpen"; step: number }
   | { state: "Failed"; cause: "SuccessorFailed"; failure: StepFailure | undefined };
 
@@ -102,6 +103,11 @@ function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Out
   return { state: status === "False" || reason === "Pinned" ? "Failed" : "Waiting", cause: "Condition" };
 }
 
+function hasWaitedAtGate({ spec: { strategy }, status }: ReleaseSet, id: string, step: number): boolean {
+  const hasStarted = status?.history?.some((entry) => entry.revision === id && entry.step === step);
+  return !hasStarted && (strategy.steps?.[step - 1]?.approval === "Required" || Boolean(strategy.windows?.length));
+}
+
 /** Follows one revision through the steps. It remembers the order, because the status drops a superseded revision. */
 export class RevisionFollower {
   /** The IDs of the revisions that came before it. */
@@ -134,7 +140,10 @@ export class RevisionFollower {
     if (passed) return readSetVerdict(set, passed.revision, step);
     if (set.spec.suspend) return { ...failed, cause: "Paused" };
     if (canReachStep(set, revision, goal)) return own;
-    if (successors.length === 0) return { ...failed, cause: "Superseded", step: own.step, wasUndone: this.#wasUndone };
+    if (successors.length === 0) {
+      const wasHeld = hasWaitedAtGate(set, revision, own.step);
+      return { ...failed, cause: "Superseded", step: own.step, wasUndone: this.#wasUndone, wasHeld };
+    }
 
     const failures = successors.map((other) => findStepFailure(set, other.revision, other.passedSteps + 1));
     const open = successors.filter((other, i) => !failures[i] && canReachStep(set, other.revision, goal));

@@ -124,19 +124,23 @@ export const FLEET: Record<string, Action> = {
     finish: (world) => readAppliedReason(world.readRelease({ name: "root" })) === "PruneBlocked" ? [["confirm"]] : [],
   },
 
-  /** Waits for the root Release, which includes its children. */
+  /**
+   * `waitroot [AGE [due]]` waits for the root Release, which includes its children, at the newest commit or at one that
+   * many commits earlier. With `due`, the wait must succeed.
+   */
   waitroot: {
-    weight: 4,
-    choose: (world) => world.hasRoot ? [] : undefined,
-    async run(world) {
+    weight: 6,
+    choose: (world, random) => world.hasRoot ? random.pick([[], ["1"], ["1"], ["2"]]) : undefined,
+    async run(world, [age = "0", due]) {
       const children = world.releases.filter(({ app }) => app.has("child"));
-      const revision = children[0]?.app.head.id;
-      if (!revision) return;
+      const revision = world.commits.at(-1 - Number(age))?.id;
+      if (!revision || children.length === 0) return;
       const gated = world.apps.filter((app) => awaitsApproval(world, app));
       const startedAt = world.now;
       const { code, err } = await world.run(["wait", "root", "--revision", revision, "--timeout", "25"]);
       await world.runUntil(() => false, world.platform.lagMs);
-      // A set has its own reporter, and a child that is named as waiting is not claimed to have the commit.
+      if (due && code !== 0) world.report({ rule: "root/waits", message: err });
+      // A child that is named as waiting is not claimed to have the commit.
       const unnamed = children.filter(({ app }) => !err.includes(`/${app.name} still waits: `));
       for (const { app } of code === 0 ? unnamed : []) {
         if (!(gated.includes(app) && awaitsApproval(world, app))) continue;
@@ -145,8 +149,17 @@ export const FLEET: Record<string, Action> = {
           message: `convoy wait root did not say that ${app.name} awaits approval`,
         });
       }
-      const claims = unnamed.filter(({ app, isHeld }) => !app.has("set") && !isHeld && !app.currentSettings.isManual)
-        .map((release): Claim => ({ reporter: "wait root", release, revision, says: ["applied", "rolledOut"] }));
+      const claims = unnamed.filter(({ app, isHeld }) => !isHeld && !app.currentSettings.isManual)
+        .filter(({ app }) => !err.includes(`ReleaseSet "${app.name}" was superseded`))
+        .map((release): Claim => {
+          const own: Claim["says"] = revision === world.headCommit ? ["applied", "rolledOut"] : ["hasRun"];
+          return {
+            reporter: "wait root",
+            release,
+            revision,
+            says: release.app.has("set") ? ["hasRunUnlessSkipped"] : own,
+          };
+        });
       if (code === 0) checkClaims(world, claims, startedAt);
     },
   },

@@ -14,13 +14,16 @@ import {
   type SetVerdict,
   type StepFailure,
 } from "../../shared/api/state/mod.ts";
-import type { Progress } from "../wait/poll.ts";
-import { formatSet } from "./selection.ts";
+import type { Progress } from "./poll.ts";
 
 /** With these reasons nothing is deployed until a user changes the set. */
 const NEEDS_USER = ["LimitExceeded", "PinOutdated", "ObserveOnly"];
 
 export { getRolloutCondition };
+
+export function formatSet({ metadata }: ReleaseSet): string {
+  return `ReleaseSet "${metadata.name}"`;
+}
 
 export function describeRollout(set: ReleaseSet): string {
   const condition = getRolloutCondition(set);
@@ -59,7 +62,7 @@ export class RevisionTracker extends RevisionFollower {
   }
 }
 
-function formatVerdict(
+export function formatVerdict(
   set: ReleaseSet,
   verdict: Exclude<SetVerdict, { state: "Passed" }>,
   goal: number | undefined,

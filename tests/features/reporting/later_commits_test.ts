@@ -1,0 +1,244 @@
+/** A wait for a commit has that commit's result, whatever later commits do to the Release or to its children. */
+import assert from "node:assert/strict";
+import { waitForRollout } from "../../../cli/wait/rollout.ts";
+import { API_VERSION, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { createKubeClient, failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { deployment } from "../../harness/manifests.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+
+type Files = Record<string, string | undefined>;
+
+const BROKEN = "kind: [";
+const PASSED = /release "\w+" rolled out/;
+
+const app = (name: string, version: string): Files => ({
+  [`${name}/app.yaml`]: version === BROKEN
+    ? BROKEN
+    : deployment(name, { image: `img:${version}`, namespace: "default" }),
+});
+const manifest = (kind: string, name: string, spec: object, folder = "hub"): Files => ({
+  [`${folder}/${name}.yaml`]: JSON.stringify({ apiVersion: API_VERSION, kind, metadata: { name }, spec }),
+});
+const child = (name: string, spec: object = {}, folder?: string): Files =>
+  manifest("Release", name, { cluster: { name: "c1" }, ...inGit(name), ...spec }, folder);
+const set = (name: string, strategy: object = {}): Files =>
+  manifest("ReleaseSet", name, { clusters: { names: ["c1", "c2"] }, template: { spec: inGit(name) }, strategy });
+const canary = (first: object, last: object = {}): object => ({
+  steps: [{ clusters: { names: ["c1"] }, ...first }, { clusters: { names: ["c2"] }, ...last }],
+});
+const notes = (text: string): Files => ({ "README.md": text });
+/** Changes the root's own objects, and no child. */
+const settings = (version: string): Files => ({ "hub/settings.yaml": versioned("settings", version) });
+
+const FILES = { ...app("web", "1"), ...app("db", "1"), ...child("web"), ...child("db") };
+const NESTED = {
+  ...manifest("Release", "team", { hub: { maxDelete: 1 }, cluster: { name: "c1" }, ...inGit("team") }),
+  "team/settings.yaml": versioned("team", "1"),
+  ...child("api", {}, "team"),
+  ...app("api", "1"),
+};
+
+interface Case {
+  /** Added to the first commit. */
+  files?: Files;
+  /** The commits before the awaited one. */
+  before?: Files[];
+  /** The awaited commit, and the later ones. */
+  commits: Files[];
+  expected: RegExp;
+  /** The seconds after each commit. */
+  pause?: number;
+  /** Starts the wait with its commit, instead of after the last one. */
+  isLive?: boolean;
+  /** The health loop misses everything that happens before the wait. */
+  isUnobserved?: boolean;
+  /** Unaffected Releases record commits late, and each of these managers is a shard. */
+  shards?: (number | undefined)[];
+  target?: string;
+}
+
+const CASES: Record<string, Case> = {
+  "fails if a child could not render it, and no one saw that before the repair": {
+    commits: [{ ...child("web", { timeout: "40s" }), ...app("web", BROKEN) }, app("web", "2")],
+    isUnobserved: true,
+    expected: /error: .* was superseded by .* Release default\/web/,
+  },
+  "fails if the repair is a revert, which starts no rollout": {
+    commits: [app("web", BROKEN), app("web", "1")],
+    expected: /error: .* was superseded by .* Release default\/web/,
+  },
+  "fails if an earlier commit had broken the child": {
+    before: [app("web", BROKEN)],
+    commits: [settings("1"), app("web", "1")],
+    isUnobserved: true,
+    expected: /error: .* was superseded by .* Release default\/web/,
+  },
+  "fails if the repair stops reading the broken file": {
+    files: {
+      "web/kustomization.yaml": "resources: [app.yaml, ../lib]",
+      "lib/kustomization.yaml": "resources: [map.yaml]",
+      "lib/map.yaml": versioned("lib", "1"),
+    },
+    commits: [{ "lib/map.yaml": BROKEN }, { "web/kustomization.yaml": "resources: [app.yaml]" }],
+    expected: /error: .* was superseded by .* Release default\/web/,
+  },
+  "fails if the repair removes the broken child from a parent below the root": {
+    files: NESTED,
+    commits: [app("api", BROKEN), { "team/api.yaml": undefined }],
+    expected: /error: .* was superseded by .* Release default\/team/,
+  },
+  "fails if a child has rolled it back": {
+    files: child("web", { timeout: "5s", remediation: { rollback: true } }),
+    commits: [app("web", "broken"), app("web", "2")],
+    pause: 30,
+    expected: /error: .* was superseded by .* Release default\/web/,
+  },
+  "fails if a set got a later commit before its steps had passed": {
+    files: { ...set("api"), ...app("api", "1") },
+    commits: [{ ...settings("1"), ...app("api", "broken") }, app("api", "2")],
+    expected: /error: .*ReleaseSet.* was superseded by/,
+  },
+  "fails if a set's canary never passed it, although the set now awaits approval": {
+    files: { ...set("api", canary({}, { approval: "Required" })), ...app("api", "1") },
+    commits: [{ ...settings("1"), ...app("api", "broken") }, app("api", "2")],
+    expected: /error: .*ReleaseSet.* was superseded by/,
+  },
+  "fails if the Release of a set that follows the branch could not render it": {
+    files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
+    commits: [{ ...settings("1"), ...app("api", BROKEN) }, app("api", "1")],
+    expected: /error: .* was superseded by .* Release default\/api-c1/,
+  },
+  "fails if a set that follows the branch cannot render it, and the health loop is behind": {
+    files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
+    commits: [app("api", BROKEN)],
+    pause: 0,
+    expected: /error: Release "api-c1" was not applied: RenderFailed/,
+  },
+  "fails if a later commit has changed a parent below the root": {
+    files: {
+      ...manifest("Release", "values", { hub: {}, cluster: { name: "c1" }, ...inGit("values") }),
+      "values/map.yaml": versioned("values", "1"),
+    },
+    commits: [{ "values/map.yaml": versioned("values", "2") }, { "values/map.yaml": versioned("values", "1") }],
+    expected: /error: .* Release default\/values, which configures other Releases, has changed since/,
+  },
+  "fails for a child whose spec it broke, if the later commit changes only the parent": {
+    commits: [child("web", inGit("missing")), child("web")],
+    target: "web",
+    expected: /error: /,
+  },
+
+  "passes if it changed a child, and a later commit changes none": {
+    commits: [app("web", "2"), notes("1")],
+    expected: PASSED,
+  },
+  "passes if a later commit arrives during its rollout": {
+    commits: [app("web", "2-start-20s"), notes("1"), app("db", "2")],
+    isLive: true,
+    expected: PASSED,
+  },
+  "passes if later commits have changed children that had run it": {
+    commits: [{ ...settings("1"), ...app("web", "2") }, notes("1"), app("db", "2"), app("web", "3"), app("db", "3")],
+    pause: 25,
+    expected: PASSED,
+  },
+  "passes if the other children had not recorded it yet": {
+    commits: [{ ...settings("1"), ...app("web", "2") }, app("db", "2"), notes("1")],
+    shards: [undefined],
+    expected: PASSED,
+  },
+  "passes with shards too": {
+    files: child("db", { cluster: { name: "c2" } }),
+    commits: [app("web", "2"), app("db", "2"), notes("1")],
+    shards: [0, 1, 2],
+    expected: PASSED,
+  },
+  "passes if a child waited for its dependency until after a later commit": {
+    files: child("web", { dependsOn: [{ name: "db" }] }),
+    commits: [{ ...app("db", "2-start-20s"), ...app("web", "2") }, notes("1")],
+    isLive: true,
+    expected: PASSED,
+  },
+  "passes through a parent below the root": {
+    files: NESTED,
+    commits: [app("web", "2"), app("api", "2")],
+    expected: PASSED,
+  },
+  "passes if a later commit changes a set that had finished": {
+    files: { ...set("api"), ...app("api", "1") },
+    commits: [app("web", "2"), app("api", "2")],
+    expected: PASSED,
+  },
+  "passes with a warning if a later commit replaces a revision that awaited approval": {
+    files: { ...set("api", canary({}, { approval: "Required" })), ...app("api", "1") },
+    commits: [app("web", "2"), app("api", "2")],
+    expected: /rolled out.*warning: .*was superseded by .* before it passed step 2/s,
+  },
+  "passes with a warning if a later commit replaces a revision that it saw soaking": {
+    files: { ...set("api", canary({ soak: "1h" })), ...app("api", "1") },
+    commits: [app("web", "2-start-20s"), app("api", "2")],
+    pause: 10,
+    isLive: true,
+    expected: /rolled out.*warning: .*was superseded by .* before it passed step 1/s,
+  },
+  "passes for a child that neither it nor the later commit changes": {
+    commits: [app("db", "2"), notes("1")],
+    target: "web",
+    expected: PASSED,
+  },
+};
+
+async function installRoot(fleet: SimulatedFleet): Promise<void> {
+  const { url } = fleet.platform.sources.specs.git as { url: string };
+  await fleet.cli(...`bootstrap root --git ${url} --branch main --path hub --no-wait`.split(" "));
+  await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "root" }, {
+    type: "merge",
+    body: { spec: { ...inGit("hub"), hub: { maxDelete: 1 } } },
+  });
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+  await fleet.run(40);
+}
+
+for (
+  const [title, { files, before = [], commits, expected, pause = 6, target = "root", ...mode }] of Object.entries(CASES)
+) {
+  testFleet(`a wait for a commit ${title}`, { ...FILES, ...files }, async (fleet) => {
+    const { convoy } = fleet;
+    if (mode.shards) {
+      convoy.killProcess("manager");
+      convoy.maxUndeferredReleases = 0;
+      for (const shard of mode.shards) convoy.startProcess("manager", {}, shard);
+    }
+    await installRoot(fleet);
+    if (mode.isUnobserved) convoy.killProcess("observer");
+    let wait: (() => Promise<string>) | undefined;
+    for (const changes of [...before, ...commits]) {
+      const sha = await fleet.commit(changes);
+      if (changes === commits[0]) {
+        const line = `wait ${target} --revision ${sha} --timeout 60`;
+        wait = mode.isLive ? fleet.start(line) : () => fleet.output(line);
+      }
+      await fleet.run(pause);
+    }
+    convoy.startProcess("observer");
+    const output = await wait!();
+    assert.match(output, expected);
+    if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /error/);
+  });
+}
+
+testFleet("a wait for an earlier commit needs no permission for the source or the parent", FILES, async (fleet) => {
+  await installRoot(fleet);
+  const revision = await fleet.commit(app("db", "2"));
+  await fleet.run(6);
+  await fleet.commit(notes("1"));
+  await fleet.run(6);
+  const viewer = createKubeClient(fleet.convoy.viewer);
+  const get: KubeClient["get"] = (resource, key, options) =>
+    key.name === "web" ? viewer.get(resource, key, options) : Promise.reject(failure(403, "Forbidden", "denied"));
+  const limited = { get, raw: viewer.raw.bind(viewer) } as KubeClient;
+  const web = await viewer.get<Release>(RELEASES, { namespace: "default", name: "web" });
+  const options = { clock: fleet.platform.clock, timeoutMs: 1_000, timeoutMessage: "web", revision };
+  const [done] = await Promise.all([waitForRollout(limited, web, options), fleet.run(2)]);
+  assert.equal(done.metadata.name, "web");
+});
