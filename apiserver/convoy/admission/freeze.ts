@@ -87,7 +87,7 @@ async function admitRelease(
   if (isSame) setSpec(release, "freezeOverride", stored);
   const isNew = isObject(override) && !isSame;
   const isRequest = old !== undefined && (request.action !== undefined || changesObjects(release, old));
-  const freeze = isRequest ? await findFreeze(storage, before!, clock.now()) : undefined;
+  const freeze = isRequest || (isNew && old) ? await findFreeze(storage, before!, clock.now()) : undefined;
   if (!isNew) {
     if (freeze) holdRequest(release, old!, request, freeze);
     return [];
@@ -101,13 +101,9 @@ async function admitRelease(
   const generation = (before?.metadata.generation ?? 0) + 1;
   const { name: by } = request.user;
   const cluster = getObject(spec, "cluster");
-  setSpec(release, "freezeOverride", {
-    ...override,
-    ...revision && { revision },
-    generation,
-    by,
-    at: rfc3339(clock.now()),
-  });
+  // An override that is older than the freeze does not count, and the clock may have been set back since.
+  const at = rfc3339(Math.max(clock.now(), Date.parse(freeze?.at ?? "") || 0));
+  setSpec(release, "freezeOverride", { ...override, ...revision && { revision }, generation, by, at });
   const message = `${by} overrode the freeze of Cluster ${cluster["name"]}: ${override["reason"]}`;
   request.onStored?.((written) => recordEvent?.(written as unknown as Release, "FreezeOverridden", message));
   return [describePermission(cluster, request, "spec.freezeOverride")];

@@ -140,6 +140,8 @@ const SCRIPTS = {
     "app a set child; app b child; promote a; commit a:image b:option; sleep 3; commit a:own; promote a; waitroot 1",
   "later commits to other children do not fail a wait for the root":
     "app a child; app b child; app c approval child; sleep 30; commit a:own; sleep 8; commit b:own; sleep 3; commit c:own; sleep 18; waitroot 2 due",
+  "an override counts although the clock was set back after the freeze":
+    "app a; sleep 18; commit a:own; sleep 8; freeze c1 7200; clock 90; rollback a override; await",
   "a pinned step keeps a relabeled cluster, so the first step passes without it":
     "app a set; pinstep a 2 1 override; relabel c2 canary; commit a:own; sleep 40",
   "a sync reports the image that it has read, although the set then deploys another":
