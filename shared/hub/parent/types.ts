@@ -16,6 +16,8 @@ export interface Child {
   kind: "Release" | "ReleaseSet" | "ConfigMap" | "Secret";
   /** Of a ConfigMap or Secret, only the metadata is needed. */
   object: Pick<KubeObject, "metadata"> & { spec?: unknown };
+  /** The object does not exist yet, and its metadata names the Release that may be about to create it. */
+  isMissing?: boolean;
   /** The UID of the Release or ReleaseSet that renders it. */
   readerUid: string | undefined;
   /** The revisions that the render is about to read. `use` is an entry of `listSourceUses`. */

@@ -60,8 +60,8 @@ export async function describeWait(deps: ParentDeps, child: Child, stored: Relea
 }
 
 /** An operator can copy the owner label of its custom object to a ConfigMap or Secret, which no Release then applies. */
-async function hasCopiedOwner(deps: ParentDeps, { kind, object }: Child, parent: Release): Promise<boolean> {
-  if (kind !== "ConfigMap" && kind !== "Secret") return false;
+async function hasCopiedOwner(deps: ParentDeps, { kind, object, isMissing }: Child, parent: Release): Promise<boolean> {
+  if (isMissing || (kind !== "ConfigMap" && kind !== "Secret")) return false;
   const { namespace = "", name } = object.metadata;
   return await isListed(deps, parent, { group: "", kind, namespace, name }) === false;
 }

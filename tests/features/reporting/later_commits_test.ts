@@ -87,6 +87,23 @@ const CASES: Record<string, Case> = {
     commits: [app("api", BROKEN), { "team/api.yaml": undefined }],
     expected: /error: .* was superseded by .* Release default\/team/,
   },
+  "fails if it added optional values with which the child could not render": {
+    files: {
+      ...child("chart", {
+        render: { helm: { valuesFrom: [{ kind: "ConfigMap", name: "settings", key: "version", optional: true }] } },
+      }),
+      "chart/Chart.yaml": "{apiVersion: v2, name: chart, version: 1.0.0}",
+      "chart/templates/map.yaml": versioned("chart", "1"),
+      "chart/templates/check.yaml": '{{ if .Values.old }}{{ fail "old is not supported" }}{{ end }}',
+    },
+    commits: [settings("old: true"), {
+      "chart/templates/check.yaml": undefined,
+      "chart/templates/map.yaml": versioned("chart", "2"),
+    }],
+    isUnobserved: true,
+    pause: 20,
+    expected: /error: .* was superseded by .* Release default\/chart/,
+  },
   "fails if a child has rolled it back": {
     files: child("web", { timeout: "5s", remediation: { rollback: true } }),
     commits: [app("web", "broken"), app("web", "2")],
@@ -157,6 +174,13 @@ const CASES: Record<string, Case> = {
     files: child("web", { dependsOn: [{ name: "db" }] }),
     commits: [{ ...app("db", "2-start-20s"), ...app("web", "2") }, notes("1")],
     isLive: true,
+    expected: PASSED,
+  },
+  "passes if a child's optional values stay missing": {
+    files: child("web", {
+      render: { substitute: { variablesFrom: [{ kind: "Secret", name: "none", optional: true }] } },
+    }),
+    commits: [{ ...settings("1"), ...app("db", "2") }, notes("1"), app("web", "2")],
     expected: PASSED,
   },
   "passes through a parent below the root": {
