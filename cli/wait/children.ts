@@ -16,10 +16,10 @@ import {
   type ReleaseSet,
   requestedArtifact,
 } from "../../shared/api/mod.ts";
-import type { HistoryEntry } from "../../shared/api/history/mod.ts";
 import {
   describeSetWait,
   DesignedWaits,
+  findLostRevision,
   findRevisions,
   followsSource,
   formatSetHeadline,
@@ -33,6 +33,7 @@ import {
   readProgress,
   readReleaseState,
   RevisionFollower,
+  type RevisionProgress,
 } from "../../shared/api/state/mod.ts";
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import { isIgnored } from "../../shared/cluster/health/mod.ts";
@@ -114,32 +115,44 @@ class FamilyCheck {
 
   async run(): Promise<Family | Progress<never>> {
     for (const parent of this.#members.values()) {
-      const { releases, sets, waiting } = await listChildren(this.client, parent, this.options.signal);
+      const { releases, sets, waiting, excused } = await listChildren(this.client, parent, this.options.signal);
       for (const set of sets) {
         const failure = await this.#checkSet(set, waiting.has(set));
         if (failure) return failure;
       }
-      for (const child of releases) {
-        const failure = this.#members.has(keyOf(child))
-          ? undefined
-          : await this.#checkRelease(child, waiting.has(child));
+      for (const child of releases.filter((child) => !this.#members.has(keyOf(child)))) {
+        const isSkipped = excused.has(child) || this.#noteHold(child, waiting.has(child));
+        const failure = isSkipped ? await this.#checkSkipped(child) : await this.#checkRelease(child);
         if (failure) return failure;
       }
     }
     return this.#pending ?? this.#superseded ?? { children: [...this.#members.values()].slice(1), waits: this.#waits };
   }
 
-  /** Returns only a failure. */
-  async #checkRelease(stored: Release, isWaiting: boolean): Promise<Progress<never> | undefined> {
-    const { client, shared, options: { signal, confirmed } } = this;
-    const title = `Release ${keyOf(stored)}`;
-    const state = readReleaseState(stored);
+  /** Returns whether the child does not deploy new commits at the moment. */
+  #noteHold(child: Release, isWaiting: boolean): boolean {
+    const title = `Release ${keyOf(child)}`;
+    const state = readReleaseState(child);
     const applied = state.conditions.Applied.current;
     const isHeld = isWaiting && applied?.status === "Unknown";
     if (isHeld) this.#waits.push(`${title} still waits: ${applied.message}`);
-    else if (stored.status?.pin && stored.status.next) this.#waits.push(`${title} still waits: it is pinned`);
-    if (isHeld || !followsSource(state)) return undefined;
+    else if (child.status?.pin && child.status.next) this.#waits.push(`${title} still waits: it is pinned`);
+    return isHeld || !followsSource(state);
+  }
 
+  /** A rollback or a pause is the usual response to a bad commit, and must not make the wait for it succeed. */
+  async #checkSkipped(child: Release): Promise<Progress<never> | undefined> {
+    const lost = this.#expected && findLostRevision(child, this.#expected);
+    if (!lost) return undefined;
+    const sources = await readSources(this.client, child, this.options.signal, this.#sources);
+    if (!listFileInputs(child).some((input) => this.#isShared(input, sources))) return undefined;
+    const cause = describeMissingSuccess(`Release ${keyOf(child)}`, lost);
+    return { failed: `Revision ${this.#expected} of release "${this.root.metadata.name}" is not rolled out: ${cause}` };
+  }
+
+  /** Returns only a failure. */
+  async #checkRelease(stored: Release): Promise<Progress<never> | undefined> {
+    const { client, shared, options: { signal, confirmed } } = this;
     const sources = await readSources(client, stored, signal, this.#sources);
     const inputs = listInputs(stored, sources.generators).filter((input) => this.#isShared(input, sources));
     if (inputs.length === 0) return undefined;
@@ -153,13 +166,22 @@ class FamilyCheck {
     const progress = behind && revision === undefined
       ? { pending: `${behind.title} is at another commit than ${shared!.title}` }
       : evaluateRolloutWait(child, sources, { revision });
-    if ("failed" in progress) return progress;
-    if ("pending" in progress) this.#pending ??= { ...progress, pending: `${title}: ${progress.pending}` };
-    else if (this.#expected && !this.#successor) confirmed.add(child.metadata.uid);
-    // A later commit can have removed or changed the children of a parent, so that one must still have its objects.
-    else if (this.#expected && (child.spec.hub || !confirmed.has(child.metadata.uid))) {
-      await this.#checkEarlierResult(child, sources, this.#expected);
+    const { uid } = child.metadata;
+    if ("pending" in progress) {
+      this.#pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
+      return undefined;
     }
+    if (!this.#successor) {
+      if ("failed" in progress) return progress;
+      confirmed.add(uid);
+      return undefined;
+    }
+    // A later commit can have removed or changed the children of a parent, so that one must still have its objects.
+    const missing = confirmed.has(uid) && !child.spec.hub ? undefined : await this.#findMissingSuccess(child, sources);
+    if ("failed" in progress) {
+      return missing ? progress : { failed: `A later revision than ${this.#expected} has failed: ${progress.failed}` };
+    }
+    if (missing) this.#superseded ??= this.#supersede(missing);
     return undefined;
   }
 
@@ -169,8 +191,8 @@ class FamilyCheck {
     return !image && equalJson(getSourceRef(use), getSourceRef(this.input.use));
   }
 
-  /** The child's success is that of a later revision, which may have repaired it. */
-  async #checkEarlierResult(child: Release, sources: Sources, expected: string): Promise<void> {
+  /** Describes why the child is not known to have succeeded with the expected revision, now that it has a later one. */
+  async #findMissingSuccess(child: Release, sources: Sources): Promise<string | undefined> {
     const { client, options: { signal } } = this;
     const artifact = requestedArtifact(this.input.use.spec) ?? null;
     const inputs = listInputs(child, sources.generators).filter((input) =>
@@ -182,11 +204,12 @@ class FamilyCheck {
       const subject = kind === "Generator" ? use : child;
       const release = await addEarlierCommits(client, subject, sources, { signal, releases: this.#members });
       const own = listFileInputs(release).find((input) => kind === "Generator" || input.label === label)!;
-      const progress = readProgress(release, own, expected);
+      const progress = readProgress(release, own, this.#expected!);
       const mayBeReplaced = kind !== "Generator" && !release.spec.hub;
       if (progress.state === "Succeeded" || (mayBeReplaced && progress.rollout?.result === "Succeeded")) continue;
-      this.#superseded ??= this.#supersede(describeMissingSuccess(`Release ${keyOf(release)}`, progress.rollout));
+      return describeMissingSuccess(`Release ${keyOf(release)}`, progress);
     }
+    return undefined;
   }
 
   /** Returns only a failure. */
@@ -254,7 +277,8 @@ class FamilyCheck {
   }
 }
 
-function describeMissingSuccess(title: string, rollout?: HistoryEntry): string {
+function describeMissingSuccess(title: string, { rollout, renderError }: Partial<RevisionProgress> = {}): string {
+  if (renderError) return `${title} could not render it: ${renderError}`;
   if (!rollout) return `${title} has no record of a rollout of it`;
   const { result, message, hadFailed } = rollout;
   if (hadFailed) return `its rollout in ${title} had failed`;
@@ -264,19 +288,25 @@ function describeMissingSuccess(title: string, rollout?: HistoryEntry): string {
 
 /**
  * Returns the objects that `parent` applies to the hub, except sets of pull requests, and those that wait as designed.
- * It includes the Releases of sets with `commits: Follow`, because such a set has no result for a commit.
+ * It includes the Releases of sets with `commits: Follow`, because such a set has no result for a commit. Those that
+ * the set does not update or await at the moment are `excused`.
  */
 async function listChildren(
   client: KubeClient,
   { metadata, spec }: Release,
   signal: AbortSignal,
-): Promise<Neighbors & { waiting: Set<object> }> {
+): Promise<Neighbors & { waiting: Set<object>; excused: Set<Release> }> {
   const inventory = spec.hub &&
     await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata, { signal }));
   const entries = managedEntries(inventory).filter(({ group, kind, stale }) =>
     group === GROUP && !stale && (kind === RELEASES.kind || kind === RELEASE_SETS.kind)
   );
-  const children = { releases: [] as Release[], sets: [] as ReleaseSet[], waiting: new Set<object>() };
+  const children = {
+    releases: [] as Release[],
+    sets: [] as ReleaseSet[],
+    waiting: new Set<object>(),
+    excused: new Set<Release>(),
+  };
   for (const [namespace, listed] of Map.groupBy(entries, (entry) => entry.namespace)) {
     const sets = (await ignoreForbidden(client.list<ReleaseSet>(RELEASE_SETS, { namespace, signal })))?.items ?? [];
     const { items: releases } = await client.list<Release>(RELEASES, { namespace, signal });
@@ -286,15 +316,17 @@ async function listChildren(
       names.has(`ReleaseSet/${metadata.name}`) && !spec.items?.pullRequests &&
       !isIgnored({ metadata } as unknown as JsonObject)
     );
-    const following = new Set<string | undefined>(
-      ownSets.filter((set) => set.spec.strategy.commits === "Follow" && !isAtRest(waits.find(set)))
-        .map(({ metadata }) => metadata.name),
+    const following = new Map<string | undefined, ReleaseSet>(
+      ownSets.filter(({ spec }) => spec.strategy.commits === "Follow").map((set) => [set.metadata.name, set]),
     );
-    const ownReleases = releases.filter((release) => {
-      const { metadata: { name, labels, deletionTimestamp }, spec } = release;
-      const isMember = following.has(labels?.[RELEASE_SET]) && !deletionTimestamp && isReachedBySet(release);
+    const ownReleases = releases.filter(({ metadata: { name, labels, deletionTimestamp }, spec }) => {
+      const isMember = following.has(labels?.[RELEASE_SET]) && !deletionTimestamp;
       return (names.has(`Release/${name}`) || isMember) && spec.desiredState !== "Retired";
     });
+    for (const release of ownReleases) {
+      const set = following.get(release.metadata.labels?.[RELEASE_SET]);
+      if (set && (isAtRest(waits.find(set)) || !isReachedBySet(release))) children.excused.add(release);
+    }
     for (const child of [...ownReleases, ...ownSets]) if (isAtRest(waits.find(child))) children.waiting.add(child);
     children.releases.push(...ownReleases);
     children.sets.push(...ownSets);

@@ -118,9 +118,10 @@ function findNamedInputs({ release, revision }: Observation, inputs: readonly Fe
 /** Returns undefined if the conditions describe the expected revision of the input. */
 function checkExpected(
   { release, applied, revision = "", wasAttempted }: Observation,
-  { source, selected, use }: FetchedInput,
-  { state, cause, rollout }: RevisionProgress,
+  { source, selected, use, read }: FetchedInput,
+  progress: RevisionProgress,
 ): Progress<never> | undefined {
+  const { state, cause, rollout } = progress;
   const isFetched = [source?.revision, source?.equivalentRevision].some((known) => matchesRevision(known, revision));
   if (isFetched && source!.revision === selected) return undefined;
   if (cause?.type === "Pin") return { failed: `${describePin(release)} to deploy ${revision}` };
@@ -133,16 +134,27 @@ function checkExpected(
   if (isInSpec && applied.reason === "SourceFailed") return notApplied(release, describe(applied));
   const mayReturn = isFetched || isInSpec || source?.pending !== undefined;
   if ((state === "Superseded" || wasAttempted) && !mayReturn) {
-    const outcome = [rollout?.result, rollout?.message].filter(Boolean).join(": ");
-    const result = rollout ? `; its own rollout${rollout.hadFailed ? " had failed" : `: ${outcome}`}` : "";
-    return {
-      failed: `Revision ${revision} of release "${release.metadata.name}" was superseded by ${selected}${result}`,
-    };
+    const { metadata: { name }, status } = release;
+    const successor = (rollout && read(status!.history![status!.history!.indexOf(rollout) + 1])) ?? selected;
+    const result = describeOwnResult(release, progress);
+    return { failed: `Revision ${revision} of release "${name}" was superseded by ${successor}${result}` };
   }
   const why = source?.object.spec.suspend ? `${source.title} is suspended` : describe(applied);
   return {
     pending: `revision ${revision} has not reached the Release, which is at ${selected ?? "no revision"}; ${why}`,
   };
+}
+
+/** Returns the end of the message about a superseded revision. */
+function describeOwnResult({ spec }: Release, { rollout, renderError }: RevisionProgress): string {
+  if (renderError) return `; it could not be rendered: ${renderError}`;
+  if (!rollout) return "";
+  const { result, message, hadFailed } = rollout;
+  if (hadFailed) return "; its own rollout had failed";
+  if (spec.hub && result === "Succeeded") {
+    return "; that has changed this parent, so the result of its children is unknown";
+  }
+  return `; its own rollout: ${[result, message].filter(Boolean).join(": ")}`;
 }
 
 /** Returns undefined if the conditions describe the revision that the input's source has fetched, or an accepted pin. */

@@ -19,6 +19,7 @@ import {
   activePin,
   describeStep,
   DesignedWaits,
+  findLostRevision,
   findReleaseStep,
   findRevisions,
   followsSource,
@@ -128,9 +129,9 @@ export async function planCommitStatus(
       return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
     }
     const children = listUnselectedChildren(inputs, notification, all)
-      .filter((child) => deploysCommits(child) && !getPullRequestRef(child) && isUser(child));
-    const isAwaited = (child: Release): boolean =>
-      awaitsChild(inputs, carryRevisions(inputs, child), listRead(child), commit);
+      .filter((child) => deploysCommits(child) && !getPullRequestRef(child) && isUser(child))
+      .map((child) => carryRevisions(inputs, child));
+    const isAwaited = (child: Release): boolean => awaitsChild(inputs, child, listRead(child), commit);
     if (releases.some(({ status }) => status?.healthSummary?.undeployed) || children.some(isAwaited)) {
       return { state: "Pending", description: "Waiting for the children of a parent Release" };
     }
@@ -241,6 +242,7 @@ function hasApplied(release: Release, groups: readonly Input[][], sha: string): 
 
 /** A parent learns of its children only through their health, which says nothing about a commit that they have yet to try. */
 function awaitsChild(inputs: CommitInputs, child: Release, groups: readonly BranchInput[][], sha: string): boolean {
+  if (findLostRevision(child, sha)) return true;
   const set = inputs.findSet(child);
   if (set && set.spec.strategy.commits !== "Follow") {
     const hasRead = set.status?.sources?.some(({ revision }) => parseCommit(revision) === sha);
@@ -395,6 +397,7 @@ function closeCommit(
 ): CommitUpdate {
   const results = releases.map((release) => {
     const groups = listRead(release);
+    if (findLostRevision(release, commit.sha)?.renderError) return "Failed";
     return release.status?.history?.findLast((entry) =>
       groups.every((group) => group.some(({ read }) => parseCommit(read(entry)) === commit.sha))
     )?.result ?? "";

@@ -16,6 +16,7 @@ import { checkUninstallingEdits } from "../prune/prune.ts";
 import { reconcileRollout } from "../rollout/rollout.ts";
 import { evaluateSettled } from "../rollout/settled.ts";
 import { computeStatus } from "../status/compute.ts";
+import { setEqualRevisions } from "../status/history.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { recordStart } from "../status/start.ts";
 import { withRenderReports } from "../status/waiting.ts";
@@ -23,10 +24,10 @@ import { continueObservation } from "./observe.ts";
 import { storeRender, updateChartRecord } from "../retention.ts";
 import { findFirstHold, RENDER_GATES, ROLLOUT_GATES } from "../../../shared/release/gates/gates.ts";
 import { getOwner, type Target } from "../../../shared/cluster/target/mod.ts";
-import type { HistoryEntry } from "../../../shared/api/history/mod.ts";
-import { addEqualRevisions, withCarriedRevisions } from "../../../shared/hub/unaffected/mod.ts";
+import type { ReleaseStatus } from "../../../shared/api/mod.ts";
+import { addEqualRevisions, hasUnchangedFiles, withCarriedRevisions } from "../../../shared/hub/unaffected/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { pickRevisions } from "../../../shared/api/state/mod.ts";
+import { haveSameRevisions, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { NotReadyError } from "../../../shared/kube/controller/mod.ts";
 
 type Subject = DesiredState | SettledState;
@@ -58,6 +59,7 @@ export const manageMode: Mode<Subject> = {
   async act(ctx, { subject, blocked }) {
     // `spec.observeOnly` was removed, but the first rollout is blocked. The Release keeps observing until it can start.
     if (blocked && ctx.status.observedSince) return await continueObservation(ctx, blocked);
+    if (subject) ctx.status = await keepEqualRevisions(ctx, subject);
     const outcome: Outcome = !subject ? { blocked } : await confirmTimeout(
       ctx,
       subject.cluster.target,
@@ -78,12 +80,19 @@ function evaluate(ctx: ReconcileContext, settled: SettledState, blocked: Blocked
   return { blocked, rollout, sourceRender, action: evaluateAction(ctx, rollout, blocked) };
 }
 
-/** A wait for a parent needs to know which commits a child's last rollout stood for, also after it is replaced. */
-async function readEqualRevisions(ctx: ReconcileContext): Promise<HistoryEntry["equalRevisions"]> {
-  const { release } = ctx;
-  if (!getOwner(release) && !release.status?.source?.reads?.releases) return undefined;
-  const { status } = await withCarriedRevisions(ctx, release, addEqualRevisions);
-  return status?.history?.at(-1)?.equalRevisions;
+/**
+ * Stores the commits that the last rollout stands for, before readers can no longer derive them. A wait for a parent
+ * needs them once the rollout is replaced, or a commit has changed the files without changing the objects.
+ */
+async function keepEqualRevisions(ctx: ReconcileContext, subject: Subject): Promise<ReleaseStatus> {
+  const { release, repositories, status } = ctx;
+  const isInFamily = release.spec.hub || getOwner(release) || status.source?.reads?.releases;
+  const isReplaced = !isSettledState(subject) && subject.plan.rollout !== undefined;
+  const hasNewFiles = !haveSameRevisions(status.source, subject.source) && !hasUnchangedFiles(repositories, release);
+  if (!isInFamily || !(isReplaced || hasNewFiles)) return status;
+  const derived = await withCarriedRevisions(ctx, release, addEqualRevisions);
+  if (derived === release) return status;
+  return { ...status, history: setEqualRevisions(status.history!, derived.status!.history!.at(-1)!.equalRevisions!) };
 }
 
 /**
@@ -104,7 +113,7 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   if (stored && rendered.notes?.length) events.event(release, "Normal", "RenderNotes", formatList(rendered.notes));
   const outcome: Outcome = {
     blocked,
-    started: recordStart(ctx, desired, stored, plan.rollout ? await readEqualRevisions(ctx) : undefined),
+    started: recordStart(ctx, desired, stored),
     ...blocked ? {} : {
       notes: computeWarnings(ctx, desired),
       sourceRender: describeSourceRender(desired.source, rendered.renderRef),

@@ -41,6 +41,9 @@ import { withFailedPolls } from "../../../shared/api/state/mod.ts";
 /** Limits the size of `status.warnings`. */
 const MAX_WARNINGS = 20;
 const MAX_WARNING_LENGTH = 1024;
+/** Limits the size of `status.failedRevisions`. */
+const MAX_FAILED_REVISIONS = 10;
+const MAX_FAILURE_LENGTH = 256;
 
 type ComputeInputs = StatusInputs & Uses<"status" | "inventory" | "healthOutage" | "healthRecoveredAt">;
 
@@ -76,6 +79,7 @@ export function computeStatus(
   if (outcome.isSyncHandled || needsNoApply || !activeRender(status)) status.handledSyncRequest = ctx.syncRequest;
   if (rollout) recordRollout(builder, rollout);
   if (rollout?.completed && !blocked) endRemediation(builder, rollout.completed.renderRef);
+  recordFailedRevisions(builder, outcome);
   if (retirement) recordRetirement(builder, retirement);
   // The rollout and the action in a backup do not time out, because their real results are unknown.
   const isFromBackup = !rollout && !retirement && getRestoreState(release) !== undefined;
@@ -111,6 +115,21 @@ function recordSource(
   if (!attempted || checkpoint) return;
   const { revision: attemptedRevision, valuesRevision: attemptedValuesRevision, images: attemptedImages } = attempted;
   Object.assign(status, { attemptedRevision, attemptedValuesRevision, attemptedImages, attemptedGenerators });
+}
+
+/** A revision that cannot be rendered starts no rollout, so the history does not keep its result. */
+function recordFailedRevisions({ status }: StatusBuilder, { attempted, blocked, rollout }: Outcome): void {
+  const hasFailed = blocked?.reason === "RenderFailed" || blocked?.reason === "SourceFailed";
+  if (!attempted || !(hasFailed || (rollout?.completed && !blocked))) return;
+  const tried = [attempted.revision, ...attempted.valuesRevision ? [attempted.valuesRevision] : []];
+  // If only one input is new, the other one is not at fault.
+  const added = tried.filter((one) => one !== status.source?.revision && one !== status.source?.valuesRevision);
+  const subjects = new Set(hasFailed && added.length > 0 ? added : tried);
+  const failures = (status.failedRevisions ?? []).filter(({ revision }) => !subjects.has(revision));
+  for (const revision of hasFailed ? subjects : []) {
+    failures.push({ revision, message: blocked!.message.slice(0, MAX_FAILURE_LENGTH) });
+  }
+  status.failedRevisions = failures.length > 0 ? failures.slice(-MAX_FAILED_REVISIONS) : undefined;
 }
 
 /**

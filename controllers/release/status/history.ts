@@ -63,7 +63,7 @@ function dropOldEntries(history: readonly HistoryEntry[]): HistoryEntry[] {
   });
 }
 
-/** Records the other revisions of the last rollout, which is about to be replaced. Those of older ones give way. */
+/** Records the other revisions of the last rollout. Those of older ones give way. */
 export function setEqualRevisions(
   history: readonly HistoryEntry[],
   equalRevisions: NonNullable<HistoryEntry["equalRevisions"]>,

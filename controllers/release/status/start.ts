@@ -12,7 +12,7 @@ import { computeWaves } from "../rollout/evaluate.ts";
 import { spendApproval } from "./approval.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { takeCauses } from "./causes.ts";
-import { appendOperations, appendRollout, setEqualRevisions } from "./history.ts";
+import { appendOperations, appendRollout } from "./history.ts";
 import { cancelSchedule, endRemediation } from "./remediation.ts";
 import { recordAppliedVersion } from "./versions.ts";
 
@@ -28,13 +28,11 @@ interface RenderSize {
 /**
  * Returns the status with the plan recorded in it.
  * @param stored set if the plan starts the rollout of a new Render
- * @param equalRevisions those of the rollout that the plan replaces
  */
 export function recordStart(
   ctx: StatusInputs & Uses<"status" | "inventory" | "repositories">,
   desired: DesiredState,
   stored: RenderSize | undefined,
-  equalRevisions?: HistoryEntry["equalRevisions"],
 ): ReleaseStatus {
   const builder = new StatusBuilder(ctx, ctx.status);
   const { release, status, now, wallTime } = builder;
@@ -47,7 +45,6 @@ export function recordStart(
   recordInputs(status, rendered);
   const hasDrift = managedEntries(ctx.inventory()).some(hasDrifted);
   const causes = takeCauses(builder, ctx.status, desired, hasDrift);
-  if (equalRevisions) status.history = setEqualRevisions(status.history!, equalRevisions);
   if (plan.rollout) openRollout(ctx, builder, desired, causes.shift());
   else if (changesUnfinishedRollout(builder)) continueRollout(builder, causes.shift());
   status.history = appendOperations(status.history, causes, now);

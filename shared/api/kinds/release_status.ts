@@ -110,6 +110,10 @@ export const releaseStatus = z.object({
   attemptedGenerators: z.record(z.string(), z.string()).optional().describe(
     "For each Release in generatedBy, the revision of its source that was tried with attemptedRevision.",
   ),
+  failedRevisions: atomicList(z.object({
+    revision: z.string().describe("Revision of the source or of the values repository."),
+    message: z.string().describe("The start of the error."),
+  })).optional().describe("The last 10 revisions that could not be rendered, and have not been applied since."),
   handledSyncRequest: z.string().optional().describe(
     "Value of the sync-requested-at annotation that the conditions reflect.",
   ),
@@ -163,7 +167,7 @@ export const releaseStatus = z.object({
       images: imageRevisions,
       equalRevisions: atomicList(z.object({ revision: z.string().describe("Revision of the source."), valuesRevision }))
         .optional().describe(
-          "For a replaced rollout of a child Release, other revisions that had the same objects. The history keeps the last 10.",
+          "For a parent or a child, other revisions that had the same objects. They are recorded when a commit changes its files, and the history keeps the last 10.",
         ),
       commit: commit(),
       renderRef: z.string().describe("Name of the Render that was rolled out."),

@@ -3,10 +3,10 @@ import type { GitRepository, Release } from "../kinds/types.ts";
 import { getSelectedRevisions, haveSameRevisions, type Revisions } from "../queries/input_revisions.ts";
 import { describeRemediation } from "../queries/remediation.ts";
 import { matchesRevision } from "../queries/revision.ts";
-import type { Input } from "./inputs.ts";
+import { type Input, listFileInputs } from "./inputs.ts";
 import { findRolloutResult, hasRolledOut } from "./questions.ts";
 import { readReleaseState } from "./release_state.ts";
-import type { HistoryEntry } from "../history/mod.ts";
+import { type HistoryEntry, isFailedResult } from "../history/mod.ts";
 
 export interface RevisionProgress {
   state: "Waiting" | "Held" | "RollingOut" | "Succeeded" | "Failed" | "Superseded";
@@ -14,6 +14,8 @@ export interface RevisionProgress {
   cause?: { type: string; reason: string; message: string } | undefined;
   /** The last rollout that was started with the revision, or else with the same objects. */
   rollout?: HistoryEntry | undefined;
+  /** Why the revision could not be rendered. Only a revision that is no longer selected has it. */
+  renderError?: string | undefined;
 }
 
 /** @param revision a full revision, a hash or its prefix, or a version */
@@ -23,6 +25,8 @@ export function readProgress(release: Release, input: Input, revision: string): 
   const matches = (candidate: string | undefined): boolean => matchesRevision(candidate, revision);
   const rollout = findRollout(history, input.read, revision);
   if (!applied) return { state: "Waiting", rollout };
+  const renderError = findRenderError(release, revision);
+  if (renderError && !pin && !matches(input.selected)) return { state: "Superseded", cause: applied, renderError };
   // A later revision that starts no rollout leaves the objects of this one in place.
   const isInPlace = rollout !== undefined && rollout === history.at(-1) && applied.status !== "False" && !observedSince;
   if (isInPlace && isWithheld(release) && !matches(input.read(next))) return readLastRollout(release, rollout);
@@ -34,6 +38,25 @@ export function readProgress(release: Release, input: Input, revision: string): 
   if (isInPlace) return { ...readSelectedProgress(release), rollout };
   if (matches(input.read(next))) return { state: "Held", cause: applied, rollout };
   return { state: rollout ? "Superseded" : "Waiting", cause: applied, rollout };
+}
+
+/**
+ * Returns how the revision has ended without a success, whatever the Release has done since. A later hold or rollback
+ * does not undo that.
+ */
+export function findLostRevision(
+  release: Release,
+  revision: string,
+): Pick<RevisionProgress, "rollout" | "renderError"> | undefined {
+  const renderError = findRenderError(release, revision);
+  if (renderError) return { renderError };
+  const rollout = listFileInputs(release).map(({ read }) => findRollout(release.status?.history ?? [], read, revision))
+    .find((entry) => isFailedResult(entry?.result) || entry?.result === "Superseded");
+  return rollout && { rollout };
+}
+
+function findRenderError({ status }: Release, revision: string): string | undefined {
+  return status?.failedRevisions?.find((failed) => matchesRevision(failed.revision, revision))?.message;
 }
 
 /** Returns the history entry that has the result of a revision. */

@@ -8,7 +8,7 @@ import { type CommitLookup, isTrue, listGitInputs, listManagers, NO_REGISTRIES }
 
 /**
  * Returns the Release with `equalRevisions` in its last history entry, or the same object if there are none. The
- * controller stores them only when it replaces that rollout, because readers can derive them until then.
+ * controller stores them only when the rollout or the files change, because readers can derive them until then.
  */
 export function addEqualRevisions(hub: CommitLookup, release: Release): Release {
   const { history = [], source } = release.status ?? {};
@@ -40,15 +40,19 @@ function listEqualRevisions(hub: CommitLookup, release: Release, dependents: rea
     const repository = repositories.get(sourceObjectKey(input.use));
     return { ...input, unchanged: listUnchangedRevisions(repository, input.paths, input, includesLater) };
   });
-  if (inputs.every(({ unchanged }) => unchanged.length <= 1)) return [applied];
+  const stored = release.status!.history!.at(-1)!.equalRevisions ?? [];
+  const equal = new Map<string, Revisions>();
+  const add = (other: Revisions): unknown => equal.set(`${other.revision} ${other.valuesRevision}`, other);
+  add(applied);
 
   const path = [...dependents, keyOf(release)];
-  const managers = listManagers(release, false).filter(({ key }) => !path.includes(key)).map((manager) => {
-    const stored = releases.get(manager.key);
-    return { ...manager, stored, equal: stored ? listEqualRevisions(hub, stored, path) : [] };
+  const candidates = inputs.filter(({ unchanged }) => unchanged.length > 1);
+  const keys = candidates.length > 0 ? listManagers(release, false).filter(({ key }) => !path.includes(key)) : [];
+  const managers = keys.map(({ key, suppliesValues }) => {
+    const manager = releases.get(key);
+    return { manager, suppliesValues, equal: manager ? listEqualRevisions(hub, manager, path) : [] };
   });
-  const equal = new Map([[JSON.stringify(applied), applied]]);
-  for (const own of inputs) {
+  for (const own of candidates) {
     for (const commit of own.unchanged.map((one) => parseCommit(one)!)) {
       const other = { ...applied };
       const hasSameFiles = inputs.filter(({ use }) => isSameBranch(use, own.use)).every(({ field, unchanged }) => {
@@ -57,14 +61,15 @@ function listEqualRevisions(hub: CommitLookup, release: Release, dependents: rea
         return found !== undefined;
       });
       // New values do not show in the generation, so their supplier must be the same at both commits.
-      const hasSameManagers = managers.every(({ stored, equal, suppliesValues }) => {
+      const hasSameManagers = managers.every(({ manager, equal, suppliesValues }) => {
         const commits = suppliesValues ? [commit, parseCommit(own.revision)!] : [commit];
-        return stored && listFileInputs(stored).filter(({ use }) => isSameBranch(use, own.use))
-          .every((input) => commits.every((one) => isDeployed(stored, equal, input.read, one)));
+        return manager && listFileInputs(manager).filter(({ use }) => isSameBranch(use, own.use))
+          .every((input) => commits.every((one) => isDeployed(manager, equal, input.read, one)));
       });
-      if (hasSameFiles && hasSameManagers) equal.set(JSON.stringify(other), other);
+      if (hasSameFiles && hasSameManagers) add(other);
     }
   }
+  stored.forEach(add);
   return [...equal.values()];
 }
 

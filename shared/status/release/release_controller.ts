@@ -42,6 +42,7 @@ const OWNED_FIELDS = [
   "attemptedValuesRevision",
   "attemptedImages",
   "attemptedGenerators",
+  "failedRevisions",
   "handledSyncRequest",
   "handledChanges",
   "approval",

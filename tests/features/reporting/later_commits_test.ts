@@ -42,9 +42,9 @@ interface Case {
   /** Added to the first commit. */
   files?: Files;
   /** The commits before the awaited one. */
-  before?: Files[];
-  /** The awaited commit, and the later ones. */
-  commits: Files[];
+  before?: (Files | string)[];
+  /** The awaited commit, and the later commits and commands. */
+  commits: (Files | string)[];
   expected: RegExp;
   /** The seconds after each commit. */
   pause?: number;
@@ -109,6 +109,29 @@ const CASES: Record<string, Case> = {
     commits: [app("web", "broken"), app("web", "2")],
     pause: 30,
     expected: /error: .* was superseded by .* Release default\/web/,
+  },
+  "fails if a user has rolled the child back": {
+    commits: [app("web", "broken"), "rollback web"],
+    isLive: true,
+    expected: /error: .*its rollout in Release default\/web ended as Superseded/,
+  },
+  "fails if a user has paused the child that could not render it": {
+    commits: [app("web", BROKEN), "pause web", app("web", "2")],
+    expected: /error: .*Release default\/web could not render it: /,
+  },
+  "fails if a user has rolled back the Release of a set that follows the branch": {
+    files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
+    commits: [app("api", "broken"), "rollback api-c1", "rollback api-c2"],
+    expected: /error: .*its rollout in Release default\/api-c1 ended as Superseded/,
+  },
+  "fails at once for a child that could not render it, and says why": {
+    commits: [app("web", BROKEN), app("web", "1")],
+    target: "web",
+    expected: /error: .* was superseded by .*; it could not be rendered: .*app.yaml/,
+  },
+  "fails, and blames the later commit that has broken another child": {
+    commits: [app("web", "2"), app("db", BROKEN)],
+    expected: /error: A later revision than \w+ has failed: Release "db" was not applied/,
   },
   "fails if a set got a later commit before its steps had passed": {
     files: { ...set("api"), ...app("api", "1") },
@@ -183,6 +206,20 @@ const CASES: Record<string, Case> = {
     commits: [{ ...settings("1"), ...app("db", "2") }, notes("1"), app("web", "2")],
     expected: PASSED,
   },
+  "passes if later commits break another child and revert that": {
+    commits: [app("web", "2"), app("db", BROKEN), app("db", "1")],
+    expected: PASSED,
+  },
+  "passes if later commits break the root and revert that": {
+    commits: [app("web", "2"), { "hub/bad.yaml": BROKEN }, { "hub/bad.yaml": undefined }],
+    shards: [undefined],
+    expected: PASSED,
+  },
+  "passes with a warning if a child was rolled back before it": {
+    before: [app("web", "broken"), "rollback web"],
+    commits: [app("db", "2"), notes("1")],
+    expected: /rolled out.*warning: Release default\/web still waits: it is pinned/s,
+  },
   "passes through a parent below the root": {
     files: NESTED,
     commits: [app("web", "2"), app("api", "2")],
@@ -237,7 +274,7 @@ for (
     if (mode.isUnobserved) convoy.killProcess("observer");
     let wait: (() => Promise<string>) | undefined;
     for (const changes of [...before, ...commits]) {
-      const sha = await fleet.commit(changes);
+      const sha = typeof changes === "string" ? await fleet.cli(...changes.split(" ")) : await fleet.commit(changes);
       if (changes === commits[0]) {
         const line = `wait ${target} --revision ${sha} --timeout 60`;
         wait = mode.isLive ? fleet.start(line) : () => fleet.output(line);

@@ -207,3 +207,23 @@ testFleet("a parent's rollout that a later commit has repaired gives its commit 
   await fleet.until(repair, /success/);
   assert.doesNotMatch(await read(), /success/);
 });
+
+testFleet("the status of a selected parent does not wait until unaffected children record it", FILES, async (fleet) => {
+  fleet.convoy.killProcess("manager");
+  fleet.convoy.maxUndeferredReleases = 0;
+  fleet.convoy.startProcess("manager");
+  const statuses = await reportStatuses(fleet, { releases: { names: ["root"] } });
+  await fleet.run(5);
+  const read = statuses(await fleet.commit({ "README.md": "Notes" }));
+  await fleet.run(8);
+  assert.match(await read(), /success/);
+});
+
+testFleet("a child's rollback gives the selected parent no success for that commit", FILES, async (fleet) => {
+  const statuses = await reportStatuses(fleet, { releases: { names: ["root"] } });
+  const read = statuses(await fleet.commit(web("img:broken")));
+  await fleet.run(7);
+  await fleet.cli("rollback", "web");
+  await fleet.run(40);
+  assert.doesNotMatch(await read(), /success/);
+});

@@ -93,7 +93,18 @@ const SET_THEMES = [
   ["plan", "plan", "plan", "plan", "approve", "pinstep", "pauseset", "narrow", "configmap", "option", "freeze"],
 ];
 
-const ROOT_THEME = ["commit", "commit", "commit", "option", "waitroot", "waitroot", "wait", "kill", "approve"];
+const ROOT_THEME = [
+  "commit",
+  "commit",
+  "commit",
+  "option",
+  "waitroot",
+  "waitroot",
+  "wait",
+  "kill",
+  "rollback",
+  "approve",
+];
 
 const PREVIEW_THEME = ["open", "open", "push", "label", "closepull", "host", "kill", "network", "backup", "restore"];
 

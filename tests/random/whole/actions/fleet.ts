@@ -2,6 +2,7 @@
 import { API_VERSION, GRANTS, RELEASES } from "../../../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "../checks/claims.ts";
 import { buildOwner, SOURCE, TARGET_NAMESPACE, TWIN } from "../model/fixtures.ts";
+import type { ReleaseModel, Snapshot } from "../model/release.ts";
 import { readAppliedReason } from "../reporters.ts";
 import type { World } from "../world.ts";
 import { type Action, allowDeletion, listExisting, maybeWait, onApp, onRelease } from "./action.ts";
@@ -160,6 +161,9 @@ export const FLEET: Record<string, Action> = {
             says: release.app.has("set") ? ["hasRunUnlessSkipped"] : own,
           };
         });
+      for (const release of children.filter((release) => wasRolledBack(world, release, revision))) {
+        claims.push({ reporter: "wait root", release, revision, says: ["hasRun"] });
+      }
       if (code === 0) checkClaims(world, claims, startedAt);
     },
   },
@@ -188,6 +192,18 @@ export const FLEET: Record<string, Action> = {
     finish: (world) => world.revokedStep === undefined ? [] : [["grant"]],
   },
 };
+
+/** Whether a pin has taken a Deployment off the cluster that only this commit had. */
+function wasRolledBack(world: World, release: ReleaseModel, commit: string): boolean {
+  const { app, requests } = release;
+  const revision = app.findRevision(commit)!;
+  const isUnique = app.revisions.every((other) => other === revision || other.value.own !== revision.value.own);
+  const images = world.listVersions(app).filter((version) => version.revision === revision)
+    .flatMap((version) => release.render(version)["web"] ?? []);
+  const hasImage = ({ objects }: Snapshot): boolean => images.includes(objects["web"]!);
+  return !app.has("set") && requests.pin !== undefined && requests.retired === undefined && isUnique &&
+    release.snapshots.some(hasImage) && !hasImage(release.live);
+}
 
 function awaitsApproval(world: World, app: { name: string }): boolean {
   const conditions = world.readSet(app)?.status?.conditions ?? [];
