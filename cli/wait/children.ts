@@ -19,11 +19,12 @@ import {
 import {
   describeSetWait,
   DesignedWaits,
-  findLostRevision,
   findRevisions,
+  findUnsuccessfulAttempt,
   followsSource,
   formatSetHeadline,
   getRolloutCondition,
+  hasSucceededOnce,
   type Input,
   isAtRest,
   isReachedBySet,
@@ -142,12 +143,18 @@ class FamilyCheck {
 
   /** A rollback or a pause is the usual response to a bad commit, and must not make the wait for it succeed. */
   async #checkSkipped(child: Release): Promise<Progress<never> | undefined> {
-    const lost = this.#expected && findLostRevision(child, this.#expected);
-    if (!lost) return undefined;
+    const attempt = this.#expected && findUnsuccessfulAttempt(child, this.#expected);
+    if (!attempt) return undefined;
     const sources = await readSources(this.client, child, this.options.signal, this.#sources);
     if (!listFileInputs(child).some((input) => this.#isShared(input, sources))) return undefined;
-    const cause = describeMissingSuccess(`Release ${keyOf(child)}`, lost);
-    return { failed: `Revision ${this.#expected} of release "${this.root.metadata.name}" is not rolled out: ${cause}` };
+    const cause = describeMissingSuccess(`Release ${keyOf(child)}`, attempt);
+    if (attempt.rollout?.result !== "Progressing") {
+      return {
+        failed: `Revision ${this.#expected} of release "${this.root.metadata.name}" is not rolled out: ${cause}`,
+      };
+    }
+    this.#pending ??= { pending: `${cause}: ${readReleaseState(child).conditions.Applied.stored?.message}` };
+    return undefined;
   }
 
   /** Returns only a failure. */
@@ -163,9 +170,10 @@ class FamilyCheck {
     const behind = [...sources.states.values()].find((own) =>
       areTwins(own, shared) && !own.object.spec.suspend && parseCommit(own.revision) !== parseCommit(shared!.revision)
     );
-    const progress = behind && revision === undefined
-      ? { pending: `${behind.title} is at another commit than ${shared!.title}` }
-      : evaluateRolloutWait(child, sources, { revision });
+    const evaluated = evaluateRolloutWait(child, sources, { revision });
+    const progress = behind && (revision === undefined || "pending" in evaluated)
+      ? { pending: `${behind.title} is at another commit than ${shared!.title}; a sync of the Release fetches it` }
+      : evaluated;
     const { uid } = child.metadata;
     if ("pending" in progress) {
       this.#pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
@@ -176,7 +184,6 @@ class FamilyCheck {
       confirmed.add(uid);
       return undefined;
     }
-    // A later commit can have removed or changed the children of a parent, so that one must still have its objects.
     const missing = confirmed.has(uid) && !child.spec.hub ? undefined : await this.#findMissingSuccess(child, sources);
     if ("failed" in progress) {
       return missing ? progress : { failed: `A later revision than ${this.#expected} has failed: ${progress.failed}` };
@@ -198,16 +205,20 @@ class FamilyCheck {
     const inputs = listInputs(child, sources.generators).filter((input) =>
       this.#isShared(input, sources) && equalJson(requestedArtifact(input.use.spec) ?? null, artifact)
     );
-    // The history of a Release does not name the revisions of its generators.
-    const isDirect = inputs.some(({ kind }) => kind !== "Generator");
-    for (const { kind, use, label } of inputs.filter(({ kind }) => !isDirect || kind !== "Generator")) {
-      const subject = kind === "Generator" ? use : child;
-      const release = await addEarlierCommits(client, subject, sources, { signal, releases: this.#members });
-      const own = listFileInputs(release).find((input) => kind === "Generator" || input.label === label)!;
-      const progress = readProgress(release, own, this.#expected!);
-      const mayBeReplaced = kind !== "Generator" && !release.spec.hub;
-      if (progress.state === "Succeeded" || (mayBeReplaced && progress.rollout?.result === "Succeeded")) continue;
-      return describeMissingSuccess(`Release ${keyOf(release)}`, progress);
+    const addCommits = (release: Release): Promise<Release> =>
+      addEarlierCommits(client, release, sources, { signal, releases: this.#members });
+    const direct = inputs.filter(({ kind }) => kind !== "Generator");
+    if (direct.length > 0) {
+      const release = await addCommits(child);
+      const results = direct.map((input) => readProgress(release, input, this.#expected!));
+      if (hasSucceededOnce(release, results)) return undefined;
+      const worst = results.find(({ rollout }) => rollout?.result !== "Succeeded");
+      return describeMissingSuccess(`Release ${keyOf(child)}`, worst ?? (child.spec.hub && results[0]));
+    }
+    // The history of a Release does not name the revisions of its generators, so those must be unchanged.
+    for (const { use } of inputs) {
+      const progress = readProgress(await addCommits(use), listFileInputs(use)[0]!, this.#expected!);
+      if (progress.state !== "Succeeded") return describeMissingSuccess(`Release ${keyOf(use)}`, progress);
     }
     return undefined;
   }
@@ -283,6 +294,8 @@ function describeMissingSuccess(title: string, { rollout, renderError }: Partial
   const { result, message, hadFailed } = rollout;
   if (hadFailed) return `its rollout in ${title} had failed`;
   if (result === "Succeeded") return `${title}, which configures other Releases, has changed since`;
+  if (result === "Progressing") return `its rollout in ${title} has not finished`;
+  if (result === "Superseded") return `its rollout in ${title} was replaced before it had succeeded`;
   return `its rollout in ${title} ended as ${[result, message].filter(Boolean).join(": ")}`;
 }
 

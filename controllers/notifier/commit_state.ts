@@ -19,14 +19,11 @@ import {
   activePin,
   describeStep,
   DesignedWaits,
-  findLostRevision,
   findReleaseStep,
   findRevisions,
-  followsSource,
+  findUnsuccessfulAttempt,
   getRolloutCondition,
   type Input,
-  isCurrent,
-  isReachedBySet,
   listFileInputs,
   readProgress,
   readReleaseState,
@@ -38,6 +35,7 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { releaseName, sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { type BranchInput, type BranchLookup, groupBranchInputs } from "./branch_inputs.ts";
+import { awaitsChild, hasSucceededWith, isSetDone, keepsUnmatched } from "./commit_evidence.ts";
 import { NotificationFailure } from "./failure.ts";
 import { SET_GRACE_MINUTES } from "./missing_sets.ts";
 import { isSelected, listUnselectedChildren } from "./selection.ts";
@@ -142,7 +140,7 @@ export async function planCommitStatus(
     return sets.length > 0 ? summarizeIncomplete(sets) : undefined;
   };
   if (last?.state === "Pending" && last.sha !== sha) {
-    const closed = closeCommit(last, releases, listRead);
+    const closed = closeCommit(inputs, last, releases, listRead);
     return closed.commit.state === "Success" && await findUnfinished(last.sha) ? supersede(last) : closed;
   }
 
@@ -240,20 +238,6 @@ function hasApplied(release: Release, groups: readonly Input[][], sha: string): 
     groups.every((group) => group.some(({ applied }) => parseCommit(applied) === sha));
 }
 
-/** A parent learns of its children only through their health, which says nothing about a commit that they have yet to try. */
-function awaitsChild(inputs: CommitInputs, child: Release, groups: readonly BranchInput[][], sha: string): boolean {
-  if (findLostRevision(child, sha)) return true;
-  const set = inputs.findSet(child);
-  if (set && set.spec.strategy.commits !== "Follow") {
-    const hasRead = set.status?.sources?.some(({ revision }) => parseCommit(revision) === sha);
-    return !hasRead || !isCurrent(set.status, set) || getRolloutCondition(set)?.status !== "True";
-  }
-  if (!followsSource(readReleaseState(child)) || !isReachedBySet(child) || new DesignedWaits().find(child) === "Held") {
-    return false;
-  }
-  return groups.some((group) => readGroupProgress(inputs, child, group, sha) !== "Succeeded");
-}
-
 /** An adopted Release also stands for the one that its set would have created. */
 function listMemberNames({ metadata, spec }: Release, set: ReleaseSet | undefined): string[] {
   if (!set || metadata.deletionTimestamp) return [];
@@ -263,12 +247,6 @@ function listMemberNames({ metadata, spec }: Release, set: ReleaseSet | undefine
 /** Whether a set no longer selects the Release and keeps it, so that it gets no further commit. */
 function isLeftBehind({ metadata }: Release, set: ReleaseSet | undefined): boolean {
   return set !== undefined && keepsUnmatched(set) && set.status!.unmatched!.releases.includes(metadata.name);
-}
-
-function keepsUnmatched(set: ReleaseSet): boolean {
-  const { spec: { onUnmatch, strategy }, status } = set;
-  return onUnmatch === "Keep" && strategy.commits !== "Follow" && isCurrent(status, set) &&
-    status?.unmatched !== undefined && status.unmatched.count === status.unmatched.releases.length;
 }
 
 export function summarizeIncomplete(sets: readonly ReleaseSet[]): CommitSummary {
@@ -381,23 +359,20 @@ function hasSameFiles(
   { metadata }: GitRepository,
   sha: string,
 ): boolean {
-  const { sources, clusters, conditions } = set?.status ?? {};
-  return clusters !== undefined && clusters.updated === clusters.total &&
-    (!set!.status!.unmatched || keepsUnmatched(set!)) &&
-    isCurrent(set!.status, set!) && !activePin(release) && !release.spec.suspend &&
-    findCondition(conditions, "RolloutSucceeded")?.status === "True" &&
-    (sources ?? []).some(({ name, revision }) => name === metadata.name && parseCommit(revision) === sha);
+  return isSetDone(release, set) &&
+    (set!.status!.sources ?? []).some(({ name, revision }) => name === metadata.name && parseCommit(revision) === sha);
 }
 
 /** Gives a pending commit that is no longer the newest its final status, from the Releases' history. */
 function closeCommit(
+  inputs: CommitInputs,
   commit: Commit,
   releases: readonly Release[],
-  listRead: (release: Release) => Input[][],
+  listRead: (release: Release) => BranchInput[][],
 ): CommitUpdate {
   const results = releases.map((release) => {
     const groups = listRead(release);
-    if (findLostRevision(release, commit.sha)?.renderError) return "Failed";
+    if (findUnsuccessfulAttempt(release, commit.sha)?.renderError) return "Failed";
     return release.status?.history?.findLast((entry) =>
       groups.every((group) => group.some(({ read }) => parseCommit(read(entry)) === commit.sha))
     )?.result ?? "";
@@ -405,11 +380,7 @@ function closeCommit(
   const failed = results.filter(isFailedResult).length;
   const total = formatCount(releases.length, "Release");
   if (failed > 0) return { commit: { ...commit, state: "Failure" }, description: `${failed} of ${total} failed` };
-  // A parent's rollout can have succeeded through a later commit to a child.
-  const isStandalone = releases.every(({ metadata, spec }) =>
-    metadata.labels?.[RELEASE_SET] === undefined && !spec.hub
-  );
-  return isStandalone && results.every((result) => result === "Succeeded")
+  return releases.every((release) => hasSucceededWith(inputs, release, listRead(release), commit.sha))
     ? { commit: { ...commit, state: "Success" }, description: `Rolled out to ${total}` }
     : supersede(commit);
 }

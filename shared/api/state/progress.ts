@@ -6,7 +6,7 @@ import { matchesRevision } from "../queries/revision.ts";
 import { type Input, listFileInputs } from "./inputs.ts";
 import { findRolloutResult, hasRolledOut } from "./questions.ts";
 import { readReleaseState } from "./release_state.ts";
-import { type HistoryEntry, isFailedResult } from "../history/mod.ts";
+import type { HistoryEntry } from "../history/mod.ts";
 
 export interface RevisionProgress {
   state: "Waiting" | "Held" | "RollingOut" | "Succeeded" | "Failed" | "Superseded";
@@ -41,18 +41,29 @@ export function readProgress(release: Release, input: Input, revision: string): 
 }
 
 /**
- * Returns how the revision has ended without a success, whatever the Release has done since. A later hold or rollback
- * does not undo that.
+ * Returns the result of a revision that the Release has tried without succeeding so far. A later hold or rollback does
+ * not undo that.
  */
-export function findLostRevision(
+export function findUnsuccessfulAttempt(
   release: Release,
   revision: string,
 ): Pick<RevisionProgress, "rollout" | "renderError"> | undefined {
   const renderError = findRenderError(release, revision);
   if (renderError) return { renderError };
   const rollout = listFileInputs(release).map(({ read }) => findRollout(release.status?.history ?? [], read, revision))
-    .find((entry) => isFailedResult(entry?.result) || entry?.result === "Superseded");
+    .find((entry) => entry && entry.result !== "Succeeded" && entry.result !== "Suspended");
   return rollout && { rollout };
+}
+
+/**
+ * Whether a revision has succeeded, even if a later one has replaced it since. A parent must still have its objects,
+ * because the later revision can have removed or changed the children that show its result.
+ * @param results the progress in each input that gets the revision. One rollout must have had it in all of them
+ */
+export function hasSucceededOnce({ spec }: Release, results: readonly RevisionProgress[]): boolean {
+  const rollout = results[0]?.rollout;
+  return results.every(({ state }) => state === "Succeeded") ||
+    (!spec.hub && rollout?.result === "Succeeded" && results.every((result) => result.rollout === rollout));
 }
 
 function findRenderError({ status }: Release, revision: string): string | undefined {

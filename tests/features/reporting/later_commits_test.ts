@@ -113,7 +113,13 @@ const CASES: Record<string, Case> = {
   "fails if a user has rolled the child back": {
     commits: [app("web", "broken"), "rollback web"],
     isLive: true,
-    expected: /error: .*its rollout in Release default\/web ended as Superseded/,
+    expected: /error: .*its rollout in Release default\/web was replaced before it had succeeded/,
+  },
+  "does not pass while a user has paused its rollout in a child": {
+    commits: [app("web", "broken"), "pause web"],
+    isLive: true,
+    isUnobserved: true,
+    expected: /error: .*its rollout in Release default\/web has not finished: The Release is paused/,
   },
   "fails if a user has paused the child that could not render it": {
     commits: [app("web", BROKEN), "pause web", app("web", "2")],
@@ -122,7 +128,7 @@ const CASES: Record<string, Case> = {
   "fails if a user has rolled back the Release of a set that follows the branch": {
     files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
     commits: [app("api", "broken"), "rollback api-c1", "rollback api-c2"],
-    expected: /error: .*its rollout in Release default\/api-c1 ended as Superseded/,
+    expected: /error: .*its rollout in Release default\/api-c1 was replaced before it had succeeded/,
   },
   "fails at once for a child that could not render it, and says why": {
     commits: [app("web", BROKEN), app("web", "1")],

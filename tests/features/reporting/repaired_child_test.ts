@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { API_VERSION, NOTIFICATIONS, RELEASE_SETS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
-import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 
 const web = (image: string) => ({ "web/app.yaml": deployment("web", { image, namespace: "default" }) });
 const spec = { cluster: { name: "c1" }, ...inGit("web"), timeout: "20s" };
@@ -35,6 +35,11 @@ async function reportStatuses(fleet: SimulatedFleet, notification: object = {}) 
       receiver.requests.filter(({ path }) => path.endsWith(sha))
         .map(({ text }) => JSON.parse(text)).map(({ state, description }) => `${state}: ${description}`).join("\n"),
     );
+}
+
+async function suspendStatuses({ convoy }: SimulatedFleet, suspend: boolean) {
+  const body = { spec: { suspend } };
+  await convoy.client.patch(NOTIFICATIONS, { namespace: "default", name: "github" }, { type: "merge", body });
 }
 
 async function breakChild(fleet: SimulatedFleet, notification: object = {}) {
@@ -139,7 +144,10 @@ testFleet("a wait for a parent's commit fails if a later one replaced it in a ch
   const sha = await fleet.commit({ ...child({ ...spec, timeout: "60s" }), ...web("img:broken") });
   await fleet.run(10);
   await fleet.commit(web("img:2"));
-  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .* Release default\/web ended as Superseded/);
+  assert.match(
+    await fleet.output(`wait root --revision ${sha}`),
+    /error: .* Release default\/web was replaced before it had succeeded/,
+  );
 });
 
 testFleet("a wait for a parent's commit fails if that commit later failed in a set", FILES, async (fleet) => {
@@ -195,15 +203,10 @@ testFleet("a parent's rollout that a later commit has repaired gives its commit 
   const statuses = await reportStatuses(fleet, { releases: { names: ["root"] } });
   const read = statuses(await fleet.commit({ ...child({ ...spec, timeout: "60s" }), ...web("img:broken") }));
   await fleet.until(read, /pending/);
-  const suspend = (suspend: boolean) =>
-    fleet.convoy.client.patch(NOTIFICATIONS, { namespace: "default", name: "github" }, {
-      type: "merge",
-      body: { spec: { suspend } },
-    });
-  await suspend(true);
+  await suspendStatuses(fleet, true);
   const repair = statuses(await fleet.commit(web("img:2")));
   await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
-  await suspend(false);
+  await suspendStatuses(fleet, false);
   await fleet.until(repair, /success/);
   assert.doesNotMatch(await read(), /success/);
 });
@@ -227,3 +230,20 @@ testFleet("a child's rollback gives the selected parent no success for that comm
   await fleet.run(40);
   assert.doesNotMatch(await read(), /success/);
 });
+
+for (const [title, releases] of [["all Releases", undefined], ["only the parent", { names: ["root"] }]] as const) {
+  testFleet(`a status for ${title} closes a commit with the result of its wait`, FILES, async (fleet) => {
+    const statuses = await reportStatuses(fleet, { releases });
+    await fleet.applySet("api", inGit("api"));
+    await fleet.until(statuses(await fleet.commit({ "api/map.yaml": versioned("api", "1") })), /success/);
+    const sha = await fleet.commit(web("img:2-start-10s"));
+    await fleet.until(statuses(sha), /pending/);
+    await suspendStatuses(fleet, true);
+    assert.match(await fleet.output(`wait root --revision ${sha}`), /release "root" rolled out/);
+    await fleet.commit(web("img:3"));
+    await fleet.run(8);
+    await suspendStatuses(fleet, false);
+    await fleet.until(statuses(sha), /success|error/);
+    assert.match(await statuses(sha)(), /^success/m);
+  });
+}
