@@ -21,6 +21,7 @@ type Groups = readonly BranchInput[][];
 
 /** Whether a commit that is no longer the newest has succeeded in the Release, as `convoy wait` decides that. */
 export function hasSucceededWith(hub: BranchLookup, release: Release, groups: Groups, sha: string): boolean {
+  if (readReleaseState(release).holds.includes("Stopped")) return false;
   const set = hub.findSet(release);
   if (release.metadata.labels?.[RELEASE_SET] !== undefined && !isSetDone(release, set)) return false;
   if (!set || set.spec.strategy.commits === "Follow") return hasRunCommit(hub, release, groups, sha);

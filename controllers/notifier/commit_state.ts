@@ -123,7 +123,10 @@ export async function planCommitStatus(
     const parents = inputs.listParents(notification.metadata.namespace!)
       .filter((parent) => deploysCommits(parent) && isUser(parent) && !keys.has(keyOf(parent)))
       .map((parent) => carryRevisions(inputs, parent));
-    if (!parents.every((parent) => hasApplied(parent, listRead(parent), commit))) {
+    const hasCommit = (parent: Release): boolean =>
+      hasApplied(parent, listRead(parent), commit) ||
+      (commit !== sha && hasSucceededWith(inputs, parent, listRead(parent), commit));
+    if (!parents.every(hasCommit)) {
       return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
     }
     const children = listUnselectedChildren(inputs, notification, all)

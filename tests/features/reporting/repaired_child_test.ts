@@ -231,7 +231,9 @@ testFleet("a child's rollback gives the selected parent no success for that comm
   assert.doesNotMatch(await read(), /success/);
 });
 
-for (const [title, releases] of [["all Releases", undefined], ["only the parent", { names: ["root"] }]] as const) {
+const SELECTIONS = { "all Releases": undefined, "the parent": { names: ["root"] }, "the child": { names: ["web"] } };
+
+for (const [title, releases] of Object.entries(SELECTIONS)) {
   testFleet(`a status for ${title} closes a commit with the result of its wait`, FILES, async (fleet) => {
     const statuses = await reportStatuses(fleet, { releases });
     await fleet.applySet("api", inGit("api"));
@@ -247,3 +249,13 @@ for (const [title, releases] of [["all Releases", undefined], ["only the parent"
     assert.match(await statuses(sha)(), /^success/m);
   });
 }
+
+testFleet("a commit that was applied only with zero replicas is not closed as a success", FILES, async (fleet) => {
+  const statuses = await reportStatuses(fleet, { releases: { names: ["web"] } });
+  await fleet.cli("suspend", "web");
+  const read = statuses(await fleet.commit(web("img:broken")));
+  await fleet.run(20);
+  await fleet.commit({ "README.md": "Notes" });
+  await fleet.until(read, /success|error/);
+  assert.doesNotMatch(await read(), /success/);
+});
