@@ -1,7 +1,13 @@
 /** Implements `convoy history` for ReleaseSets. @module */
 import { isGateEdit, readChanges } from "../../../shared/api/history/mod.ts";
 import { RELEASE_SETS, type ReleaseSet, type SetHistoryEntry } from "../../../shared/api/mod.ts";
-import { FINAL_STEP_NAME, getFinalStep, getRevision, summarizeRevision } from "../../../shared/api/state/mod.ts";
+import {
+  describeStepEntry,
+  FINAL_STEP_NAME,
+  getFinalStep,
+  getRevision,
+  summarizeRevision,
+} from "../../../shared/api/state/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { formatRows, serialize } from "../../common/output.ts";
 import { isSingleName, listSelected, type Selection } from "../../common/targets.ts";
@@ -126,6 +132,6 @@ function formatCells(set: ReleaseSet, entry: SetHistoryEntry): string[] {
     entry.by ?? change?.by ?? "",
     author,
     subject.length > MAX_SUBJECT_LENGTH ? `${subject.slice(0, MAX_SUBJECT_LENGTH - 1)}…` : subject,
-    [entry.by ? entry.reason : change?.reason, entry.message].filter(Boolean).join("; "),
+    [entry.by ? entry.reason : change?.reason, describeStepEntry(entry)].filter(Boolean).join("; "),
   ];
 }

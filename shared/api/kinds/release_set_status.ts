@@ -123,6 +123,9 @@ const historyEntry = z.object({
   sources: atomicList(committedSource).optional().describe(
     "The sources that the revision had then. It is set only if a revert has given the revision other ones since.",
   ),
+  otherRevisions: z.record(z.string(), z.string()).optional().describe(
+    "For a rollback, the first 10 clusters that got another revision, because that one had passed on them last.",
+  ),
   trigger: trigger.describe(
     "Why the step deployed it. A user's Rollback is a pin of an older revision, and names the user.",
   ),

@@ -33,6 +33,7 @@ export function assignRollbackTargets(
     targets.set(state.cluster, revision!);
     return passed;
   });
+  record.noteTargets(targets);
   return { clusters: { ...clusters, own }, targets };
 }
 

@@ -8,6 +8,7 @@ type Trigger = SetHistoryEntry["trigger"];
 type Details = Partial<Pick<SetHistoryEntry, "trigger" | "by" | "reason" | "approvedAt" | "message">>;
 
 const MAX_MESSAGE_LENGTH = 500;
+const MAX_OTHER_REVISIONS = 10;
 
 /** Gives a sequence number to each revision that lacks one, because an earlier version of Convoy recorded it. */
 export function numberRevisions(progress: Progress): void {
@@ -205,6 +206,16 @@ export class StepRecord {
     status.passed = this.revision !== undefined &&
       (this.revision.passedSteps > this.index || !!this.revision.discarded);
     status.approvedRevision = passedRevision;
+  }
+
+  /** Records the clusters that get another revision than the history entry names. */
+  noteTargets(targets: ReadonlyMap<string, string>): void {
+    const { entry } = this;
+    // A finished entry describes the past, whatever passes on the clusters later.
+    if (!entry || entry.result === "Deployed") return;
+    entry.otherRevisions = targets.size > 0
+      ? Object.fromEntries([...targets].slice(0, MAX_OTHER_REVISIONS))
+      : undefined;
   }
 
   /** Sets the result in the history. */

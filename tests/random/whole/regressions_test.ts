@@ -144,6 +144,8 @@ const SCRIPTS = {
     "app a child; app b child; app c approval child; sleep 30; commit a:own; sleep 8; commit b:own; sleep 3; commit c:own; sleep 18; waitroot 2 due",
   "an override counts although the clock was set back after the freeze":
     "app a; sleep 18; commit a:own; sleep 8; freeze c1 7200; clock 90; rollback a override; await",
+  "the history names what a cluster got, if its step rolls back to a revision that was skipped":
+    "app a hook rollback; sleep 70; override a c1; commit a:image; sleep 11; skip a 1 waive; sleep 8; option a; sleep 8",
   "a pinned step keeps a relabeled cluster, so the first step passes without it":
     "app a set; pinstep a 2 1 override; relabel c2 canary; commit a:own; sleep 40",
   "a sync reports the image that it has read, although the set then deploys another":

@@ -1,5 +1,5 @@
 /** Reads what a ReleaseSet has recorded about each of its clusters. @module */
-import type { PassedContent, SetRecord } from "../../kinds/release_set_status.ts";
+import type { PassedContent, SetHistoryEntry, SetRecord } from "../../kinds/release_set_status.ts";
 import type { Release, ReleaseSet } from "../../kinds/types.ts";
 import { SET_ROLLOUT } from "../../metadata_keys.ts";
 import { parseStepRevision, type StepPin } from "./promotion.ts";
@@ -25,4 +25,10 @@ export function locatePin(pin: StepPin, passed: readonly PassedContent[], sequen
 
 export function findLatestPass(passes: readonly (PassedContent | undefined)[]): PassedContent | undefined {
   return passes.reduce((latest, pass) => pass && pass.last > (latest?.last ?? -1) ? pass : latest, undefined);
+}
+
+/** Returns a history entry's message, and says which clusters did not get its revision. */
+export function describeStepEntry({ message, otherRevisions = {} }: SetHistoryEntry): string {
+  const others = Object.entries(otherRevisions).map(([cluster, revision]) => `${cluster} got ${revision} instead`);
+  return [message, ...others].filter(Boolean).join("; ");
 }

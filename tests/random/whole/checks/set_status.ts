@@ -122,7 +122,7 @@ export function checkSetStatus(
       checkFailed(world, app, reporter, set.listVersions(revision));
     }
   }
-  for (const { step: number, revision, result, startedAt, message: cause } of status?.history ?? []) {
+  for (const { step: number, revision, result, startedAt, message: cause, otherRevisions } of status?.history ?? []) {
     const step = listSteps(app)[number - 1];
     if (!step || !isNew(revision, number, result, startedAt)) continue;
     const versions = set.listVersions(revision);
@@ -131,7 +131,8 @@ export function checkSetStatus(
     if (reporter === "ReleaseSet" && cause?.includes("errors is Failed")) checkFailed(world, app, reporter, versions);
     const omitted = result === "Deployed" &&
       listMembers(world, app, step, 0).find((release) =>
-        !wasDisturbed(world, release, 0) && !versions.some((version) => release.hasRun(version))
+        !wasDisturbed(world, release, 0) &&
+        !set.listVersions(otherRevisions?.[release.cluster] ?? revision).some((version) => release.hasRun(version))
       );
     if (!omitted) continue;
     const message =

@@ -1,6 +1,7 @@
 /** The page of a ReleaseSet. @module */
 import type { JSX } from "preact";
 import type { ReleaseSet, SetHistoryEntry } from "../../../../../shared/api/mod.ts";
+import { describeStepEntry } from "../../../../../shared/api/state/mod.ts";
 import { useObject } from "../../api/hooks.ts";
 import { GROUP, RELEASE_SETS } from "../../api/resources.ts";
 import { Badge, type Column, Empty, PageHeader, Table, type Tone } from "../../components/mod.ts";
@@ -69,7 +70,7 @@ function History({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): J
     {
       title: "Message",
       width: "32%",
-      cell: ({ reason, message }) => <div class="message">{[reason, message].filter(Boolean).join("\n")}</div>,
+      cell: (entry) => <div class="message">{[entry.reason, describeStepEntry(entry)].filter(Boolean).join("\n")}</div>,
     },
     {
       title: "Actions",
