@@ -43,11 +43,9 @@ export async function buildBundle(dir: string = DIST): Promise<string> {
 }
 
 async function writeBundles(dir: string): Promise<void> {
-  const [chunks, workerChunks, ui] = await Promise.all([
-    link("mod.ts"),
-    link(WORKER_ASSET),
-    bundleUi({ minify: false }),
-  ]);
+  // The first `deno bundle` on a machine installs esbuild, which fails if several do that at once.
+  const workerChunks = await link(WORKER_ASSET);
+  const [chunks, ui] = await Promise.all([link("mod.ts"), bundleUi({ minify: false })]);
   const packages = findBundledPackages([...chunks.values(), ui.script].join("\n"));
   // esbuild names modules by their path in Deno's cache, which differs between machines.
   const names = new Map(packages.map(({ folder, name }) => [`"${folder}/`, `"${name}/`]));
