@@ -1,5 +1,6 @@
 /** Tests `convoy bootstrap` in a checkout whose remote is a real sshd. */
 import assert from "node:assert/strict";
+import { resolve } from "node:path";
 import { SECRETS } from "../../../shared/api/mod.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { NS, startSystem } from "../../harness/system.ts";
@@ -10,6 +11,7 @@ Deno.test("bootstrap checks an SSH key, keeps the SSH address, and writes no key
   await using fixture = await GitFixture.create();
   await using sshd = await startSshd();
   await using system = await startSystem({ clusters: [] });
+  const kubeconfig = resolve(system.ready.kubeconfig!);
   using stack = new DisposableStack();
   stack.adopt(Deno.cwd(), Deno.chdir);
   Deno.chdir(await fixture.git("rev-parse", "--show-toplevel"));
@@ -25,7 +27,7 @@ Deno.test("bootstrap checks an SSH key, keeps the SSH address, and writes no key
       metadata: { namespace: NS, name: "key" },
       stringData,
     });
-    const { code, out, err } = await runConvoy(system.ready.kubeconfig!, "bootstrap", "--no-plans", ...flags);
+    const { code, out, err } = await runConvoy(kubeconfig, "bootstrap", "--no-plans", ...flags);
     assert.equal(code, expected, out + err);
     assert.doesNotMatch(out + err, /PRIVATE KEY/);
     return out + err;

@@ -120,9 +120,10 @@ export function isCertain(world: World, pin: StepPin): boolean {
 function hasOutdatedPin(world: World, set: SetModel): boolean {
   if (!set.app.currentSettings.isReordered) return false;
   const [edited, ...later] = set.app.layoutEdits;
-  return world.isKnown(edited) && later.length === 0 && listSteps(set.app).some(({ number }) => {
+  return world.isKnown(edited) && later.length === 0 && listSteps(set.app).some(({ number, stage }) => {
     const pin = set.findStoredPin(number);
-    return pin && pin.step < edited! && isCertain(world, pin);
+    // The edit swaps the clusters of the first and the last step.
+    return stage !== "staging" && pin && pin.step < edited! && isCertain(world, pin);
   });
 }
 
