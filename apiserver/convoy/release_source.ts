@@ -19,6 +19,7 @@ import {
 import { createKubeClient, failure, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { type ApiHandler, inProcessTransport, notFound, type ReadHandler } from "../generic/mod.ts";
 import { LOOPBACK_USER } from "../serving/mod.ts";
+import { digestFollowedRef } from "../../shared/hub/source_use/mod.ts";
 import { addEqualRevisions, carryRevisions, type CommitLookup, readCarried } from "../../shared/hub/unaffected/mod.ts";
 
 const KIND = "ReleaseSource";
@@ -58,6 +59,9 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
       const requested = images?.map(requestedImage) ?? [requestedArtifact(release.spec)];
       const ready = status?.conditions?.find(({ type }) => type === "Ready");
       const original = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+      const followed = original
+        ? await ignoreNotFound(client.get<GitRepository>(resource, { namespace, name: original }))
+        : source;
       const carried = part === "carried" ? await readCarried(client, own, {}, undefined, addUnaffectingCommits) : own;
       const body = {
         apiVersion: API_VERSION,
@@ -65,12 +69,14 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
         metadata: { namespace, name, generation, annotations: { [ORIGINAL_REPOSITORY_ANNOTATION]: original } },
         // The name of an image contains the URL, and the Release's own status reports its failure.
         spec: { suspend, ...images && { url } },
+        ...followed && release.spec.source.git && { refDigest: digestFollowedRef(followed) },
         ...carried !== own && { carried: describeCarried(carried) },
         status: {
           observedGeneration: status?.observedGeneration,
           conditions: ready &&
             [{ type: ready.type, status: ready.status, observedGeneration: ready.observedGeneration }],
           artifact: status?.artifact && { revision: status.artifact.revision },
+          changes: status?.changes?.map(({ revision }) => ({ revision })),
           artifacts: status?.artifacts?.filter((a) =>
             requested.some((one) => a.name === one?.name && a.reference === one.reference)
           )

@@ -1,45 +1,39 @@
 /** Extends the wait for a parent to the Releases and ReleaseSets below it. @module */
 import {
-  followsSameRef,
   getSourceRef,
   GIT_REPOSITORIES,
   type GitRepository,
-  GROUP,
   matchesRevision,
+  ORIGINAL_REPOSITORY_ANNOTATION,
   parseCommit,
   type Release,
-  RELEASE_INVENTORIES,
-  RELEASE_SET,
-  RELEASE_SETS,
-  type ReleaseInventory,
-  RELEASES,
   type ReleaseSet,
   requestedArtifact,
 } from "../../shared/api/mod.ts";
+import { type Followed, listReadSources } from "../../shared/releaseset/order/mod.ts";
 import {
+  type AwaitedCommit,
   describeSetWait,
-  DesignedWaits,
   findRevisions,
   findUnsuccessfulAttempt,
+  findUnsuccessfulStep,
   followsSource,
   formatSetHeadline,
   getRolloutCondition,
   hasSucceededOnce,
   type Input,
-  isAtRest,
-  isReachedBySet,
+  listActivePins,
   listFileInputs,
   listInputs,
-  type Neighbors,
+  listSuppliers,
   readProgress,
   readReleaseState,
   RevisionFollower,
   type RevisionProgress,
 } from "../../shared/api/state/mod.ts";
-import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
-import { isIgnored } from "../../shared/cluster/health/mod.ts";
-import { ifReadable, ignoreForbidden, ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { managedEntries } from "../../shared/status/inventory/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
+import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { type Descendant, type Descendants, hasIgnoredHealth, listDescendants } from "./family.ts";
 import { formatVerdict } from "./set_progress.ts";
 import { evaluateRolloutWait } from "./evaluate.ts";
 import type { Progress } from "./poll.ts";
@@ -47,13 +41,14 @@ import {
   addEarlierCommits,
   addUnrecordedCommits,
   areTwins,
+  followSameBranch,
   readSources,
   type Sources,
   type SourceState,
 } from "./sources.ts";
 
 export interface Family {
-  /** The Releases that read one of the root's inputs. */
+  /** The Releases that have rolled out. */
   children: Release[];
   /** Describes the children that wait as designed instead. */
   waits: string[];
@@ -75,23 +70,33 @@ export async function checkChildren(
   { states }: Sources,
   options: FamilyOptions,
 ): Promise<Family | Progress<never>> {
-  const family: Family = { children: [], waits: [] };
-  for (const input of root.spec.hub ? listFileInputs(root) : []) {
-    const result = await new FamilyCheck(client, root, input, states.get(input.label), options).run();
-    if (!("children" in result)) return result;
-    family.children.push(...result.children);
-    family.waits.push(...result.waits);
-  }
-  return family;
+  if (!root.spec.hub) return { children: [], waits: [] };
+  const check = async (): Promise<Family | Progress<never>> => {
+    const family: Family = { children: [], waits: [] };
+    const descendants = await listDescendants(client, root, options.signal);
+    for (const input of listFileInputs(root)) {
+      const result = await new FamilyCheck(client, root, descendants, input, states.get(input.label), options).run();
+      if (!("children" in result)) return result;
+      family.children.push(...result.children);
+      family.waits.push(...result.waits);
+    }
+    return family;
+  };
+  // A child may have been read before a sibling changed its values or its source. After one success, all of that is applied.
+  const first = await check();
+  return "children" in first ? await check() : first;
 }
 
-/** One observation of the children that read one input of the root. */
+/** One observation of the children, for one input of the root. */
 class FamilyCheck {
   /** The expected revision, if it is one of this input. */
   readonly #expected: string | undefined;
   /** The revision that the source has now, if it has replaced the expected one. */
   readonly #successor: string | undefined;
+  readonly #releases: Map<string, Release>;
+  /** The Releases that are checked so far, with the commits that do not affect them. */
   readonly #members: Map<string, Release>;
+  readonly #suppliers: Set<string>;
   readonly #sources = new Map<string, GitRepository | undefined>();
   readonly #waits: string[] = [];
   #pending: Progress<never> | undefined;
@@ -101,6 +106,7 @@ class FamilyCheck {
   constructor(
     private readonly client: KubeClient,
     private readonly root: Release,
+    private readonly descendants: Descendants,
     private readonly input: Input,
     private readonly shared: SourceState | undefined,
     private readonly options: FamilyOptions,
@@ -111,21 +117,21 @@ class FamilyCheck {
     // The version of a chart says nothing about the other charts of its registry.
     this.#expected = isKnown && !input.use.spec.source.chart ? expected : undefined;
     this.#successor = this.#expected && !matchesRevision(fetched, this.#expected) ? fetched : undefined;
+    const { releases, sets } = descendants;
+    this.#releases = new Map([root, ...releases.map(({ object }) => object)].map((one) => [keyOf(one), one]));
     this.#members = new Map([[keyOf(root), root]]);
+    this.#suppliers = new Set([...releases, ...sets].flatMap(({ object }) => listSuppliers(object)));
   }
 
   async run(): Promise<Family | Progress<never>> {
-    for (const parent of this.#members.values()) {
-      const { releases, sets, waiting, excused } = await listChildren(this.client, parent, this.options.signal);
-      for (const set of sets) {
-        const failure = await this.#checkSet(set, waiting.has(set));
-        if (failure) return failure;
-      }
-      for (const child of releases.filter((child) => !this.#members.has(keyOf(child)))) {
-        const isSkipped = excused.has(child) || this.#noteHold(child, waiting.has(child));
-        const failure = isSkipped ? await this.#checkSkipped(child) : await this.#checkRelease(child);
-        if (failure) return failure;
-      }
+    for (const set of this.descendants.sets) {
+      const failure = await this.#checkSet(set);
+      if (failure) return failure;
+    }
+    for (const child of this.descendants.releases) {
+      const isHeld = child.isExcused || this.#noteHold(child.object, child.isWaiting);
+      const failure = isHeld ? await this.#checkHeld(child) : await this.#checkRelease(child.object);
+      if (failure) return failure;
     }
     return this.#pending ?? this.#superseded ?? { children: [...this.#members.values()].slice(1), waits: this.#waits };
   }
@@ -141,20 +147,32 @@ class FamilyCheck {
     return isHeld || !followsSource(state);
   }
 
-  /** A rollback or a pause is the usual response to a bad commit, and must not make the wait for it succeed. */
-  async #checkSkipped(child: Release): Promise<Progress<never> | undefined> {
-    const attempt = this.#expected && findUnsuccessfulAttempt(child, this.#expected);
+  /** Returns only a failure. */
+  async #checkHeld(descendant: Descendant<Release>): Promise<Progress<never> | undefined> {
+    if (!this.#expected) return undefined;
+    const { object: stored } = descendant;
+    const sources = await readSources(this.client, stored, this.options.signal, this.#sources);
+    const inputs = this.#listAwaitedInputs(stored, sources)
+      .map((input) => ({ ...input, followed: sources.states.get(input.label)?.object }));
+    if (inputs.length === 0 && hasIgnoredHealth(stored)) return undefined;
+    const child = this.#successor ? await this.#addEarlierCommits(stored, sources) : stored;
+    const attempt = findUnsuccessfulAttempt(
+      child,
+      inputs,
+      this.#describeCommit(descendant),
+      this.#suppliers.has(keyOf(child)),
+    );
     if (!attempt) return undefined;
-    const sources = await readSources(this.client, child, this.options.signal, this.#sources);
-    if (!listFileInputs(child).some((input) => this.#isShared(input, sources))) return undefined;
     const cause = describeMissingSuccess(`Release ${keyOf(child)}`, attempt);
-    if (attempt.rollout?.result !== "Progressing") {
-      return {
-        failed: `Revision ${this.#expected} of release "${this.root.metadata.name}" is not rolled out: ${cause}`,
-      };
-    }
+    if (attempt.rollout?.result !== "Progressing") return this.#fail(cause);
     this.#pending ??= { pending: `${cause}: ${readReleaseState(child).conditions.Applied.stored?.message}` };
     return undefined;
+  }
+
+  #describeCommit({ object, parent }: Descendant<Release | ReleaseSet>): AwaitedCommit {
+    const suppliers = listSuppliers(object).flatMap((key) => this.#releases.get(key) ?? []);
+    const isReplaced = this.#successor !== undefined;
+    return { revision: this.#expected!, source: this.shared?.object, isReplaced, managers: [parent, ...suppliers] };
   }
 
   /** Returns only a failure. */
@@ -162,9 +180,12 @@ class FamilyCheck {
     const { client, shared, options: { signal, confirmed } } = this;
     const sources = await readSources(client, stored, signal, this.#sources);
     const inputs = listInputs(stored, sources.generators).filter((input) => this.#isShared(input, sources));
-    if (inputs.length === 0) return undefined;
+    // The commit can also change a child through its spec, its source object or its values.
+    if (inputs.length === 0 && hasIgnoredHealth(stored)) return undefined;
     // The source's revision is the same for all children only in Git.
-    const revision = this.input.use.spec.source.git && !this.#successor ? this.#expected : undefined;
+    const revision = inputs.length > 0 && this.input.use.spec.source.git && !this.#successor
+      ? this.#expected
+      : undefined;
     const child = await addUnrecordedCommits(client, stored, sources, { signal, revision, releases: this.#members });
     this.#members.set(keyOf(child), child);
     const behind = [...sources.states.values()].find((own) =>
@@ -179,12 +200,15 @@ class FamilyCheck {
       this.#pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
       return undefined;
     }
-    if (!this.#successor) {
+    if (!this.#successor || inputs.length === 0) {
       if ("failed" in progress) return progress;
       confirmed.add(uid);
       return undefined;
     }
-    const missing = confirmed.has(uid) && !child.spec.hub ? undefined : await this.#findMissingSuccess(child, sources);
+    const configuresOthers = child.spec.hub || this.#suppliers.has(keyOf(child));
+    const missing = confirmed.has(uid) && !configuresOthers
+      ? undefined
+      : await this.#findMissingSuccess(child, sources);
     if ("failed" in progress) {
       return missing ? progress : { failed: `A later revision than ${this.#expected} has failed: ${progress.failed}` };
     }
@@ -198,39 +222,55 @@ class FamilyCheck {
     return !image && equalJson(getSourceRef(use), getSourceRef(this.input.use));
   }
 
-  /** Describes why the child is not known to have succeeded with the expected revision, now that it has a later one. */
-  async #findMissingSuccess(child: Release, sources: Sources): Promise<string | undefined> {
-    const { client, options: { signal } } = this;
+  /** Returns the inputs that get the expected revision. Other artifacts of the root's registry do not. */
+  #listAwaitedInputs(child: Release, sources: Sources): Input[] {
     const artifact = requestedArtifact(this.input.use.spec) ?? null;
-    const inputs = listInputs(child, sources.generators).filter((input) =>
+    return listInputs(child, sources.generators).filter((input) =>
       this.#isShared(input, sources) && equalJson(requestedArtifact(input.use.spec) ?? null, artifact)
     );
-    const addCommits = (release: Release): Promise<Release> =>
-      addEarlierCommits(client, release, sources, { signal, releases: this.#members });
+  }
+
+  #addEarlierCommits(release: Release, sources: Sources): Promise<Release> {
+    return addEarlierCommits(this.client, release, sources, { signal: this.options.signal, releases: this.#members });
+  }
+
+  /** Describes why the child is not known to have succeeded with the expected revision, now that it has a later one. */
+  async #findMissingSuccess(child: Release, sources: Sources): Promise<string | undefined> {
+    const inputs = this.#listAwaitedInputs(child, sources);
     const direct = inputs.filter(({ kind }) => kind !== "Generator");
     if (direct.length > 0) {
-      const release = await addCommits(child);
+      const release = await this.#addEarlierCommits(child, sources);
       const results = direct.map((input) => readProgress(release, input, this.#expected!));
-      if (hasSucceededOnce(release, results)) return undefined;
+      if (hasSucceededOnce(release, results, this.#suppliers.has(keyOf(child)))) return undefined;
       const worst = results.find(({ rollout }) => rollout?.result !== "Succeeded");
-      return describeMissingSuccess(`Release ${keyOf(child)}`, worst ?? (child.spec.hub && results[0]));
+      return describeMissingSuccess(
+        `Release ${keyOf(child)}`,
+        worst ?? (new Set(results.map(({ rollout }) => rollout)).size === 1 ? results[0] : {}),
+      );
     }
     // The history of a Release does not name the revisions of its generators, so those must be unchanged.
     for (const { use } of inputs) {
-      const progress = readProgress(await addCommits(use), listFileInputs(use)[0]!, this.#expected!);
+      const progress = readProgress(
+        await this.#addEarlierCommits(use, sources),
+        listFileInputs(use)[0]!,
+        this.#expected!,
+      );
       if (progress.state !== "Succeeded") return describeMissingSuccess(`Release ${keyOf(use)}`, progress);
     }
     return undefined;
   }
 
   /** Returns only a failure. */
-  async #checkSet(set: ReleaseSet, isWaiting: boolean): Promise<Progress<never> | undefined> {
+  async #checkSet(descendant: Descendants["sets"][number]): Promise<Progress<never> | undefined> {
+    const { object: set, isWaiting, members } = descendant;
     const status = getRolloutCondition(set)?.status;
     const message = formatSetHeadline(set);
     const title = `ReleaseSet ${keyOf(set)}`;
-    const fetched = this.shared?.revision;
-    const followed = set.spec.suspend ? [] : await this.#listFollowedCommits(set);
-    if (fetched && followed.some((commit) => commit !== parseCommit(fetched))) {
+    let readsCommit = false;
+    for (const source of listReadSources(set)) {
+      const { isShared, fetched } = await this.#readSetSource(source, members);
+      readsCommit ||= isShared;
+      if (set.spec.suspend || !fetched || parseCommit(source.revision) === parseCommit(fetched)) continue;
       this.#pending ??= { pending: `${title} has not read ${fetched}` };
       return undefined;
     }
@@ -238,30 +278,50 @@ class FamilyCheck {
     else if (status === "False") {
       this.#pending = { pending: `${title}: ${message}`, failsIfLasting: `${title} failed: ${message}` };
     } else if (status !== "True") this.#pending ??= { pending: `${title}: ${describeSetWait(set)}` };
-    if (!this.#expected || followed.length === 0) return undefined;
+    if (!this.#expected) return undefined;
+    const isHeld = set.spec.suspend || listActivePins(set, this.options.now).length > 0;
+    const open = isHeld && findUnsuccessfulStep(set, readsCommit, this.#describeCommit(descendant));
+    if (open) {
+      const cause = `${title} has not passed it in step ${open.step} (${open.result}): ${message}`;
+      if (open.result !== "Progressing") return this.#fail(cause);
+      this.#pending ??= { pending: cause };
+    }
+    if (!readsCommit || set.spec.strategy.commits === "Follow") return undefined;
     if (this.#successor) return this.#checkEarlierRevision(set, this.#expected);
     if (isWaiting || status === "True") this.options.confirmed.add(set.metadata.uid);
     return undefined;
   }
 
-  /** Returns the hash that the set has seen in each of its sources that gets the root's revisions. */
-  async #listFollowedCommits({ metadata, status }: ReleaseSet): Promise<(string | undefined)[]> {
-    const { client, shared, options: { signal } } = this;
-    const ref = getSourceRef(this.input.use);
-    const requested = requestedArtifact(this.input.use.spec);
-    const commits: (string | undefined)[] = [];
-    for (
-      const { kind, namespace = metadata.namespace!, name, artifact, reference, revision } of status?.sources ?? []
-    ) {
-      if (kind !== ref.resource.kind || artifact !== requested?.name || reference !== requested?.reference) continue;
-      let isShared = namespace === ref.namespace && name === ref.name;
-      if (!isShared && shared && kind === "GitRepository") {
-        const other = await ifReadable(client.get<GitRepository>(GIT_REPOSITORIES, { namespace, name }, { signal }));
-        isShared = other !== undefined && !other.spec.suspend && followsSameRef(other, shared.object);
-      }
-      if (isShared) commits.push(parseCommit(revision));
+  /** Returns whether a source of a set gets the root's revisions, and which revision the set has to read from it. */
+  async #readSetSource(
+    { kind, namespace, name, artifact, reference }: Followed,
+    members: readonly Release[],
+  ): Promise<{ isShared: boolean; fetched: string | undefined }> {
+    const { client, shared, input: { use }, options: { signal } } = this;
+    const ref = getSourceRef(use);
+    const requested = requestedArtifact(use.spec);
+    const isSameObject = kind === ref.resource.kind && namespace === ref.namespace && name === ref.name;
+    const same = { isShared: true, fetched: shared?.revision };
+    if (isSameObject && artifact === requested?.name && reference === requested?.reference) return same;
+    if (kind !== "GitRepository") return { isShared: false, fetched: undefined };
+    const key = `${namespace}/${name}`;
+    if (!this.#sources.has(key)) {
+      this.#sources.set(
+        key,
+        await ifReadable(client.get<GitRepository>(GIT_REPOSITORIES, { namespace, name }, { signal })),
+      );
     }
-    return commits;
+    const other = this.#sources.get(key);
+    const branch = other ? !other.spec.suspend && other : await this.#findSnapshot(name, members[0]);
+    if (branch && shared && followSameBranch(branch, shared.object)) return same;
+    return { isShared: false, fetched: other?.status?.artifact?.revision };
+  }
+
+  /** A user who may not read a set's GitRepository learns its branch from the copy that a Release of the set uses. */
+  async #findSnapshot(name: string, member: Release | undefined): Promise<GitRepository | undefined> {
+    const sources = member && await readSources(this.client, member, this.options.signal, this.#sources);
+    return sources?.states.values().map(({ object }) => object)
+      .find(({ metadata }) => metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === name);
   }
 
   /** Uses the verdict of a wait for the set itself, except that waiting as designed is no failure. */
@@ -274,12 +334,16 @@ class FamilyCheck {
       return undefined;
     }
     const verdict = new RevisionFollower(found, expected).read(set, undefined, now);
-    if (verdict.state !== "Failed" || verdict.cause === "Pinned" || verdict.cause === "Condition") return undefined;
+    if (verdict.state !== "Failed" || ["Pinned", "Paused", "Condition"].includes(verdict.cause)) return undefined;
     const text = formatVerdict(set, verdict, undefined);
     const wasAtRest = verdict.cause === "Superseded" && !verdict.wasUndone && (isConfirmed || verdict.wasHeld);
     if (!wasAtRest) return { failed: text };
     this.#waits.push(text);
     return undefined;
+  }
+
+  #fail(cause: string): Progress<never> {
+    return { failed: `Revision ${this.#expected} of release "${this.root.metadata.name}" is not rolled out: ${cause}` };
   }
 
   #supersede(cause: string): Progress<never> {
@@ -297,52 +361,4 @@ function describeMissingSuccess(title: string, { rollout, renderError }: Partial
   if (result === "Progressing") return `its rollout in ${title} has not finished`;
   if (result === "Superseded") return `its rollout in ${title} was replaced before it had succeeded`;
   return `its rollout in ${title} ended as ${[result, message].filter(Boolean).join(": ")}`;
-}
-
-/**
- * Returns the objects that `parent` applies to the hub, except sets of pull requests, and those that wait as designed.
- * It includes the Releases of sets with `commits: Follow`, because such a set has no result for a commit. Those that
- * the set does not update or await at the moment are `excused`.
- */
-async function listChildren(
-  client: KubeClient,
-  { metadata, spec }: Release,
-  signal: AbortSignal,
-): Promise<Neighbors & { waiting: Set<object>; excused: Set<Release> }> {
-  const inventory = spec.hub &&
-    await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, metadata, { signal }));
-  const entries = managedEntries(inventory).filter(({ group, kind, stale }) =>
-    group === GROUP && !stale && (kind === RELEASES.kind || kind === RELEASE_SETS.kind)
-  );
-  const children = {
-    releases: [] as Release[],
-    sets: [] as ReleaseSet[],
-    waiting: new Set<object>(),
-    excused: new Set<Release>(),
-  };
-  for (const [namespace, listed] of Map.groupBy(entries, (entry) => entry.namespace)) {
-    const sets = (await ignoreForbidden(client.list<ReleaseSet>(RELEASE_SETS, { namespace, signal })))?.items ?? [];
-    const { items: releases } = await client.list<Release>(RELEASES, { namespace, signal });
-    const names = new Set(listed.map(({ kind, name }) => `${kind}/${name}`));
-    const waits = new DesignedWaits(() => ({ releases, sets }));
-    const ownSets = sets.filter(({ metadata, spec }) =>
-      names.has(`ReleaseSet/${metadata.name}`) && !spec.items?.pullRequests &&
-      !isIgnored({ metadata } as unknown as JsonObject)
-    );
-    const following = new Map<string | undefined, ReleaseSet>(
-      ownSets.filter(({ spec }) => spec.strategy.commits === "Follow").map((set) => [set.metadata.name, set]),
-    );
-    const ownReleases = releases.filter(({ metadata: { name, labels, deletionTimestamp }, spec }) => {
-      const isMember = following.has(labels?.[RELEASE_SET]) && !deletionTimestamp;
-      return (names.has(`Release/${name}`) || isMember) && spec.desiredState !== "Retired";
-    });
-    for (const release of ownReleases) {
-      const set = following.get(release.metadata.labels?.[RELEASE_SET]);
-      if (set && (isAtRest(waits.find(set)) || !isReachedBySet(release))) children.excused.add(release);
-    }
-    for (const child of [...ownReleases, ...ownSets]) if (isAtRest(waits.find(child))) children.waiting.add(child);
-    children.releases.push(...ownReleases);
-    children.sets.push(...ownSets);
-  }
-  return children;
 }

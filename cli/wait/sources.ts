@@ -17,8 +17,16 @@ import {
   requestedArtifact,
   type SourceRef,
 } from "../../shared/api/mod.ts";
-import { activePin, type Fetch, listInputs, readFetch, type Revisions } from "../../shared/api/state/mod.ts";
+import {
+  activePin,
+  type Fetch,
+  listInputs,
+  readFetch,
+  type Revisions,
+  withEqualRevisions,
+} from "../../shared/api/state/mod.ts";
 import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { digestFollowedRef } from "../../shared/hub/source_use/mod.ts";
 import { readSource } from "../common/read_source.ts";
 import { addEqualRevisions, type Carry, carryRevisions, readCarried } from "../../shared/hub/unaffected/mod.ts";
 
@@ -27,7 +35,7 @@ export interface SourceState extends Fetch {
   title: string;
   ref: SourceRef;
   /** A user who may not read the source gets only some fields, without the address. */
-  object: GitRepository;
+  object: GitRepository & { refDigest?: string };
   /** The revision that the Release's ReleaseSet follows, if it has the same files for the Release as `revision`. */
   equivalentRevision?: string | undefined;
 }
@@ -113,11 +121,10 @@ export async function addEarlierCommits(
   const decided = await decide(client, release, states, options, addEqualRevisions);
   if (decided) return decided;
   const { equalRevisions } = await askServer(client, release, options.signal) ?? {};
-  const { history = [] } = release.status ?? {};
   if (!equalRevisions) return release;
   return {
     ...release,
-    status: { ...release.status, history: history.with(-1, { ...history.at(-1)!, equalRevisions }) },
+    status: { ...release.status, history: withEqualRevisions(release.status!.history!, equalRevisions) },
   };
 }
 
@@ -143,8 +150,18 @@ async function askServer(client: KubeClient, { metadata }: Release, signal: Abor
 
 /** Whether the sources are two GitRepositories that get the same commits. */
 export function areTwins(a: SourceState | undefined, b: SourceState | undefined): boolean {
-  if (a?.object.kind !== "GitRepository" || b?.object.kind !== "GitRepository") return false;
-  return keyOf(a.object) !== keyOf(b.object) && followsSameRef(a.object, b.object);
+  if (!a || !b || keyOf(a.object) === keyOf(b.object)) return false;
+  const hasSnapshot = [a, b].some(({ object }) => object.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]);
+  return !(hasSnapshot && (a.object.refDigest || b.object.refDigest)) && followSameBranch(a.object, b.object);
+}
+
+/** Compares two sources, even if the user may not read their addresses. */
+export function followSameBranch(a: SourceState["object"], b: SourceState["object"]): boolean {
+  if (a.kind === "GitRepository" && b.kind === "GitRepository") return followsSameRef(a, b);
+  const [one, other] = [a, b].map((source) =>
+    source.kind === "GitRepository" ? digestFollowedRef(source) : source.refDigest
+  );
+  return one !== undefined && one === other;
 }
 
 /** A set keeps a Release at an older commit while its files are unchanged. Returns the commit that the set checked. */

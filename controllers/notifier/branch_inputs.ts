@@ -8,7 +8,8 @@ import {
   type ReleaseLookup,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { type Input, listInputs } from "../../shared/api/state/mod.ts";
+import { getItemsSource } from "../../shared/releaseset/order/mod.ts";
+import { type Input, listInputs, listSuppliers } from "../../shared/api/state/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 
 export interface BranchLookup {
@@ -46,4 +47,26 @@ export function groupBranchInputs(
     return followed ? { ...input, followed } : [];
   });
   return [...Map.groupBy(inputs, ({ followed, use }) => `${keyOf(followed)} ${findSet(use)?.metadata.name}`).values()];
+}
+
+/** Returns the Releases that read the branch, and that apply the values of this Release or of its set. */
+export function listBranchSuppliers(hub: BranchLookup, release: Release, repository: GitRepository): Release[] {
+  return listSuppliers(release, hub.findSet(release)).flatMap((key) => hub.releases.get(key) ?? [])
+    .filter((supplier) =>
+      keyOf(supplier) !== keyOf(release) && deploysCommits(supplier) &&
+      groupBranchInputs(hub, supplier, repository).length > 0
+    );
+}
+
+export function hasItemsInBranch(
+  { repositories }: BranchLookup,
+  set: ReleaseSet | undefined,
+  repository: GitRepository,
+): boolean {
+  const items = set && getItemsSource(set);
+  return items !== undefined && followsSameRef(repositories.get(keyOf({ metadata: items })), repository);
+}
+
+export function deploysCommits({ metadata, spec }: Release): boolean {
+  return spec.desiredState !== "Retired" && !metadata.deletionTimestamp && !spec.observeOnly;
 }

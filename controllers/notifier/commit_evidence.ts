@@ -1,5 +1,13 @@
 /** Finds evidence that a Release has run a commit, where its conditions do not name that commit. @module */
-import { parseCommit, type Release, RELEASE_SET, type ReleaseSet } from "../../shared/api/mod.ts";
+import {
+  getPullRequestRef,
+  type GitRepository,
+  parseCommit,
+  type Release,
+  RELEASE_SET,
+  type ReleaseSet,
+} from "../../shared/api/mod.ts";
+import { hasReadInputs } from "../../shared/releaseset/order/mod.ts";
 import {
   activePin,
   DesignedWaits,
@@ -14,28 +22,108 @@ import {
   readReleaseState,
   readSelectedProgress,
 } from "../../shared/api/state/mod.ts";
-import { addEqualRevisions } from "../../shared/hub/unaffected/mod.ts";
-import type { BranchInput, BranchLookup } from "./branch_inputs.ts";
+import type { JsonObject } from "../../shared/base/json/mod.ts";
+import { isIgnored } from "../../shared/cluster/health/mod.ts";
+import { getOwner } from "../../shared/cluster/target/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
+import {
+  addEqualRevisions,
+  carryRevisions,
+  hasRecordedCommits,
+  NO_REGISTRIES,
+} from "../../shared/hub/unaffected/mod.ts";
+import {
+  type BranchInput,
+  type BranchLookup,
+  deploysCommits,
+  groupBranchInputs,
+  hasItemsInBranch,
+  listBranchSuppliers,
+} from "./branch_inputs.ts";
 
-type Groups = readonly BranchInput[][];
+export interface BranchCommit {
+  repository: GitRepository;
+  sha: string;
+}
+
+export interface FamilyLookup extends BranchLookup {
+  /** Returns the Releases that a parent applies in any namespace, and those of its sets. */
+  listChildren(parent: Release): Release[];
+}
+
+/**
+ * Says which other Releases keep the commit from succeeding. It names none, because they can belong to other teams.
+ * @param releases those that the status counts
+ * @param parents those that read the commit, and can add or change such Releases
+ */
+export function describeUnfinishedRelatives(
+  hub: FamilyLookup,
+  releases: readonly Release[],
+  parents: readonly Release[],
+  commit: BranchCommit,
+): string | undefined {
+  const family = new Map(releases.map((release) => [keyOf(release), release]));
+  if (!parents.every((parent) => family.has(keyOf(parent)) || hasObjects(hub, parent, commit))) {
+    return "Waiting for a parent Release, which may add or change Releases";
+  }
+  for (const parent of family.values().filter(({ spec }) => spec.hub)) {
+    for (const child of hub.listChildren(parent).filter((one) => deploysCommits(one) && !getPullRequestRef(one))) {
+      family.getOrInsertComputed(keyOf(child), () => carryRevisions(hub, child));
+    }
+  }
+  const isUndeployed = releases.some(({ status }) => status?.healthSummary?.undeployed);
+  if (isUndeployed || family.values().drop(releases.length).some((child) => awaitsChild(hub, child, commit))) {
+    return "Waiting for the children of a parent Release";
+  }
+  const isSupplied = family.values().every((release) => hasValues(hub, release, commit));
+  return isSupplied ? undefined : "Waiting for a Release that applies the values of others";
+}
 
 /** Whether a commit that is no longer the newest has succeeded in the Release, as `convoy wait` decides that. */
-export function hasSucceededWith(hub: BranchLookup, release: Release, groups: Groups, sha: string): boolean {
+export function hasSucceededWith(
+  hub: BranchLookup,
+  release: Release,
+  commit: BranchCommit,
+  isSupplier = false,
+): boolean {
   if (readReleaseState(release).holds.includes("Stopped")) return false;
   const set = hub.findSet(release);
   if (release.metadata.labels?.[RELEASE_SET] !== undefined && !isSetDone(release, set)) return false;
-  if (!set || set.spec.strategy.commits === "Follow") return hasRunCommit(hub, release, groups, sha);
-  return groups.flat().every(({ kind }) => kind !== "Generator") && hasCommit(set, sha) &&
+  if (!set || set.spec.strategy.commits === "Follow") return hasRunCommit(hub, release, commit, isSupplier);
+  return listRead(hub, release, commit).flat().every(({ kind }) => kind !== "Generator") &&
+    hasSetCommit(hub, release, commit) &&
     readSelectedProgress(release).state === "Succeeded";
 }
 
 /** A parent learns of its children only through their health, which says nothing about a commit that they have yet to try. */
-export function awaitsChild(hub: BranchLookup, child: Release, groups: Groups, sha: string): boolean {
-  if (findUnsuccessfulAttempt(child, sha)) return true;
+function awaitsChild(hub: BranchLookup, child: Release, commit: BranchCommit): boolean {
+  const { repository, sha } = commit;
   const set = hub.findSet(child);
-  if (set && set.spec.strategy.commits !== "Follow") return !hasCommit(set, sha) || !hasFinished(set);
+  const inputs = listRead(hub, child, commit).flat();
+  if (inputs.length === 0 && isIgnored({ metadata: (set ?? child).metadata } as unknown as JsonObject)) return false;
+  const isPinnedBySet = set !== undefined && set.spec.strategy.commits !== "Follow";
+  if (isPinnedBySet && !(hasSetCommit(hub, child, commit) && hasFinished(set))) return true;
   const isHeld = !followsSource(readReleaseState(child)) || new DesignedWaits().find(child) === "Held";
-  return !isHeld && isReachedBySet(child) && !hasRunCommit(hub, child, groups, sha);
+  if (!isPinnedBySet && !isHeld && isReachedBySet(child)) return !hasRunCommit(hub, child, commit);
+  const isReplaced = !isPinnedBySet && parseCommit(repository.status?.artifact?.revision) !== sha;
+  const parent = hub.releases.get(getOwner(set ?? child)?.release ?? "");
+  const managers = [parent ?? [], listBranchSuppliers(hub, child, repository)].flat();
+  const release = isReplaced ? addEqualRevisions(hub, child) : child;
+  return findUnsuccessfulAttempt(release, inputs, { revision: sha, source: repository, isReplaced, managers }) !==
+    undefined;
+}
+
+/** Whether the Releases that apply the values of this one have the objects of the commit. */
+export function hasValues(hub: BranchLookup, release: Release, commit: BranchCommit): boolean {
+  return listBranchSuppliers(hub, release, commit.repository).every((supplier) => hasObjects(hub, supplier, commit));
+}
+
+/** Whether a parent or a supplier has applied the commit's objects, and still has them. */
+function hasObjects(hub: BranchLookup, stored: Release, commit: BranchCommit): boolean {
+  const manager = carryRevisions(hub, stored);
+  const isApplied = readReleaseState(manager).conditions.Applied.current?.status === "True" &&
+    listRead(hub, manager, commit).every((group) => group.some(({ applied }) => parseCommit(applied) === commit.sha));
+  return isApplied || hasSucceededWith(hub, manager, commit, true);
 }
 
 /** Whether the set has rolled its newest revision out to every Release, including this one. */
@@ -55,25 +143,42 @@ function hasFinished(set: ReleaseSet): boolean {
   return isCurrent(set.status, set) && getRolloutCondition(set)?.status === "True";
 }
 
-/** Whether the set's newest revision has the content of the commit. */
-function hasCommit(set: ReleaseSet, sha: string): boolean {
-  const { sources = [], revision: newest } = set.status ?? {};
-  return sources.some(({ revision }) => parseCommit(revision) === sha) ||
+/** Whether the newest revision of the Release's set has the content of the commit. */
+export function hasSetCommit(hub: BranchLookup, member: Release, commit: BranchCommit): boolean {
+  const { repository, sha } = commit;
+  const set = hub.findSet(member)!;
+  const { sources = [], itemsRevision, revision: newest } = set.status ?? {};
+  const readsFiles = listRead(hub, member, commit).length > 0;
+  if (!readsFiles && !hasItemsInBranch(hub, set, repository)) {
+    return hasReadInputs({ repositories: hub.repositories, registries: NO_REGISTRIES }, set);
+  }
+  const read = readsFiles ? sources.map(({ revision }) => revision) : [itemsRevision];
+  return read.some((revision) => parseCommit(revision) === sha) ||
     (newest !== undefined && findRevisions(set, sha)[0]?.revision === newest);
 }
 
-function hasRunCommit(hub: BranchLookup, stored: Release, groups: Groups, sha: string): boolean {
+function listRead(hub: BranchLookup, release: Release, { repository, sha }: BranchCommit): BranchInput[][] {
+  return groupBranchInputs(hub, release, repository, sha);
+}
+
+function hasRunCommit(hub: BranchLookup, stored: Release, commit: BranchCommit, isSupplier = false): boolean {
+  const { sha } = commit;
+  const groups = listRead(hub, stored, commit);
+  // The commit reaches such a Release through others, which must still have its objects.
+  if (groups.length === 0) {
+    return readSelectedProgress(stored).state === "Succeeded" && hasRecordedCommits(hub.repositories, stored);
+  }
   // The history of a Release does not name the revisions of its generators.
   const inputs = groups.flatMap((group) => group.find(({ kind }) => kind !== "Generator") ?? group);
   const release = inputs.every(({ selected }) => parseCommit(selected) === sha)
     ? stored
     : addEqualRevisions(hub, stored);
   const results = inputs.map((input) => readProgress(release, input, sha));
-  // A later commit may have repaired a parent's child in another namespace, which the status does not cover.
+  // A later commit may have repaired the child of a parent that is not selected, which the status does not cover.
   const isLate = inputs.some(({ followed }, index) => {
     const { revision, lastUpdateTime = "" } = followed.status?.artifact ?? {};
     return parseCommit(revision) !== sha &&
       Date.parse(results[index]!.rollout?.finishedAt ?? "") > Date.parse(lastUpdateTime);
   });
-  return hasSucceededOnce(release, results) && !(release.spec.hub && isLate);
+  return hasSucceededOnce(release, results, isSupplier) && !(release.spec.hub && isLate);
 }

@@ -20,13 +20,12 @@ import {
   describeStep,
   DesignedWaits,
   findReleaseStep,
+  findRenderError,
   findRevisions,
-  findUnsuccessfulAttempt,
   getRolloutCondition,
   type Input,
   listFileInputs,
   readProgress,
-  readReleaseState,
   readSetHeadline,
   readSetVerdict,
 } from "../../shared/api/state/mod.ts";
@@ -34,11 +33,26 @@ import { keyOf, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { releaseName, sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
-import { type BranchInput, type BranchLookup, groupBranchInputs } from "./branch_inputs.ts";
-import { awaitsChild, hasSucceededWith, isSetDone, keepsUnmatched } from "./commit_evidence.ts";
+import {
+  type BranchInput,
+  deploysCommits,
+  groupBranchInputs,
+  hasItemsInBranch,
+  listBranchSuppliers,
+} from "./branch_inputs.ts";
+import {
+  type BranchCommit,
+  describeUnfinishedRelatives,
+  type FamilyLookup,
+  hasSetCommit,
+  hasSucceededWith,
+  hasValues,
+  isSetDone,
+  keepsUnmatched,
+} from "./commit_evidence.ts";
 import { NotificationFailure } from "./failure.ts";
 import { SET_GRACE_MINUTES } from "./missing_sets.ts";
-import { isSelected, listUnselectedChildren } from "./selection.ts";
+import { isSelected } from "./selection.ts";
 import { isFailedResult } from "../../shared/api/history/mod.ts";
 import { readSignals, type Staleness } from "./signals.ts";
 import { carryRevisions } from "../../shared/hub/unaffected/mod.ts";
@@ -62,7 +76,7 @@ export interface CommitSummary {
   description: string;
 }
 
-export interface CommitInputs extends BranchLookup {
+export interface CommitInputs extends FamilyLookup {
   /** Returns the Releases with `spec.hub` that are in the namespace, or that apply one of its Releases or ReleaseSets. */
   listParents(namespace: string): Release[];
   listGrants: GrantLister;
@@ -110,32 +124,23 @@ export async function planCommitStatus(
   const selected = all.filter((release) =>
     isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release)
   ).map((release) => carryRevisions(inputs, release));
-  const releases = selected.filter((release) => isUser(release) && !isLeftBehind(release, inputs.findSet(release)));
+  const isAffected = (release: Release): boolean =>
+    isUser(release) || listBranchSuppliers(inputs, release, repository).length > 0 ||
+    hasItemsInBranch(inputs, inputs.findSet(release), repository);
+  const releases = selected.filter((release) => isAffected(release) && !isLeftBehind(release, inputs.findSet(release)));
   const absence = describeMissingSet(inputs, selected, repository, missingSets);
   if (releases.length === 0) {
     const hasReaders = selected.some((release) => groupBranchInputs(inputs, release, repository).length > 0);
     if (last?.state !== "Pending" || absence || !hasReaders) return undefined;
     return { ...supersede(last), description: "No ReleaseSet deploys this commit to the remaining Releases" };
   }
-  const findUnfinished = async (commit: string): Promise<CommitSummary | undefined> => {
+  const findUnfinished = async (sha: string): Promise<CommitSummary | undefined> => {
     if (absence) return { state: "Pending", description: absence.description };
-    const keys = new Set(releases.map(keyOf));
-    const parents = inputs.listParents(notification.metadata.namespace!)
-      .filter((parent) => deploysCommits(parent) && isUser(parent) && !keys.has(keyOf(parent)))
-      .map((parent) => carryRevisions(inputs, parent));
-    const hasCommit = (parent: Release): boolean =>
-      hasApplied(parent, listRead(parent), commit) ||
-      (commit !== sha && hasSucceededWith(inputs, parent, listRead(parent), commit));
-    if (!parents.every(hasCommit)) {
-      return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
-    }
-    const children = listUnselectedChildren(inputs, notification, all)
-      .filter((child) => deploysCommits(child) && !getPullRequestRef(child) && isUser(child))
-      .map((child) => carryRevisions(inputs, child));
-    const isAwaited = (child: Release): boolean => awaitsChild(inputs, child, listRead(child), commit);
-    if (releases.some(({ status }) => status?.healthSummary?.undeployed) || children.some(isAwaited)) {
-      return { state: "Pending", description: "Waiting for the children of a parent Release" };
-    }
+    const parents = inputs.listParents(notification.metadata.namespace!).filter((one) =>
+      deploysCommits(one) && isUser(one)
+    );
+    const description = describeUnfinishedRelatives(inputs, releases, parents, { repository, sha });
+    if (description) return { state: "Pending", description };
     const existing = all.flatMap((one) =>
       listMemberNames(one, inputs.findSet(one)).map((name) => [name, isUser(one)] as const)
     );
@@ -143,7 +148,7 @@ export async function planCommitStatus(
     return sets.length > 0 ? summarizeIncomplete(sets) : undefined;
   };
   if (last?.state === "Pending" && last.sha !== sha) {
-    const closed = closeCommit(inputs, last, releases, listRead);
+    const closed = closeCommit(inputs, last, releases, repository);
     return closed.commit.state === "Success" && await findUnfinished(last.sha) ? supersede(last) : closed;
   }
 
@@ -153,7 +158,8 @@ export async function planCommitStatus(
     if (isOpen && recovering.has(keyOf(release))) return "RollingOut";
     const set = inputs.findSet(release);
     const results = listRead(release).map((group) => readGroupProgress(inputs, release, group, sha));
-    const progress = WORST_FIRST.find((progress) => results.includes(progress))!;
+    const progress = WORST_FIRST.find((progress) => results.includes(progress)) ??
+      readIndirectProgress(inputs, release, { repository, sha });
     const verdict = set && readSetProgress(release, set, sha);
     if (verdict === "Waiting") return progress === "Succeeded" ? verdict : progress;
     return verdict && progress !== "Failed" ? verdict : progress;
@@ -236,11 +242,6 @@ function describeHold(
   return { reason, description: `Release ${release.metadata.name} waits: ${reason}` };
 }
 
-function hasApplied(release: Release, groups: readonly Input[][], sha: string): boolean {
-  return readReleaseState(release).conditions.Applied.current?.status === "True" &&
-    groups.every((group) => group.some(({ applied }) => parseCommit(applied) === sha));
-}
-
 /** An adopted Release also stands for the one that its set would have created. */
 function listMemberNames({ metadata, spec }: Release, set: ReleaseSet | undefined): string[] {
   if (!set || metadata.deletionTimestamp) return [];
@@ -280,10 +281,6 @@ export function getTargetDigest(notification: Notification): string {
   return sha256([notification.spec.type, key, repository, apiURL, context].join("\n")).slice(0, 16);
 }
 
-export function deploysCommits({ metadata, spec }: Release): boolean {
-  return spec.desiredState !== "Retired" && !metadata.deletionTimestamp && !spec.observeOnly;
-}
-
 /** @param before the state that was last sent for the commit. If it stands, the description does not apply. */
 export function summarizeProgress(
   byProgress: ReadonlyMap<Progress, Release[]>,
@@ -316,6 +313,16 @@ function readGroupProgress(inputs: CommitInputs, release: Release, group: Branch
   const progress = readCommitProgress(inputs, release, input, isUnchanged && snapshot ? snapshot : sha);
   // A second GitRepository may already have the next commit, which must not reopen this one.
   return progress === "Waiting" && parseCommit(followed.status?.artifact?.revision) !== sha ? "Unverified" : progress;
+}
+
+/** Returns the progress of a Release that gets the commit only through its values or the items of its set. */
+function readIndirectProgress(inputs: CommitInputs, release: Release, commit: BranchCommit): Progress {
+  const set = inputs.findSet(release);
+  if (activePin(release) || release.spec.suspend) return "Waiting";
+  if (!hasValues(inputs, release, commit) || (set && !hasSetCommit(inputs, release, commit))) return "RollingOut";
+  if (set && !isSetDone(release, set)) return getRolloutCondition(set)?.status === "False" ? "Failed" : "RollingOut";
+  const input = listFileInputs(release)[0]!;
+  return readCommitProgress(inputs, release, input, input.selected ?? "");
 }
 
 /** Combines the progress of a commit with the current health of the Release. */
@@ -371,11 +378,12 @@ function closeCommit(
   inputs: CommitInputs,
   commit: Commit,
   releases: readonly Release[],
-  listRead: (release: Release) => BranchInput[][],
+  repository: GitRepository,
 ): CommitUpdate {
   const results = releases.map((release) => {
-    const groups = listRead(release);
-    if (findUnsuccessfulAttempt(release, commit.sha)?.renderError) return "Failed";
+    const groups = groupBranchInputs(inputs, release, repository, commit.sha);
+    if (groups.length === 0) return "";
+    if (findRenderError(release, commit.sha)) return "Failed";
     return release.status?.history?.findLast((entry) =>
       groups.every((group) => group.some(({ read }) => parseCommit(read(entry)) === commit.sha))
     )?.result ?? "";
@@ -383,7 +391,7 @@ function closeCommit(
   const failed = results.filter(isFailedResult).length;
   const total = formatCount(releases.length, "Release");
   if (failed > 0) return { commit: { ...commit, state: "Failure" }, description: `${failed} of ${total} failed` };
-  return releases.every((release) => hasSucceededWith(inputs, release, listRead(release), commit.sha))
+  return releases.every((release) => hasSucceededWith(inputs, release, { repository, sha: commit.sha }))
     ? { commit: { ...commit, state: "Success" }, description: `Rolled out to ${total}` }
     : supersede(commit);
 }

@@ -13,12 +13,12 @@ import {
   type Commit,
   type CommitInputs,
   type CommitSummary,
-  deploysCommits,
   type Progress,
   readCommitProgress,
   summarizeIncomplete,
   summarizeProgress,
 } from "./commit_state.ts";
+import { deploysCommits } from "./branch_inputs.ts";
 import { maySelect, type MemberInputs, outlineSet } from "./set_outline.ts";
 import { readSignals } from "./signals.ts";
 import { ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";

@@ -18,6 +18,7 @@ import {
   type ReleaseSet,
   watchGrants,
 } from "../../shared/api/mod.ts";
+import { listSuppliers } from "../../shared/api/state/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Enqueue } from "../../shared/kube/controller/mod.ts";
@@ -30,6 +31,8 @@ import { listPlannedSources } from "../../shared/api/plan/mod.ts";
 
 const BY_NAMESPACE = "notifier-by-namespace";
 const BY_SOURCE = "notifier-by-source";
+const BY_OWNER = "notifier-by-owner";
+const BY_SUPPLIER = "notifier-by-supplier";
 const BY_LABEL = "notifier-by-label";
 /** A reconcile reads every Release of the namespace, so changes are collected for this long. */
 const COALESCE_MS = 1_000;
@@ -49,7 +52,17 @@ async function run(ctx: RoleContext): Promise<void> {
   for (const informer of [notifications, releases, sets]) {
     informer.addIndex(BY_NAMESPACE, ({ metadata }: KubeObject) => [metadata.namespace ?? ""]);
   }
-  sets.addIndex(BY_LABEL, ({ metadata }) => [`${metadata.namespace}/${setLabel(metadata.name)}`]);
+  for (const informer of [releases, sets]) {
+    informer.addIndex(BY_OWNER, (child: KubeObject) => [getOwner(child)?.release ?? []].flat());
+    informer.addIndex(BY_SUPPLIER, (reader: Release | ReleaseSet) => listSuppliers(reader));
+  }
+  const getSetKey = ({ metadata }: ReleaseSet): string => `${metadata.namespace}/${setLabel(metadata.name)}`;
+  const listSetKeys = ({ metadata: { namespace, labels } }: KubeObject): string[] =>
+    labels?.[RELEASE_SET] ? [`${namespace}/${labels[RELEASE_SET]}`] : [];
+  const findSet = (member: KubeObject): ReleaseSet | undefined =>
+    listSetKeys(member).flatMap((key) => sets.byIndex(BY_LABEL, key))[0];
+  sets.addIndex(BY_LABEL, (set) => [getSetKey(set)]);
+  releases.addIndex(BY_LABEL, listSetKeys);
   plans.addIndex(BY_SOURCE, listPlannedSources);
   notifications.addIndex(BY_SOURCE, ({ metadata, spec }) => {
     const source = spec.commitStatus?.source;
@@ -63,8 +76,11 @@ async function run(ctx: RoleContext): Promise<void> {
     notifications,
     releases,
     repositories,
-    findSet: ({ metadata: { namespace, labels } }) =>
-      labels?.[RELEASE_SET] ? sets.byIndex(BY_LABEL, `${namespace}/${labels[RELEASE_SET]}`)[0] : undefined,
+    findSet,
+    listChildren: (parent) => [
+      ...releases.byIndex(BY_OWNER, keyOf(parent)).filter((child) => !findSet(child)),
+      ...sets.byIndex(BY_OWNER, keyOf(parent)).flatMap((set) => releases.byIndex(BY_LABEL, getSetKey(set))),
+    ],
     listParents(namespace) {
       const near = releases.byIndex(BY_NAMESPACE, namespace);
       const owners = new Set([...near, ...sets.byIndex(BY_NAMESPACE, namespace)].map((one) => getOwner(one)?.release));
@@ -86,8 +102,14 @@ async function run(ctx: RoleContext): Promise<void> {
     const onChange = (object: T): void => enqueueAll(find(object));
     return informer.addHandler({ onAdd: onChange, onDelete: onChange, onUpdate: (_, object) => onChange(object) });
   };
-  const inNamespace = ({ metadata }: KubeObject): Notification[] =>
-    notifications.byIndex(BY_NAMESPACE, metadata.namespace ?? "");
+  /** Returns the Notifications in the namespaces of the object, of its ancestors and of the readers of its values. */
+  const listConcerned = (object: KubeObject): Notification[] => {
+    const lineage = new Set([object]);
+    for (const child of lineage) lineage.add(releases.get(getOwner(findSet(child) ?? child)?.release ?? "") ?? child);
+    const readers = [...releases.byIndex(BY_SUPPLIER, keyOf(object)), ...sets.byIndex(BY_SUPPLIER, keyOf(object))];
+    const namespaces = new Set([...lineage, ...readers].map(({ metadata }) => metadata.namespace ?? ""));
+    return [...namespaces].flatMap((namespace) => notifications.byIndex(BY_NAMESPACE, namespace));
+  };
   const listCommitReporters = (): Notification[] => [...notifications.list()].filter(({ spec }) => spec.commitStatus);
 
   await runRoleController(ctx, {
@@ -98,8 +120,8 @@ async function run(ctx: RoleContext): Promise<void> {
     addHandlers(enqueue) {
       queue = enqueue;
       return [
-        follow(releases, (release) => [...inNamespace(release), ...release.spec.hub ? listCommitReporters() : []]),
-        follow(sets, inNamespace),
+        follow(releases, (release) => [...listConcerned(release), ...release.spec.hub ? listCommitReporters() : []]),
+        follow(sets, listConcerned),
         follow(clusters, listCommitReporters),
         follow(repositories, (repository) => notifications.byIndex(BY_SOURCE, keyOf(repository))),
         follow(plans, (plan) => listPlannedSources(plan).flatMap((key) => notifications.byIndex(BY_SOURCE, key))),

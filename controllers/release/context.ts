@@ -1,5 +1,5 @@
 /** The inputs of the reconcile steps. Each step declares the members that it reads. @module */
-import type { HealthRuleObject } from "../../shared/api/mod.ts";
+import type { HealthRuleObject, ReleaseSet } from "../../shared/api/mod.ts";
 import type { Metrics } from "../../shared/base/runtime/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
@@ -23,6 +23,7 @@ export interface ReconcilerDeps extends ReleaseDeps {
   setRevisions: SetRevisions;
   references: ReferenceWatches;
   referenceOwners: Pick<ReferenceOwners, "listManaged">;
+  sets: Informer<ReleaseSet>;
   healthRules: Informer<HealthRuleObject>;
   /** Keys of Clusters whose connection was lost. */
   lostClusters: Set<string>;

@@ -19,6 +19,7 @@ import type { ReconcilerDeps } from "./context.ts";
 import { ForeignReleases } from "../../shared/release/peers/foreign_releases.ts";
 import { PeerReleases } from "../../shared/release/peers/peers.ts";
 import { ReleaseReconciler } from "./reconcile.ts";
+import { indexValueReaders } from "./status/value_readers.ts";
 import { ReferenceOwners } from "./render/reference_owners.ts";
 import { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
 import { Renderer } from "../../shared/release/render/renderer.ts";
@@ -54,10 +55,13 @@ export const releaseRole: Role = {
       sources: informers,
       sets: new SetOrder({ ...ctx, ...informers, sets }),
     });
+    indexValueReaders(informers.releases);
+    indexValueReaders(sets);
     const deps: ReconcilerDeps = {
       ...ctx,
       ...informers,
       writer,
+      sets,
       healthRules,
       foreign: ctx.shard && new ForeignReleases(ctx, informers.releases, ctx.shard),
       peers,

@@ -48,6 +48,7 @@ export async function report(
     sources: inputs?.sources.sources ?? set.status?.sources ?? [],
     inputsDigest: inputs && usesExpressions(set.spec) ? getInputsDigest(pass, inputs) : set.status?.inputs?.digest,
     itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
+    references: inputs?.references,
     removal: fleet.removal,
     addedSince,
     pending: removals.pending,

@@ -1,4 +1,6 @@
 /** Turns a set's current inputs into its newest revision. @module */
+import type { ReleaseSet } from "../../shared/api/mod.ts";
+import { type Followed, getItemsSource, getsSameRevisions, qualify } from "../../shared/releaseset/order/mod.ts";
 import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { findParentWait } from "../../shared/hub/parent/mod.ts";
@@ -6,7 +8,7 @@ import { getSourceArtifact } from "../../shared/hub/source_use/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { Pass } from "./load.ts";
 import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
-import { digestLayout, hasOtherClusters } from "./revisions/newest.ts";
+import { digestLayout, hasOtherClusters, noteSources } from "./revisions/newest.ts";
 
 /** Records a new revision if the inputs have changed. Returns undefined if the attempt is to be repeated shortly. */
 export async function resolveNewest(
@@ -34,7 +36,16 @@ export async function resolveNewest(
   }
   if (isNew) await cache.store.add(set, revisions, inputs, selected);
   else cache.store.keep(revisions, inputs);
+  noteSources(revisions.progress.revisions[0]!, listItemSources(deps, set, inputs));
   return inputs;
+}
+
+/** A commit of the items names a revision, unless it also has files for the Releases, which may not be pinned at it. */
+function listItemSources(deps: SetDeps, set: ReleaseSet, { sources, itemsRevision }: CurrentInputs): Followed[] {
+  const items = getItemsSource(set);
+  if (!items || set.spec.strategy.commits === "Follow") return [];
+  const hasFiles = qualify(set, sources.sources).some((source) => getsSameRevisions(deps, source, items));
+  return hasFiles ? [] : [{ ...items, revision: itemsRevision }];
 }
 
 /** Whether the steps can continue with the stored revisions while a new one cannot be recorded, so that a rollback works. */

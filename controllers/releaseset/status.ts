@@ -1,6 +1,6 @@
 /** Computes a ReleaseSet's status. This controller is the only writer, so it uses UpdateStatus. @module */
 import type { ReleaseSet, ReleaseSetStatus } from "../../shared/api/mod.ts";
-import { listExpired } from "../../shared/api/state/mod.ts";
+import { listExpired, recordReferences, type ReferenceVersions } from "../../shared/api/state/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
@@ -27,6 +27,7 @@ interface StatusInput {
   unknownClusters?: readonly string[];
   inputsDigest?: string | undefined;
   itemsRevision?: string | undefined;
+  references?: ReferenceVersions | undefined;
   removal: Removal;
   /** In ms since the epoch. */
   addedSince?: number | undefined;
@@ -77,6 +78,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
   const succeeded = releases.filter((member) => classify(member) === "succeeded").length;
   const finishedAt = computeFinishedAt(set, newest.revision, result.status, now);
   const sources = wait?.sources ?? input.sources;
+  const references = recordReferences(set.status, input.references);
   const sync = input.sync ?? { request: set.status?.lastSyncRequest, error: set.status?.lastSyncError };
   return {
     observedGeneration,
@@ -92,6 +94,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     ...(steps.length > 1 && { steps: steps.slice(0, -1) }),
     finalStep: steps.at(-1)!,
     ...(input.itemsRevision && { itemsRevision: input.itemsRevision }),
+    ...(references && { references }),
     stepLayout: digestLayout(set),
     revisions: finishedAt && newest.finishedAt ? revisions.with(0, { ...newest, finishedAt }) : revisions,
     ...(records && { records }),
@@ -116,6 +119,7 @@ export function waitingStatus(set: ReleaseSet, wait: InputWait, now: number): Re
   const pinnedArtifacts = listPinnedArtifacts([...previous.pinnedArtifacts ?? [], ...wait.artifacts ?? []], []);
   return {
     ...previous,
+    ...(previous.references && { references: recordReferences(previous) }),
     ...recordExpiry(set, now),
     observedGeneration,
     conditions,

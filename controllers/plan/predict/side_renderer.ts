@@ -151,7 +151,7 @@ export class SideRenderer {
     getKeys: (credentials?: Record<string, string>) => DecryptionKeys,
   ): Promise<RenderJob> {
     const { ctx, shared, side: { release }, source } = this;
-    const values = await shared.values.read(release, false, this.#connect, replace);
+    const values = await shared.values.read(release, false, this.#connect, { replace });
     const capabilities = () => ctx.loader.capabilities(release, this.#connect);
     return await prepareJob(ctx.artifacts, release, source, {
       ...values,

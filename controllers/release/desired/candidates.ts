@@ -10,11 +10,13 @@ import { currentArtifact, type FoundSource, getRevisions } from "../../../shared
 import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
 import { type Candidate, findPinnedRender } from "../../../shared/release/desired/mod.ts";
 import { loadSource, type SourceContext } from "../../../shared/release/render/render_release.ts";
+import type { ReadOptions } from "../../../shared/render/inputs/mod.ts";
 import { describeReads } from "./source_reads.ts";
 
 export type CandidateContext =
   & SourceContext
   & ParentContext
+  & Pick<ReadOptions, "onRead">
   & Uses<"status" | "now" | "wallTime" | "renderer" | "targets" | "peers" | "waitingForCharts">;
 
 /** Returns the pinned Render if there is a pin, otherwise the source's. `refresh` bypasses cached values. */
@@ -44,7 +46,11 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (source instanceof Blocked) return source;
   // A remote that is not fixed to one version can change with any fetch, even if the source's artifact does not.
   if (!source.remotes?.some(({ dependency }) => isMovingRemote(dependency))) waitingForCharts.delete(keyOf(release));
-  const inputs = await renderer.loader.read(release, target, { refresh, refreshValues: parents.mayHaveNewValues });
+  const inputs = await renderer.loader.read(release, target, {
+    refresh,
+    refreshValues: parents.mayHaveNewValues,
+    onRead: ctx.onRead,
+  });
   const outdated = parents.hasManagedValues && await confirmValues(ctx, found, currentArtifact(ctx));
   if (outdated) return outdated;
   if (inputs instanceof Blocked) return inputs;

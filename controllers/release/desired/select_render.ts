@@ -1,6 +1,13 @@
 /** Selects the Render to apply and prepares its objects. @module */
-import { activeRender, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
-import { activePin, type AppliedReason, isCurrent, type Revisions } from "../../../shared/api/state/mod.ts";
+import { activeRender, type Release, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import {
+  activePin,
+  type AppliedReason,
+  isCurrent,
+  recordReferences,
+  type ReferenceVersions,
+  type Revisions,
+} from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -55,13 +62,17 @@ export async function selectRender(
       return fallback && await prepare(ctx, fallback, cluster, true);
     },
   });
+  // During a brief wait, the conditions still describe the values that were read before.
+  const unchanged = { failedPolls, references: ctx.status.references };
   try {
-    const candidate = await preferredCandidate(ctx, isReapplied);
+    let versions: ReferenceVersions | undefined;
+    const candidate = await preferredCandidate({ ...ctx, onRead: (read) => versions = read }, isReapplied);
     const settled = candidate instanceof ParentPending && !isReapplied && findStillSettled(ctx, cluster);
-    if (settled) return { subject: settled, attempt: { failedPolls, rereadAfter: candidate.requeueAfter } };
+    if (settled) return { subject: settled, attempt: { ...unchanged, rereadAfter: candidate.requeueAfter } };
     const attempt = {
       attempted: found instanceof Blocked || activePin(release, wallTime) ? undefined : getRevisions(found),
       attemptedGenerators,
+      references: recordReferences(ctx.status, versions),
       failedPolls,
       inputs: candidate instanceof Blocked ? undefined : candidate.inputs,
     };
@@ -71,7 +82,7 @@ export async function selectRender(
     const applied = isReapplied ? undefined : appliedCandidate(ctx, found);
     return {
       ...await select(applied ?? awaitArtifact(release, error)),
-      attempt: { failedPolls, rereadAfter: error.retryMs },
+      attempt: { ...unchanged, rereadAfter: error.retryMs },
     };
   }
 }
@@ -187,6 +198,8 @@ export interface Attempt {
   /** The revisions that the controller tried to render. */
   attempted?: Revisions | undefined;
   attemptedGenerators?: Record<string, string> | undefined;
+  /** The new `status.references`. If the key is absent, the reconcile has read none of them. */
+  references?: ReleaseStatus["references"];
   failedPolls?: readonly string[] | undefined;
   /** Identifies the inputs of that Render. */
   inputs?: string | undefined;

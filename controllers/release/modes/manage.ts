@@ -1,5 +1,5 @@
 /** Mode Manage: rolls the pinned or newest Render out, or maintains the active one while that is blocked. @module */
-import { Blocked, catchTargetErrors, rolloutStatus } from "../../../shared/release/common/mod.ts";
+import { Blocked, catchTargetErrors, conditionStatus, rolloutStatus } from "../../../shared/release/common/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
 import { computeWarnings } from "../desired/ineffective_settings.ts";
@@ -15,8 +15,9 @@ import { checkPreconditions } from "../preconditions.ts";
 import { checkUninstallingEdits } from "../prune/prune.ts";
 import { reconcileRollout } from "../rollout/rollout.ts";
 import { evaluateSettled } from "../rollout/settled.ts";
+import { awaitValueReaders } from "../status/value_readers.ts";
 import { computeStatus } from "../status/compute.ts";
-import { setEqualRevisions } from "../status/history.ts";
+import { trimEqualRevisions } from "../status/history.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { recordStart } from "../status/start.ts";
 import { withRenderReports } from "../status/waiting.ts";
@@ -27,7 +28,7 @@ import { getOwner, type Target } from "../../../shared/cluster/target/mod.ts";
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import { addEqualRevisions, hasUnchangedFiles, withCarriedRevisions } from "../../../shared/hub/unaffected/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { haveSameRevisions, pickRevisions } from "../../../shared/api/state/mod.ts";
+import { appliedStatus, haveSameRevisions, pickRevisions, withEqualRevisions } from "../../../shared/api/state/mod.ts";
 import { NotReadyError } from "../../../shared/kube/controller/mod.ts";
 
 type Subject = DesiredState | SettledState;
@@ -59,16 +60,18 @@ export const manageMode: Mode<Subject> = {
   async act(ctx, { subject, blocked }) {
     // `spec.observeOnly` was removed, but the first rollout is blocked. The Release keeps observing until it can start.
     if (blocked && ctx.status.observedSince) return await continueObservation(ctx, blocked);
-    if (subject) ctx.status = await keepEqualRevisions(ctx, subject);
-    const outcome: Outcome = !subject ? { blocked } : await confirmTimeout(
-      ctx,
-      subject.cluster.target,
-      isSettledState(subject) ? evaluate(ctx, subject, blocked) : await rollOut(ctx, subject, blocked),
-    );
+    if (subject) ctx.status = await keepEqualRevisions(ctx, subject, blocked);
+    const outcome: Outcome = subject ? await advance(ctx, subject, blocked) : { blocked };
     const next = await storeReviewedRender({ ...ctx, status: outcome.started ?? ctx.status }, outcome.blocked);
     return { ...outcome, ...next };
   },
 };
+
+async function advance(ctx: ReconcileContext, subject: Subject, blocked: Blocked | undefined): Promise<Outcome> {
+  const { target } = subject.cluster;
+  const outcome = isSettledState(subject) ? evaluate(ctx, subject, blocked) : await rollOut(ctx, subject, blocked);
+  return await awaitValueReaders(ctx, target, await confirmTimeout(ctx, target, outcome));
+}
 
 /**
  * Evaluates a settled Render from the inventory, without applying anything.
@@ -82,17 +85,27 @@ function evaluate(ctx: ReconcileContext, settled: SettledState, blocked: Blocked
 
 /**
  * Stores the commits that the last rollout stands for, before readers can no longer derive them. A wait for a parent
- * needs them once the rollout is replaced, or a commit has changed the files without changing the objects.
+ * needs them once the rollout is replaced or pinned, or a commit has changed the files without starting another.
  */
-async function keepEqualRevisions(ctx: ReconcileContext, subject: Subject): Promise<ReleaseStatus> {
+async function keepEqualRevisions(
+  ctx: ReconcileContext,
+  subject: Subject,
+  blocked: Blocked | undefined,
+): Promise<ReleaseStatus> {
   const { release, repositories, status } = ctx;
   const isInFamily = release.spec.hub || getOwner(release) || status.source?.reads?.releases;
-  const isReplaced = !isSettledState(subject) && subject.plan.rollout !== undefined;
+  const isNewlyPinned = subject.source.digest === undefined && status.source?.digest !== undefined;
+  const isReplaced = isNewlyPinned || (!isSettledState(subject) && subject.plan.rollout !== undefined);
   const hasNewFiles = !haveSameRevisions(status.source, subject.source) && !hasUnchangedFiles(repositories, release);
-  if (!isInFamily || !(isReplaced || hasNewFiles)) return status;
+  const startsToFail = blocked && appliedStatus(blocked.reason) === "False" &&
+    conditionStatus(status, "Applied") !== "False";
+  if (!isInFamily || !(isReplaced || hasNewFiles || startsToFail)) return status;
   const derived = await withCarriedRevisions(ctx, release, addEqualRevisions);
   if (derived === release) return status;
-  return { ...status, history: setEqualRevisions(status.history!, derived.status!.history!.at(-1)!.equalRevisions!) };
+  return {
+    ...status,
+    history: trimEqualRevisions(withEqualRevisions(status.history!, derived.status!.history!.at(-1)!.equalRevisions!)),
+  };
 }
 
 /**

@@ -36,7 +36,7 @@ import type { Outcome } from "./outcome.ts";
 import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
 import { recordRunningVersion } from "./versions.ts";
-import { withFailedPolls } from "../../../shared/api/state/mod.ts";
+import { recordReferences, withFailedPolls } from "../../../shared/api/state/mod.ts";
 
 /** Limits the size of `status.warnings`. */
 const MAX_WARNINGS = 20;
@@ -112,13 +112,15 @@ function recordSource(
   if (status.warnings || warnings.length > 0) {
     status.warnings = warnings.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));
   }
-  if (!attempted || checkpoint) return;
+  if (checkpoint) return;
+  status.references = "references" in outcome ? outcome.references : recordReferences(status);
+  if (!attempted) return;
   const { revision: attemptedRevision, valuesRevision: attemptedValuesRevision, images: attemptedImages } = attempted;
   Object.assign(status, { attemptedRevision, attemptedValuesRevision, attemptedImages, attemptedGenerators });
 }
 
 /** A revision that cannot be rendered starts no rollout, so the history does not keep its result. */
-function recordFailedRevisions({ status }: StatusBuilder, { attempted, blocked, rollout }: Outcome): void {
+function recordFailedRevisions({ status, now }: StatusBuilder, { attempted, blocked, rollout }: Outcome): void {
   const hasFailed = blocked?.reason === "RenderFailed" || blocked?.reason === "SourceFailed";
   if (!attempted || !(hasFailed || (rollout?.completed && !blocked))) return;
   const tried = [attempted.revision, ...attempted.valuesRevision ? [attempted.valuesRevision] : []];
@@ -127,7 +129,9 @@ function recordFailedRevisions({ status }: StatusBuilder, { attempted, blocked, 
   const subjects = new Set(hasFailed && added.length > 0 ? added : tried);
   const failures = (status.failedRevisions ?? []).filter(({ revision }) => !subjects.has(revision));
   for (const revision of hasFailed ? subjects : []) {
-    failures.push({ revision, message: blocked!.message.slice(0, MAX_FAILURE_LENGTH) });
+    const message = blocked!.message.slice(0, MAX_FAILURE_LENGTH);
+    const known = status.failedRevisions?.find((one) => one.revision === revision && one.message === message);
+    failures.push(known ?? { revision, message, time: rfc3339(now) });
   }
   status.failedRevisions = failures.length > 0 ? failures.slice(-MAX_FAILED_REVISIONS) : undefined;
 }

@@ -63,18 +63,10 @@ function dropOldEntries(history: readonly HistoryEntry[]): HistoryEntry[] {
   });
 }
 
-/** Records the other revisions of the last rollout. Those of older ones give way. */
-export function setEqualRevisions(
-  history: readonly HistoryEntry[],
-  equalRevisions: NonNullable<HistoryEntry["equalRevisions"]>,
-): HistoryEntry[] {
-  const entries = history.with(-1, { ...history.at(-1)!, equalRevisions });
-  const newestFirst = entries.toReversed().flatMap((entry) => entry.equalRevisions ?? []);
-  const retained = new Set(newestFirst.slice(0, MAX_EQUAL_REVISIONS));
-  return entries.map(({ equalRevisions = [], ...entry }) => {
-    const remaining = equalRevisions.filter((one) => retained.has(one));
-    return remaining.length > 0 ? { ...entry, equalRevisions: remaining } : entry;
-  });
+/** Limits the equal revisions. Those of older rollouts give way. */
+export function trimEqualRevisions(history: readonly HistoryEntry[]): HistoryEntry[] {
+  const newestFirst = history.toReversed().flatMap((entry) => entry.equalRevisions ?? []);
+  return retainItems(history, "equalRevisions", newestFirst.slice(0, MAX_EQUAL_REVISIONS));
 }
 
 /** Adds changes that start no rollout to the last entry. Of consecutive drift corrections, only the last one remains. */
@@ -90,10 +82,18 @@ export function appendOperations(
     trigger !== "DriftCorrection" || all[index + 1]?.trigger !== trigger
   );
   const entries = history.with(-1, { ...last, operations });
-  const retained = new Set(entries.flatMap((entry) => entry.operations ?? []).slice(-MAX_OPERATIONS));
-  return entries.map(({ operations = [], ...entry }) => {
-    const remaining = operations.filter((operation) => retained.has(operation));
-    return remaining.length > 0 ? { ...entry, operations: remaining } : entry;
+  return retainItems(entries, "operations", entries.flatMap((entry) => entry.operations ?? []).slice(-MAX_OPERATIONS));
+}
+
+/** Removes all other items from a list of each entry, and the list itself if it becomes empty. */
+function retainItems(
+  history: readonly HistoryEntry[],
+  list: "equalRevisions" | "operations",
+  retained: readonly object[],
+): HistoryEntry[] {
+  return history.map(({ [list]: items = [], ...entry }) => {
+    const remaining = items.filter((item) => retained.includes(item));
+    return remaining.length > 0 ? { ...entry, [list]: remaining } : entry;
   });
 }
 

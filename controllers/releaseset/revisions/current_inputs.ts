@@ -1,5 +1,7 @@
 /** Reads what a set would build its Releases from now: its items, ConfigMaps, Clusters and source revisions. @module */
 import { type Cluster, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { readReferenceVersion } from "../../../shared/render/inputs/mod.ts";
+import { formatReference, type ReferenceVersions } from "../../../shared/api/state/mod.ts";
 import type { Child } from "../../../shared/hub/parent/mod.ts";
 import {
   type DesiredRelease,
@@ -30,6 +32,8 @@ export interface CurrentInputs {
   child: Child | undefined;
   /** The items may be outdated or have the same name, so nothing may be deleted. */
   isOutdated: boolean;
+  /** The ConfigMaps and Secrets of the overrides and of the Releases. */
+  references?: ReferenceVersions;
   itemsRevision: string | undefined;
   pullRequests?: PullRequestSelection | undefined;
 }
@@ -76,7 +80,13 @@ export class InputReader {
         artifacts: sources.artifacts,
       };
     }
+    const references = new Map(sources.references);
+    for (const name of set.spec.overrides?.flatMap(({ configMap }) => configMap?.name ?? []) ?? []) {
+      const map = await view.getConfigMap(set.metadata.namespace!, name, signal);
+      references.set(formatReference({ kind: "ConfigMap", name }), readReferenceVersion(map));
+    }
     return {
+      references,
       candidate: SetRevision.capture(resolved, selected, desired, sources.pins),
       resolved,
       desired,

@@ -5,6 +5,7 @@
  * @module
  */
 import { NAMESPACES, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { formatReference } from "../../../shared/api/state/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
@@ -12,7 +13,7 @@ import { type Child, findParentWait, type ParentWait } from "../../../shared/hub
 import { getSourceArtifact, sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import { type DataReference, listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { listReads } from "./parent.ts";
-import { type DataObjects, formatDataReference } from "./referenced_objects.ts";
+import type { DataObjects } from "./referenced_objects.ts";
 import type { PinDeps } from "./types.ts";
 
 export type ReferenceWait = Pick<ParentWait, "message" | "isBrief">;
@@ -67,13 +68,20 @@ async function findWait(
   signal: AbortSignal,
 ): Promise<ParentWait | undefined> {
   const uses = contents.flatMap((content) => listHubReferences(content.spec).map((from) => ({ ...from, content })));
-  for (const [id, readers] of Map.groupBy(uses, formatDataReference)) {
+  for (const [id, readers] of Map.groupBy(uses, formatReference)) {
     const { kind, name } = readers[0]!;
     // The Release that manages the set may be about to create a missing object.
     const object = objects.get(id) ?? { metadata: { ...set.metadata, name, uid: "" } };
     if (!getOwner(object as ReleaseSet)) continue;
     const reads = listReads(deps, set, readers.map(({ content }) => content));
-    const wait = await findParentWait({ ...deps, signal }, { kind, object, readerUid: set.metadata.uid, reads });
+    const isMissing = !objects.get(id) && set.status?.revision !== undefined;
+    const wait = await findParentWait({ ...deps, signal }, {
+      kind,
+      object,
+      isMissing,
+      readerUid: set.metadata.uid,
+      reads,
+    });
     if (wait) return wait;
   }
   return undefined;

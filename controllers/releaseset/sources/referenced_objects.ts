@@ -1,5 +1,6 @@
 /** Polls the ConfigMaps and Secrets that the Releases of a set reference. @module */
 import { CONFIG_MAPS, SECRETS } from "../../../shared/api/mod.ts";
+import { formatReference } from "../../../shared/api/state/mod.ts";
 import { type Clock, inParallel } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import type { DataReference } from "../../../shared/render/inputs/mod.ts";
@@ -15,12 +16,8 @@ export interface DataObject extends KubeObject {
   binaryData?: Record<string, string>;
 }
 
-/** The objects by {@link formatDataReference}. The value is undefined for a missing one. */
+/** The objects by {@link formatReference}. The value is undefined for a missing one. */
 export type DataObjects = ReadonlyMap<string, DataObject | undefined>;
-
-export function formatDataReference({ kind, name }: Pick<DataReference, "kind" | "name">): string {
-  return `${kind}/${name}`;
-}
 
 export class ReferencedObjects {
   #objects: DataObjects = new Map();
@@ -35,7 +32,7 @@ export class ReferencedObjects {
     signal: AbortSignal,
   ): Promise<DataObjects> {
     const now = clock.monotonic();
-    const isComplete = references.every((reference) => this.#objects.has(formatDataReference(reference)));
+    const isComplete = references.every((reference) => this.#objects.has(formatReference(reference)));
     if (!refresh && isComplete && now - this.#readAt < CACHE_MS) return this.#objects;
     const objects = new Map<string, DataObject | undefined>();
     for (const [kind, group] of Map.groupBy(references, ({ kind }) => kind)) {
@@ -46,7 +43,7 @@ export class ReferencedObjects {
         const object = byName
           ? byName.get(name)
           : await ignoreNotFound(client.get<DataObject>(RESOURCES[kind], { namespace, name }, { signal }));
-        objects.set(formatDataReference({ kind, name }), object);
+        objects.set(formatReference({ kind, name }), object);
       });
     }
     const isSame = isComplete && objects.size === this.#objects.size &&

@@ -1,6 +1,7 @@
 /** Pins the data of `helm.valuesFrom` and `substitute.variablesFrom`. @module */
 import { Buffer } from "node:buffer";
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
+import { formatReference } from "../../../shared/api/state/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import {
@@ -10,7 +11,7 @@ import {
   referenceId,
 } from "../../../shared/render/inputs/mod.ts";
 import { referencesPinKey, type SourcePin, type SourceProblem } from "../../../shared/releaseset/resolve/mod.ts";
-import { type DataObject, type DataObjects, formatDataReference } from "./referenced_objects.ts";
+import type { DataObject, DataObjects } from "./referenced_objects.ts";
 import type { PinDeps } from "./types.ts";
 
 type Entries = PinnedReferences["entries"];
@@ -41,7 +42,7 @@ export async function pinReferences(
   for (const [key, references] of groups) {
     const data = cache.getOrInsertComputed(key, () => selectData(namespace, references, objects));
     const store = deps.sourceCache.references;
-    const isManaged = references.map((from) => objects.get(formatDataReference(from))).some((object) =>
+    const isManaged = references.map((from) => objects.get(formatReference(from))).some((object) =>
       object && getOwner(object)
     );
     pins.set(key, isProblem(data) ? data : { value: await store.put(deps, data, signal), revision: "", isManaged });
@@ -61,7 +62,7 @@ function selectData(
   const entries: Entries = {};
   for (const reference of references) {
     const { kind, name, key, optional } = reference;
-    const object = objects.get(formatDataReference(reference));
+    const object = objects.get(formatReference(reference));
     const found = object ? selectEntries(object, reference) : [];
     if (!optional && (!object || (key !== undefined && found.length === 0))) {
       const cause = object ? `has no key "${key}": add it` : "not found: create it";

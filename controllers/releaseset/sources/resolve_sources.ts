@@ -5,6 +5,8 @@
  * @module
  */
 import { type ReleaseSet, sourceObjectKey, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { readReferenceVersion } from "../../../shared/render/inputs/mod.ts";
+import type { ReferenceVersions } from "../../../shared/api/state/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
   type DesiredRelease,
@@ -68,10 +70,12 @@ export async function resolveSources(
   for (const [key, pin] of images.pins) pins.set(key, pin);
   waiting ??= images.waiting;
   const keys = new Set(groups.size > 0 ? all.flatMap(listPinKeys) : []);
+  const references: ReferenceVersions = new Map();
   if (waiting === undefined && groups.size > 0) {
     const objects = await readReferences(deps, set, all, [...groups.values()].flat(), reads, signal);
     if (!("message" in objects)) {
       for (const [key, pin] of await pinReferences(deps, set, groups, objects, signal)) pins.set(key, pin);
+      for (const [id, object] of objects) references.set(id, readReferenceVersion(object));
     } else if (
       objects.isBrief && !isSyncPending(set) && cache.last?.desired === desired && keys.isSubsetOf(cache.last.keys)
     ) {
@@ -89,7 +93,7 @@ export async function resolveSources(
     waiting ??= problems[0];
   }
   const sources = [...git.sources, ...versions.sources, ...images.sources];
-  const result = { pins, sources, artifacts, waiting, ...revisions };
+  const result = { pins, sources, artifacts, waiting, references, ...revisions };
   cache.last = waiting === undefined ? { desired, keys, result } : undefined;
   return result;
 }

@@ -7,6 +7,7 @@ import {
   expiredTimes,
   int,
   observedGeneration,
+  references,
   time,
 } from "../schema/common_schemas.ts";
 import { pinnedArtifacts } from "./pinned_inputs.ts";
@@ -50,6 +51,9 @@ const revision = z.object({
   }).optional().describe("The change of the ReleaseSet's spec that the revision was the first to contain."),
   incomplete: z.boolean().optional().describe(
     "Whether a step passed it although a reachable cluster had failed, could not be updated or was skipped.",
+  ),
+  heldStep: int(1).optional().describe(
+    "The step before which it last waited for an approval, a window or a freeze. Omitted once that wait has ended.",
   ),
   passedSteps: int(0).describe("Number of steps that it has passed. A later failure or a rollback lowers it."),
   finishedAt: time().optional().describe("Time when it passed the last step and reached the remaining clusters."),
@@ -126,6 +130,7 @@ const historyEntry = z.object({
   otherRevisions: z.record(z.string(), z.string()).optional().describe(
     "For a rollback, the first 10 clusters that got another revision, because that one had passed on them last.",
   ),
+  omittedClusters: int(1).optional().describe("Number of further clusters that got another revision."),
   trigger: trigger.describe(
     "Why the step deployed it. A user's Rollback is a pin of an older revision, and names the user.",
   ),
@@ -209,6 +214,7 @@ export const releaseSetStatus = z.object({
   history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
   records: atomicList(record).optional().describe("What has passed and failed on each cluster."),
   finishedSequence: int(0).optional().describe("Sequence number of the last revision that passed every step."),
+  references: references(),
   itemsRevision: z.string().optional().describe("The revision of the repository that the items were last read from."),
   stepLayout: z.string().optional().describe("Digest of the clusters and upTo of the steps. A change restarts them."),
   lastSyncRequest: z.string().optional().describe("The last sync request that the controller has handled."),

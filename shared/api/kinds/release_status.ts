@@ -8,6 +8,7 @@ import {
   int,
   listMap,
   observedGeneration,
+  references,
   time,
 } from "../schema/common_schemas.ts";
 import { freezeStatus, recordedOverrides } from "./freeze.ts";
@@ -110,9 +111,11 @@ export const releaseStatus = z.object({
   attemptedGenerators: z.record(z.string(), z.string()).optional().describe(
     "For each Release in generatedBy, the revision of its source that was tried with attemptedRevision.",
   ),
+  references: references(),
   failedRevisions: atomicList(z.object({
     revision: z.string().describe("Revision of the source or of the values repository."),
     message: z.string().describe("The start of the error."),
+    time: time().optional().describe("Time when the revision first had this error."),
   })).optional().describe("The last 10 revisions that could not be rendered, and have not been applied since."),
   handledSyncRequest: z.string().optional().describe(
     "Value of the sync-requested-at annotation that the conditions reflect.",

@@ -84,6 +84,16 @@ export const commit = () =>
     subject: z.string().max(256).describe("First line of the commit message. A long line is truncated."),
   }).optional().describe("The Git commit of the revision.");
 
+export const references = () =>
+  atomicList(z.object({
+    supplier: z.string().optional().describe(
+      "The Release that applies these objects or has removed them, as NAMESPACE/NAME.",
+    ),
+    versions: z.record(z.string(), z.string()).describe(
+      "The resourceVersion of each object, or Missing, Unmanaged or Unread. A key is KIND/NAME, followed by /NAMESPACE on a target cluster.",
+    ),
+  })).optional().describe("The referenced ConfigMaps and Secrets that the conditions reflect.");
+
 export const secretRef = z.object({ name: objectName().describe("Name of the Secret.") });
 
 /** The spec fields that all source kinds share. */

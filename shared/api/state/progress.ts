@@ -3,7 +3,7 @@ import type { GitRepository, Release } from "../kinds/types.ts";
 import { getSelectedRevisions, haveSameRevisions, type Revisions } from "../queries/input_revisions.ts";
 import { describeRemediation } from "../queries/remediation.ts";
 import { matchesRevision } from "../queries/revision.ts";
-import { type Input, listFileInputs } from "./inputs.ts";
+import type { Input } from "./inputs.ts";
 import { findRolloutResult, hasRolledOut } from "./questions.ts";
 import { readReleaseState } from "./release_state.ts";
 import type { HistoryEntry } from "../history/mod.ts";
@@ -41,32 +41,18 @@ export function readProgress(release: Release, input: Input, revision: string): 
 }
 
 /**
- * Returns the result of a revision that the Release has tried without succeeding so far. A later hold or rollback does
- * not undo that.
- */
-export function findUnsuccessfulAttempt(
-  release: Release,
-  revision: string,
-): Pick<RevisionProgress, "rollout" | "renderError"> | undefined {
-  const renderError = findRenderError(release, revision);
-  if (renderError) return { renderError };
-  const rollout = listFileInputs(release).map(({ read }) => findRollout(release.status?.history ?? [], read, revision))
-    .find((entry) => entry && entry.result !== "Succeeded" && entry.result !== "Suspended");
-  return rollout && { rollout };
-}
-
-/**
- * Whether a revision has succeeded, even if a later one has replaced it since. A parent must still have its objects,
- * because the later revision can have removed or changed the children that show its result.
+ * Whether a revision has succeeded, even if a later one has replaced it since. A parent or a supplier of values must
+ * still have its objects, because the later revision can have removed or changed the Releases that show its result.
  * @param results the progress in each input that gets the revision. One rollout must have had it in all of them
  */
-export function hasSucceededOnce({ spec }: Release, results: readonly RevisionProgress[]): boolean {
+export function hasSucceededOnce({ spec }: Release, results: readonly RevisionProgress[], isSupplier = false): boolean {
   const rollout = results[0]?.rollout;
   return results.every(({ state }) => state === "Succeeded") ||
-    (!spec.hub && rollout?.result === "Succeeded" && results.every((result) => result.rollout === rollout));
+    (!spec.hub && !isSupplier && rollout?.result === "Succeeded" &&
+      results.every((result) => result.rollout === rollout));
 }
 
-function findRenderError({ status }: Release, revision: string): string | undefined {
+export function findRenderError({ status }: Release, revision: string): string | undefined {
   return status?.failedRevisions?.find((failed) => matchesRevision(failed.revision, revision))?.message;
 }
 
@@ -78,6 +64,11 @@ export function findRollout(
 ): HistoryEntry | undefined {
   const matches = (record: Revisions): boolean => matchesRevision(read(record), revision);
   return history.findLast(matches) ?? history.findLast(({ equalRevisions }) => equalRevisions?.some(matches));
+}
+
+/** Returns the history with other revisions that have the result of its last rollout. */
+export function withEqualRevisions(history: readonly HistoryEntry[], equalRevisions: Revisions[]): HistoryEntry[] {
+  return history.with(-1, { ...history.at(-1)!, equalRevisions });
 }
 
 /** Returns the progress that the selected revisions of all inputs share. */

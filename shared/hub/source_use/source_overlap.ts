@@ -4,6 +4,7 @@ import {
   followedArtifact,
   followsSameRef,
   getEnvironment,
+  getNamedRef,
   getSourceRef,
   type GitRepository,
   isSameRemote,
@@ -13,6 +14,8 @@ import {
   requestedArtifact,
   sourceObjectKey,
 } from "../../api/mod.ts";
+import { normalizeGitUrl } from "../../base/net/mod.ts";
+import { sha256 } from "../keys.ts";
 import { getSourceObject, type SourceDeps, sourceKey } from "./source_object.ts";
 
 /**
@@ -40,6 +43,12 @@ export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): Sour
 /** Whether the sources of two Releases get the same revisions. */
 export function sharesRevisions(a: Release, b: Release, sources: SourceDeps): boolean {
   return (sourceOverlap(a, b, sources) ?? "remote") !== "remote";
+}
+
+/** Identifies the address and the branch of a GitRepository, for users who may not read them. */
+export function digestFollowedRef(repository: GitRepository): string {
+  const { spec: { url }, status } = repository;
+  return sha256(`${normalizeGitUrl(url) ?? url} ${getNamedRef(repository) ?? status?.observedRef}`);
 }
 
 /** Returns the GitRepository of which the Release's source is a ReleaseSet's snapshot. */

@@ -1,6 +1,6 @@
 /** Finds the other commits that have the result of a Release's last rollout. @module */
 import { parseCommit, type Release, sourceObjectKey } from "../../api/mod.ts";
-import { findRollout, listFileInputs, type Revisions } from "../../api/state/mod.ts";
+import { findRollout, listFileInputs, type Revisions, withEqualRevisions } from "../../api/state/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { sharesRevisions } from "../source_use/mod.ts";
 import { listUnchangedRevisions } from "./changed_paths.ts";
@@ -23,7 +23,7 @@ export function addEqualRevisions(hub: CommitLookup, release: Release): Release 
     .filter((other) => other.revision !== last!.revision || other.valuesRevision !== last!.valuesRevision)
     .filter((other) => !isUnhandled(other));
   if (equalRevisions.length === 0) return release;
-  return { ...release, status: { ...release.status, history: history.with(-1, { ...last!, equalRevisions }) } };
+  return { ...release, status: { ...release.status, history: withEqualRevisions(history, equalRevisions) } };
 }
 
 /** @param dependents the keys of the Releases whose decision needs this one */
@@ -88,7 +88,6 @@ function isDeployed(
   commit: string,
 ): boolean {
   if (equalRevisions.length === 0) return false;
-  const history = manager.status!.history!;
-  const last = { ...history.at(-1)!, equalRevisions };
-  return findRollout(history.with(-1, last), read, commit) === last;
+  const history = withEqualRevisions(manager.status!.history!, equalRevisions);
+  return findRollout(history, read, commit) === history.at(-1);
 }

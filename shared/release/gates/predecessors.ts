@@ -42,11 +42,17 @@ export async function checkPredecessors(ctx: GateContext, desired: PendingRollou
   const releases = relatedReleases(ctx);
   const behind = new Map<string, string | undefined>();
   const carried = new Map<Release, Release>();
+  const describeLag = (other: Release): string | undefined => {
+    if (other.spec.observeOnly || !peers.isBehind(carried.get(other) ?? other, release, rendered, wallTime)) {
+      return undefined;
+    }
+    const { name, namespace } = peers.findUnfetched(other, release, rendered)?.metadata ?? {};
+    return name
+      ? `its GitRepository has not fetched this commit yet; convoy sync gitrepo/${name} -n ${namespace} fetches it now`
+      : "it has not applied this revision yet";
+  };
   const describeUnready: DescribeUnready = (other, until) =>
-    describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ??
-      (!other.spec.observeOnly && peers.isBehind(carried.get(other) ?? other, release, rendered, wallTime)
-        ? "it has not applied this revision yet"
-        : undefined);
+    describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ?? describeLag(other);
   const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
   const lower: Release[] = [];
   for (const other of listLowerWaves(release, others)) {

@@ -17,13 +17,22 @@ import {
   type SourceOverlap,
   sourceOverlap,
 } from "../../hub/source_use/mod.ts";
-import { type Followed, getFollowed, isSameSource, type SetOrder } from "../../releaseset/order/mod.ts";
+import {
+  type Followed,
+  getFollowed,
+  getsSameRevisions,
+  isSameSource,
+  readHead,
+  type SetOrder,
+} from "../../releaseset/order/mod.ts";
 import {
   activeRender,
   getRestoreState,
+  type GitRepository,
   listAllUses,
   listGenerators,
   matchesRevision,
+  parseCommit,
   type Release,
   type ReleaseInventory,
 } from "../../api/mod.ts";
@@ -39,6 +48,7 @@ import {
   type AppliedReason,
   type Input,
   isCurrent,
+  listFetchedRevisions,
   listInputs,
   readFetch,
   type Revisions,
@@ -211,7 +221,7 @@ export class PeerReleases {
     if (rendered.digest === undefined || activePin(other, wallTime)) return false;
     const { releases, sources } = this.deps;
     const lags = (own: Input, theirs: Input): boolean => {
-      if (!isSameSource(getFollowed(sources, own.use), getFollowed(sources, theirs.use))) return false;
+      if (!getsSameRevisions(sources, getFollowed(sources, own.use), getFollowed(sources, theirs.use))) return false;
       const commit = own.use.spec.source.git && sourceKey(own.use) === sourceKey(theirs.use) && own.read(rendered);
       if (commit) return !matchesRevision(theirs.applied, commit);
       // A set or an image policy can select another revision for each. Revisions have no order, so only the newest counts.
@@ -219,7 +229,27 @@ export class PeerReleases {
       return theirs.applied !== (source ? readFetch(theirs, source).revision : own.read(rendered));
     };
     const inputs = listInputs(other, releases);
-    return listInputs(release, releases).some((own) => inputs.some((theirs) => lags(own, theirs)));
+    return listInputs(release, releases).some((own) => inputs.some((theirs) => lags(own, theirs))) ||
+      this.findUnfetched(other, release, rendered) !== undefined;
+  }
+
+  /**
+   * Returns a second GitRepository of the Release's branch through which `other` has yet to get the rendered commit.
+   * A paused one fixes the revision, like a pin.
+   */
+  findUnfetched(other: Release, release: Release, rendered: Revisions): GitRepository | undefined {
+    const { releases, sources } = this.deps;
+    const followed = listInputs(other, releases).map(({ use }) => getFollowed(sources, use));
+    for (const { use, read } of listInputs(release, releases)) {
+      const own = getFollowed(sources, use);
+      const commits = [read(rendered), readHead(sources, own)].map(parseCommit);
+      for (const twin of followed.filter((one) => !isSameSource(one, own) && getsSameRevisions(sources, one, own))) {
+        const repository = sources.repositories.get(keyOf({ metadata: twin }))!;
+        const hasFetched = listFetchedRevisions(repository).some((one) => commits.includes(parseCommit(one)));
+        if (!hasFetched && !repository.spec.suspend) return repository;
+      }
+    }
+    return undefined;
   }
 
   /**

@@ -8,6 +8,7 @@ import type { KubeClient } from "../../kube/client/mod.ts";
 import { type Capabilities, RenderError } from "../../render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors, FAST_POLL_MS, POLL_MS } from "../common/mod.ts";
 import {
+  type ReadOptions,
   type ReferencedValues,
   type ReferenceWatches,
   ValuesError,
@@ -47,9 +48,11 @@ export class RenderInputLoader {
   async read(
     release: Release,
     target: () => Promise<Target>,
-    { refresh = false, refreshValues = false },
+    { refresh = false, refreshValues = false, onRead }:
+      & { refresh?: boolean; refreshValues?: boolean }
+      & Pick<ReadOptions, "onRead">,
   ): Promise<RenderInputs | Blocked> {
-    const referenced = await this.#values.read(release, refresh || refreshValues, target).catch((error) => {
+    const referenced = await this.#values.read(release, refresh || refreshValues, target, { onRead }).catch((error) => {
       if (error instanceof ValuesPendingError) return new Blocked("WaitingForDependency", error.message, FAST_POLL_MS);
       if (!(error instanceof ValuesError || error instanceof RenderError)) throw error;
       return new Blocked("RenderFailed", error.message, POLL_MS);

@@ -6,6 +6,7 @@
 import {
   findArtifactEntry,
   followedArtifact,
+  followsSameRef,
   getSourceRef,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
@@ -46,6 +47,24 @@ export function getItemsSource(set: ReleaseSet): Followed | undefined {
 
 export function isSameSource(a: Followed, b: Followed): boolean {
   return (["kind", "namespace", "name", "artifact", "reference"] as const).every((field) => a[field] === b[field]);
+}
+
+/** Whether the sources are the same, or are GitRepositories of one branch. */
+export function getsSameRevisions(
+  { repositories }: Pick<SourceDeps, "repositories">,
+  a: Followed,
+  b: Followed,
+): boolean {
+  if (isSameSource(a, b)) return true;
+  const [one, other] = [a, b].map(({ kind, namespace, name }) =>
+    kind === "GitRepository" ? repositories.get(`${namespace}/${name}`) : undefined
+  );
+  return other !== undefined && followsSameRef(one, other);
+}
+
+/** Returns the sources and the repository of the items, at the revisions that the set has read last. */
+export function listReadSources(set: ReleaseSet): Followed[] {
+  return [...qualify(set, set.status?.sources), getItemsSource(set) ?? []].flat();
 }
 
 /** Returns the newest revision that has been fetched. */

@@ -3,5 +3,6 @@
  * they are up to date. These modules answer that from the set, for the Releases that come after them.
  * @module
  */
-export { type Followed, getFollowed, isSameSource, listFollowed } from "./followed.ts";
+export * from "./followed.ts";
+export { hasReadInputs } from "./required_revision.ts";
 export { type FutureRelease, SetOrder, type SetOrderDeps } from "./set_order.ts";

@@ -7,7 +7,7 @@
 import type { ReleaseSet } from "../../api/mod.ts";
 import { hasUnrecordedInputs, isCurrent } from "../../api/state/mod.ts";
 import type { SourceDeps } from "../../hub/source_use/mod.ts";
-import { getItemsSource, isSameSource, qualify, readHead } from "./followed.ts";
+import { getsSameRevisions, listReadSources, qualify, readHead } from "./followed.ts";
 
 /** Two sets can record the same change this far apart, because each fetches its sources first. */
 const MAX_SKEW_MS = 30_000;
@@ -24,9 +24,7 @@ export interface Position {
 export function hasReadInputs(sources: SourceDeps, set: ReleaseSet): boolean {
   const { status } = set;
   return status?.revisions !== undefined && isCurrent(status, set) && !hasUnrecordedInputs(set) &&
-    [...qualify(set, status.sources), getItemsSource(set) ?? []].flat().every((source) =>
-      source.revision === (readHead(sources, source) ?? source.revision)
-    );
+    listReadSources(set).every((source) => source.revision === (readHead(sources, source) ?? source.revision));
 }
 
 /**
@@ -43,14 +41,16 @@ export function findRequiredRevision(sources: SourceDeps, set: ReleaseSet, own?:
   const time = Date.parse(revision!.createdAt);
   const times = revisions.map(({ createdAt }) => Date.parse(createdAt));
   const current = qualify(set, followed);
-  const shared = qualify(own.set, revision!.sources).filter((a) => current.some((b) => isSameSource(a, b)));
+  const shared = qualify(own.set, revision!.sources).filter((a) =>
+    current.some((b) => getsSameRevisions(sources, a, b))
+  );
   const containing = shared.map(({ revision: commit = "" }) =>
     revisions.map(({ sources = [], equalSourceRevisions = [] }) =>
       sources.some((source) => source.revision === commit) || equalSourceRevisions.includes(commit)
     )
   );
   const hasMovedOn = shared.length > 0 && containing.every((flags) => flags.includes(true)) &&
-    !shared.some((a) => current.some((b) => isSameSource(a, b) && a.revision === b.revision));
+    !shared.some((a) => current.some((b) => getsSameRevisions(sources, a, b) && a.revision === b.revision));
   if (!hasMovedOn && !hasReadInputs(sources, set)) return undefined;
 
   // The set may have recorded no revision for a commit. The first revision that it recorded afterwards then contains

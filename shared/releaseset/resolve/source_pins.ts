@@ -13,6 +13,7 @@ import {
   type ReleaseSetStatus,
   requestedImage,
 } from "../../api/mod.ts";
+import type { ReferenceVersions } from "../../api/state/mod.ts";
 import type { ReleaseContent } from "../../api/releaseset/mod.ts";
 import { parseVersion } from "../../base/semver/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -62,6 +63,8 @@ export interface ResolvedRevision extends ResolvedSources {
   revision: string;
   /** The same rollout's revision as stored by Convoy versions that pinned neither registries nor signed tags. */
   legacyRevision: string;
+  /** The ConfigMaps and Secrets from which the pins have their data. */
+  references?: ReferenceVersions;
 }
 
 /** Returns the head commit of the Release's pull request, if the Release reads this GitRepository at that commit. */

@@ -1,6 +1,6 @@
 /** Records what each step has started, passed and withdrawn. No other module changes the progress of a revision. @module */
 import type { SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../api/mod.ts";
-import type { StepApproval, StepPin, StepSkip } from "../../api/state/mod.ts";
+import { SET_HOLDS, type StepApproval, type StepPin, type StepSkip } from "../../api/state/mod.ts";
 import { rfc3339 } from "../../base/runtime/mod.ts";
 import type { Progress } from "./types.ts";
 
@@ -65,6 +65,11 @@ export class StepRecord {
   isNewer(id: string | undefined, other: string | undefined): boolean {
     const position = (id: string | undefined) => this.progress.revisions.findIndex(({ revision }) => revision === id);
     return position(id) >= 0 && (position(other) < 0 || position(id) < position(other));
+  }
+
+  /** Records whether a revision waits as designed for this step, which readers need after a newer one has replaced it. */
+  noteGate(revision: SetRevisionStatus, reason = ""): void {
+    revision.heldStep = SET_HOLDS.includes(reason) ? this.status.step : undefined;
   }
 
   /** Starts a revision that has passed the earlier steps and this step's gates. */
@@ -216,6 +221,7 @@ export class StepRecord {
     entry.otherRevisions = targets.size > 0
       ? Object.fromEntries([...targets].slice(0, MAX_OTHER_REVISIONS))
       : undefined;
+    entry.omittedClusters = targets.size > MAX_OTHER_REVISIONS ? targets.size - MAX_OTHER_REVISIONS : undefined;
   }
 
   /** Sets the result in the history. */

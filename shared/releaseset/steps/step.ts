@@ -55,6 +55,7 @@ export function planStep(context: StepContext): StepResult {
     return advance(context);
   }
   const verdict = findSkip(input.spec, status.step, revision) ? undefined : checkStart(context, revision, clusters);
+  record.noteGate(next, verdict?.reason);
   if (verdict) return { ...result, waiting: { revision, verdict, clusters } };
   const approval = context.step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
   record.start(revision, approval, clusters.own.length > 0);

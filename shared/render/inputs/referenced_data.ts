@@ -2,9 +2,10 @@
 import { Buffer } from "node:buffer";
 import { LRUCache } from "lru-cache";
 import { checkGrantedNamespace, CONFIG_MAPS, NAMESPACES, type Release, RELEASES, SECRETS } from "../../api/mod.ts";
+import type { ReferenceVersion } from "../../api/state/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import { impersonation } from "../../cluster/apply/mod.ts";
-import { type Target, unconfined } from "../../cluster/target/mod.ts";
+import { getOwner, type Target, unconfined } from "../../cluster/target/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type KubeObject, StatusError } from "../../kube/client/mod.ts";
 import { ValuesError, ValuesPendingError } from "./errors.ts";
 import { findGeneratedObject } from "./generated_names.ts";
@@ -18,6 +19,8 @@ const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
 export interface Data {
   /** The name of the object. Pinned data has none. */
   name?: string;
+  /** Set if the data was read from a live object. */
+  origin?: ReferenceVersion;
   entries: ReadonlyMap<string, Uint8Array>;
   /** A ConfigMap's `binaryData`, where kubectl puts a file that is not UTF-8. It is read only by key. */
   binary: ReadonlyMap<string, Uint8Array>;
@@ -205,7 +208,7 @@ async function read(
   options?: ReturnType<typeof impersonation>,
 ): Promise<Data | undefined> {
   const object = await ignoreNotFound(client.get(resource, { namespace, name }, options));
-  return object && readObjectData(object, resource === SECRETS);
+  return object && { ...readObjectData(object, resource === SECRETS), origin: readReferenceVersion(object) };
 }
 
 /** Returns the data of a live ConfigMap or Secret, or of its manifest. */
@@ -224,4 +227,11 @@ function toBytes(data: object | undefined, encoding: "base64" | "utf8"): Map<str
       [key, value],
     ) => [key, Buffer.from(typeof value === "string" ? value : "", encoding)]),
   );
+}
+
+/** An object that no Release applies gets a constant version, so that its updates cause no status write. */
+export function readReferenceVersion(object: KubeObject | undefined): ReferenceVersion {
+  if (!object) return { version: "Missing" };
+  const supplier = getOwner(object)?.release;
+  return supplier ? { version: object.metadata.resourceVersion!, supplier } : { version: "Unmanaged" };
 }

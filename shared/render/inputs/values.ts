@@ -1,6 +1,7 @@
 /** Reads the values, variables and decryption keys that `spec.render` references. @module */
 import { Buffer } from "node:buffer";
 import { TextError } from "../../base/text/mod.ts";
+import { formatReference, type ReferenceVersions, UNREAD } from "../../api/state/mod.ts";
 import type { Release } from "../../api/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
@@ -10,7 +11,13 @@ import { MissingValuesError, ValuesError } from "./errors.ts";
 import { hasHashSuffix } from "./generated_names.ts";
 import type { ObjectReference as Reference } from "./object_reference.ts";
 import type { ReferenceWatches } from "./reference_watches.ts";
-import { type ConnectTarget, type Data, describeReference, ReferencedData } from "./referenced_data.ts";
+import {
+  type ConnectTarget,
+  type Data,
+  describeReference,
+  readReferenceVersion,
+  ReferencedData,
+} from "./referenced_data.ts";
 import { type DataReference, decodePinnedReferences, findPinnedData, listHubReferences } from "./pinned_references.ts";
 
 /** Returns the data to use for an entry of `valuesFrom` or `variablesFrom`. `read` returns the real data. */
@@ -18,6 +25,12 @@ export type ReplaceData = (
   reference: Reference & { targetPath?: string | undefined; variable?: string | undefined },
   read: () => Promise<Data | undefined>,
 ) => Promise<Data | undefined>;
+
+export interface ReadOptions {
+  replace?: ReplaceData | undefined;
+  /** Receives the versions of the live objects. The map fills as they are read, so it is also available after a failure. */
+  onRead?: ((versions: ReferenceVersions) => void) | undefined;
+}
 
 type Entry = [key: string, value: Uint8Array];
 
@@ -51,7 +64,7 @@ export class ValuesReader {
     release: Release,
     refresh: boolean,
     connect?: ConnectTarget,
-    replace?: ReplaceData,
+    { replace, onRead }: ReadOptions = {},
   ): Promise<ReferencedValues> {
     const { helm, substitute, decryption } = release.spec.render;
     const valuesFrom = helm?.valuesFrom ?? [];
@@ -59,7 +72,17 @@ export class ValuesReader {
     const keysFrom: Reference[] = decryption?.secretRef ? [{ kind: "Secret", name: decryption.secretRef.name }] : [];
     const pinned = await readPinnedData(this.client, release);
     const live = [...valuesFrom, ...variablesFrom, ...keysFrom].filter((from) => !pinned.has(from));
-    const read = await this.#data.open(release, live, refresh, connect);
+    // A generator is an input with revisions of its own.
+    const versions: ReferenceVersions = new Map(
+      live.filter(({ generatedBy }) => !generatedBy).map((from) => [formatReference(from), { version: UNREAD }]),
+    );
+    onRead?.(versions);
+    const readLive = await this.#data.open(release, live, refresh, connect);
+    const read = async (from: Reference): Promise<Data | undefined> => {
+      const data = await readLive(from);
+      if (!from.generatedBy) versions.set(formatReference(from), data?.origin ?? readReferenceVersion(undefined));
+      return data;
+    };
     const title = (from: Reference) => describeReference(release, from);
     const select = async (from: Reference, field: string) => {
       const load = async () => pinned.get(from) ?? await read(from);

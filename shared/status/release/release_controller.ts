@@ -42,6 +42,7 @@ const OWNED_FIELDS = [
   "attemptedValuesRevision",
   "attemptedImages",
   "attemptedGenerators",
+  "references",
   "failedRevisions",
   "handledSyncRequest",
   "handledChanges",

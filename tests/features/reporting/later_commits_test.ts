@@ -1,61 +1,25 @@
 /** A wait for a commit has that commit's result, whatever later commits do to the Release or to its children. */
 import assert from "node:assert/strict";
 import { waitForRollout } from "../../../cli/wait/rollout.ts";
-import { API_VERSION, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { deployment } from "../../harness/manifests.ts";
-import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-
-type Files = Record<string, string | undefined>;
-
-const BROKEN = "kind: [";
-const PASSED = /release "\w+" rolled out/;
-
-const app = (name: string, version: string): Files => ({
-  [`${name}/app.yaml`]: version === BROKEN
-    ? BROKEN
-    : deployment(name, { image: `img:${version}`, namespace: "default" }),
-});
-const manifest = (kind: string, name: string, spec: object, folder = "hub"): Files => ({
-  [`${folder}/${name}.yaml`]: JSON.stringify({ apiVersion: API_VERSION, kind, metadata: { name }, spec }),
-});
-const child = (name: string, spec: object = {}, folder?: string): Files =>
-  manifest("Release", name, { cluster: { name: "c1" }, ...inGit(name), ...spec }, folder);
-const set = (name: string, strategy: object = {}): Files =>
-  manifest("ReleaseSet", name, { clusters: { names: ["c1", "c2"] }, template: { spec: inGit(name) }, strategy });
-const canary = (first: object, last: object = {}): object => ({
-  steps: [{ clusters: { names: ["c1"] }, ...first }, { clusters: { names: ["c2"] }, ...last }],
-});
-const notes = (text: string): Files => ({ "README.md": text });
-/** Changes the root's own objects, and no child. */
-const settings = (version: string): Files => ({ "hub/settings.yaml": versioned("settings", version) });
-
-const FILES = { ...app("web", "1"), ...app("db", "1"), ...child("web"), ...child("db") };
-const NESTED = {
-  ...manifest("Release", "team", { hub: { maxDelete: 1 }, cluster: { name: "c1" }, ...inGit("team") }),
-  "team/settings.yaml": versioned("team", "1"),
-  ...child("api", {}, "team"),
-  ...app("api", "1"),
-};
-
-interface Case {
-  /** Added to the first commit. */
-  files?: Files;
-  /** The commits before the awaited one. */
-  before?: (Files | string)[];
-  /** The awaited commit, and the later commits and commands. */
-  commits: (Files | string)[];
-  expected: RegExp;
-  /** The seconds after each commit. */
-  pause?: number;
-  /** Starts the wait with its commit, instead of after the last one. */
-  isLive?: boolean;
-  /** The health loop misses everything that happens before the wait. */
-  isUnobserved?: boolean;
-  /** Unaffected Releases record commits late, and each of these managers is a shard. */
-  shards?: (number | undefined)[];
-  target?: string;
-}
+import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import {
+  app,
+  BROKEN,
+  canary,
+  type Case,
+  child,
+  FILES,
+  installRoot,
+  manifest,
+  NESTED,
+  notes,
+  PASSED,
+  set,
+  settings,
+  testCommitCases,
+} from "./commit_cases.ts";
 
 const CASES: Record<string, Case> = {
   "fails if a child could not render it, and no one saw that before the repair": {
@@ -255,44 +219,7 @@ const CASES: Record<string, Case> = {
   },
 };
 
-async function installRoot(fleet: SimulatedFleet): Promise<void> {
-  const { url } = fleet.platform.sources.specs.git as { url: string };
-  await fleet.cli(...`bootstrap root --git ${url} --branch main --path hub --no-wait`.split(" "));
-  await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "root" }, {
-    type: "merge",
-    body: { spec: { ...inGit("hub"), hub: { maxDelete: 1 } } },
-  });
-  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
-  await fleet.run(40);
-}
-
-for (
-  const [title, { files, before = [], commits, expected, pause = 6, target = "root", ...mode }] of Object.entries(CASES)
-) {
-  testFleet(`a wait for a commit ${title}`, { ...FILES, ...files }, async (fleet) => {
-    const { convoy } = fleet;
-    if (mode.shards) {
-      convoy.killProcess("manager");
-      convoy.maxUndeferredReleases = 0;
-      for (const shard of mode.shards) convoy.startProcess("manager", {}, shard);
-    }
-    await installRoot(fleet);
-    if (mode.isUnobserved) convoy.killProcess("observer");
-    let wait: (() => Promise<string>) | undefined;
-    for (const changes of [...before, ...commits]) {
-      const sha = typeof changes === "string" ? await fleet.cli(...changes.split(" ")) : await fleet.commit(changes);
-      if (changes === commits[0]) {
-        const line = `wait ${target} --revision ${sha} --timeout 60`;
-        wait = mode.isLive ? fleet.start(line) : () => fleet.output(line);
-      }
-      await fleet.run(pause);
-    }
-    convoy.startProcess("observer");
-    const output = await wait!();
-    assert.match(output, expected);
-    if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /error/);
-  });
-}
+testCommitCases(CASES);
 
 testFleet("a wait for an earlier commit needs no permission for the source or the parent", FILES, async (fleet) => {
   await installRoot(fleet);

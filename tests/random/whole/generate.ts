@@ -35,6 +35,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   crowded: 0.05,
   traced: 0.3,
   twin: 0.12,
+  relay: 0.06,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {

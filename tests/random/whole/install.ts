@@ -15,6 +15,7 @@ import {
 import type { KubeClient, Resource } from "../../../shared/kube/client/mod.ts";
 import { applyInputs } from "./actions/changes.ts";
 import { GRANT } from "./actions/fleet.ts";
+import { installRelay } from "./actions/relay.ts";
 import { buildListing, installPreviews } from "./install_previews.ts";
 import type { App, Content } from "./model/app.ts";
 import { STAGES } from "./model/cluster.ts";
@@ -133,6 +134,7 @@ export async function install(world: World): Promise<void> {
       "--path",
       "hub",
       "--no-wait",
+      ...world.has("relay") ? ["--all-namespaces"] : [],
     ]);
     if (code !== 0) throw new Error(err);
   }
@@ -143,6 +145,7 @@ export async function install(world: World): Promise<void> {
     await create(RELEASES, `${name}-inputs`, { ...target, source });
   }
   for (const app of apps.filter((app) => app.has("annex"))) await installAnnex(world, app);
+  for (const app of apps.filter((app) => app.has("relay"))) await installRelay(world, app);
   if (world.has("limited")) world.convoy.limitHosts();
   if (world.has("crowded")) world.convoy.workers = 1;
   world.updateSteps();

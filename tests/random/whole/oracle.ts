@@ -1,5 +1,6 @@
 /** Collects what happens in a run, and applies the checks to it. @module */
 import type { StorageEvent } from "../../../apiserver/storage/mod.ts";
+import { checkRelayStatus } from "./actions/relay.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { type FinishedSpan, setSpanSink } from "../../../shared/base/tracing/mod.ts";
 import { checkClaims, type Claim } from "./checks/claims.ts";
@@ -118,6 +119,7 @@ export class Oracle {
       if (release) this.#onDeleted(release);
     }
     for (const request of receiver.requests.splice(0)) {
+      await checkRelayStatus(world, request);
       world.hooks.trace?.(`notification: ${request.path} ${request.text}`);
       checkText(world, "notification", request.text);
       this.#claims.push({ claims: readNotification(world, request), madeAt: world.now });

@@ -117,7 +117,7 @@ export class World {
   }
 
   get hasRoot(): boolean {
-    return this.apps.some((app) => app.has("child") || app.has("sibling"));
+    return this.apps.some((app) => app.has("child") || app.has("sibling") || app.has("relay"));
   }
 
   /** Whether any application has the trait. */

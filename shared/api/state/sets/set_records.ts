@@ -28,7 +28,8 @@ export function findLatestPass(passes: readonly (PassedContent | undefined)[]): 
 }
 
 /** Returns a history entry's message, and says which clusters did not get its revision. */
-export function describeStepEntry({ message, otherRevisions = {} }: SetHistoryEntry): string {
+export function describeStepEntry({ message, otherRevisions = {}, omittedClusters }: SetHistoryEntry): string {
   const others = Object.entries(otherRevisions).map(([cluster, revision]) => `${cluster} got ${revision} instead`);
+  if (omittedClusters) others.push(`${omittedClusters} more got another revision`);
   return [message, ...others].filter(Boolean).join("; ");
 }

@@ -24,7 +24,7 @@ type Outcome =
   | { state: "Failed"; cause: "ReleaseBlocked"; status: StepStatus }
   | { state: "Failed"; cause: "Incomplete" | "Paused" }
   | { state: "Failed"; cause: "Pinned"; pin: StepPin }
-  /** `wasHeld` means that the revision was waiting for the step's approval or for a window. */
+  /** `wasHeld` means that the revision was waiting for the step's approval, a window or the end of a freeze. */
   | { state: "Failed"; cause: "Superseded"; step: number; wasUndone: boolean; wasHeld: boolean }
   | { state: "Waiting"; cause: "SuccessorOpen"; step: number }
   | { state: "Failed"; cause: "SuccessorFailed"; failure: StepFailure | undefined };
@@ -103,11 +103,6 @@ function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Out
   return { state: status === "False" || reason === "Pinned" ? "Failed" : "Waiting", cause: "Condition" };
 }
 
-function hasWaitedAtGate({ spec: { strategy }, status }: ReleaseSet, id: string, step: number): boolean {
-  const hasStarted = status?.history?.some((entry) => entry.revision === id && entry.step === step);
-  return !hasStarted && (strategy.steps?.[step - 1]?.approval === "Required" || Boolean(strategy.windows?.length));
-}
-
 /** Follows one revision through the steps. It remembers the order, because the status drops a superseded revision. */
 export class RevisionFollower {
   /** The IDs of the revisions that came before it. */
@@ -141,7 +136,7 @@ export class RevisionFollower {
     if (set.spec.suspend) return { ...failed, cause: "Paused" };
     if (canReachStep(set, revision, goal)) return own;
     if (successors.length === 0) {
-      const wasHeld = hasWaitedAtGate(set, revision, own.step);
+      const wasHeld = getRevision(set, revision)?.heldStep === own.step;
       return { ...failed, cause: "Superseded", step: own.step, wasUndone: this.#wasUndone, wasHeld };
     }
 

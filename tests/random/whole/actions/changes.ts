@@ -55,6 +55,7 @@ function edit(world: World, app: App, content: Content, word: string): Content {
     return {
       ...(app.revisions.at(-2) ?? app.head).value,
       directory: content.directory,
+      relayed: content.relayed,
       ...content.settings && { settings: content.settings },
     };
   }

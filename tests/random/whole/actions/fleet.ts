@@ -201,7 +201,8 @@ function wasRolledBack(world: World, release: ReleaseModel, commit: string): boo
   const images = world.listVersions(app).filter((version) => version.revision === revision)
     .flatMap((version) => release.render(version)["web"] ?? []);
   const hasImage = ({ objects }: Snapshot): boolean => images.includes(objects["web"]!);
-  return !app.has("set") && requests.pin !== undefined && requests.retired === undefined && isUnique &&
+  const isPinned = app.has("set") ? Boolean(world.readSet(app)?.spec.pins?.length) : requests.pin !== undefined;
+  return isPinned && requests.retired === undefined && isUnique &&
     release.snapshots.some(hasImage) && !hasImage(release.live);
 }
 

@@ -13,6 +13,7 @@ import { FLEET } from "./fleet.ts";
 import { MEMBERS } from "./members.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { REVIEWS } from "./reviews.ts";
+import { RELAY } from "./relay.ts";
 import { REQUESTS } from "./requests.ts";
 import { SETUP } from "./setup.ts";
 import { RESOURCE_QUOTAS } from "./resource_quotas.ts";
@@ -23,6 +24,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...BACKUP,
   ...CLUSTER_ACTIONS,
   ...FLEET,
+  ...RELAY,
   ...SETS,
   ...MEMBERS,
   ...PROGRESS,

@@ -127,7 +127,7 @@ function listUnready(
 /** Whether `other` has been healthy and, if both use one GitRepository, has run the version's commit or a later one. */
 function hasPreceded(world: World, other: ReleaseModel, release: ReleaseModel, version: Version): boolean {
   if (other.lastObservedStep >= 0 || world.readRelease(other)?.spec.observeOnly) return true;
-  const needsCommit = other.app.isInGit && release.app.isInGit && other.app.has("twin") === release.app.has("twin") &&
+  const needsCommit = other.app.isInGit && release.app.isInGit &&
     Math.max(other.lastPinnedStep, other.lastStepPinnedStep) < version.revision.step;
   return world.listVersions(other.app).some((candidate) =>
     (!needsCommit || candidate.revision.step >= version.revision.step) && other.hasRun(candidate)

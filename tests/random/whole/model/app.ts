@@ -65,6 +65,7 @@ export const TRAITS = {
   child: "is kept in Git and applied by the root Release",
   tenant: "is in another namespace and needs a Grant",
   annex: "has two more Releases, between which a commit can move an object",
+  relay: "has nested parents, whose set gets commits only through an optional ConfigMap",
   previews: "is in a repository whose labeled pull requests get environments on another cluster",
   prefiltered: "is in such a repository, which lists only the labeled pull requests",
   limited: "is in an installation that limits the hosts of sources",
@@ -158,6 +159,8 @@ export interface Content {
   override?: string | undefined;
   /** The value in the ConfigMap that a sibling applies. */
   setting?: string | undefined;
+  /** The value in the optional ConfigMap of the relay. */
+  relayed?: string | undefined;
   hasExtra: boolean;
   /** The replicas of a second Deployment, which only unmerged branches have. */
   load?: number;
@@ -248,8 +251,9 @@ export class App {
     if (traits.has("tested")) traits.add("hook").add("helm");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");
     if (traits.has("prefiltered")) traits.add("previews");
-    exclude("chart", "oci", "annex");
-    exclude("oci", "annex");
+    exclude("chart", "oci", "annex", "relay");
+    exclude("oci", "annex", "relay");
+    exclude("tenant", "relay");
     exclude("helm", "kustomize", "jsonnet");
     exclude("kustomize", "jsonnet");
     exclude("set", "c2", "manual", "observe");

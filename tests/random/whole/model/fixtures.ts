@@ -3,6 +3,7 @@ import { API_VERSION } from "../../../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../../../shared/kube/client/mod.ts";
 import { type App, type Content, type Draft, getFolder, type Settings } from "./app.ts";
 import { DEFECT_TAGS } from "./expected.ts";
+import { buildRelay } from "./relay.ts";
 import { buildSetSpec } from "./set_spec.ts";
 
 export type Files = Record<string, string>;
@@ -205,6 +206,7 @@ export function buildRepository(apps: readonly App[], draft: Partial<Draft>): Fi
     if (!app.isInGit) continue;
     const content = draft.contents?.get(app) ?? app.head.value;
     Object.assign(files, buildFiles(app, content), app.has("annex") && buildAnnex(app, content));
+    if (app.has("relay")) Object.assign(files, buildRelay(app, content, SOURCE));
     if (app.has("filed")) files[`items/${app.name}/excluded/Chart.yaml`] = json({ name: "excluded" });
     const { settings, setting } = content;
     const input = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: `${app.name}-input` }, data: { setting } };

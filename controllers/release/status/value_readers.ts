@@ -1,0 +1,146 @@
+/**
+ * Delays the success of a rollout until the Releases and ReleaseSets that read values from its ConfigMaps and Secrets
+ * have noticed the change. Until then their status describes the old values, and a wait or a commit status would take it
+ * for the result of the new ones. The rollout does not wait for their result, because they may depend on it.
+ * @module
+ */
+import {
+  clusterKey,
+  CONFIG_MAPS,
+  type Release,
+  RELEASE_SET,
+  RELEASES,
+  type ReleaseSet,
+  SECRETS,
+} from "../../../shared/api/mod.ts";
+import { readReferenceVersion } from "../../../shared/render/inputs/mod.ts";
+import { listReferences, type Reference, UNREAD } from "../../../shared/api/state/mod.ts";
+import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
+import { setLabel } from "../../../shared/hub/mod.ts";
+import { ignoreNotFound, type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import {
+  Blocked,
+  catchTargetErrors,
+  conditionStatus,
+  earliestRequeue,
+  isRolloutSucceeded,
+} from "../../../shared/release/common/mod.ts";
+import { managedEntries } from "../../../shared/status/inventory/mod.ts";
+import type { Uses } from "../context.ts";
+import type { Outcome } from "./outcome.ts";
+
+const BY_REFERENCE = "release-by-reference";
+const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
+const POLL_MS = 1_000;
+/** Limits the length of a label selector. */
+const MAX_EXCLUDED_SETS = 100;
+
+type Reader = Release | ReleaseSet;
+type Context = Uses<"release" | "status" | "inventory" | "releases" | "sets" | "shard" | "client" | "signal">;
+
+/** Indexes the readers by each object that they have read, and by its supplier, which may have pruned it. */
+export function indexValueReaders<T extends Reader>(informer: Informer<T>): void {
+  informer.addIndex(
+    BY_REFERENCE,
+    (
+      reader,
+    ) => [...new Set(listReferences(reader.status).flatMap((one) => [locate(reader, one), one.supplier ?? []].flat()))],
+  );
+}
+
+/** Returns the outcome, or one that is still progressing if it is about to report a complete apply or a success too early. */
+export async function awaitValueReaders(ctx: Context, target: Target, outcome: Outcome): Promise<Outcome> {
+  const { rollout, action: _, ...rest } = outcome;
+  if (!rollout?.completed || rollout.verdict.status === "False") return outcome;
+  if (isRolloutSucceeded(outcome.started ?? ctx.status)) return outcome;
+  const wasApplied = conditionStatus(ctx.status, "Applied") === "True" &&
+    ctx.status.renderRef === rollout.completed.renderRef;
+  const becomesApplied = rollout.applied.reason === "Applied" && !wasApplied;
+  // Pruning comes later than the apply, so the success needs a check of its own.
+  if (!becomesApplied && rollout.verdict.status !== "True") return outcome;
+  const message = await catchTargetErrors(ctx.release, () => describeOutdatedReader(ctx, target));
+  if (message instanceof Blocked) return { ...rest, blocked: message };
+  if (!message) return outcome;
+  const progressing = { reason: "Progressing", message } as const;
+  return {
+    ...outcome,
+    rollout: {
+      ...rollout,
+      applied: becomesApplied ? progressing : rollout.applied,
+      verdict: { status: "Unknown", ...progressing },
+      requeueAfter: earliestRequeue(rollout.requeueAfter, POLL_MS),
+    },
+  };
+}
+
+async function describeOutdatedReader(ctx: Context, target: Target): Promise<string | undefined> {
+  const { release, client, signal } = ctx;
+  const entries = managedEntries(ctx.inventory()).filter(({ group, kind }) => !group && Object.hasOwn(RESOURCES, kind));
+  // Any Cluster can be the one that hosts the hub.
+  const own = new Set(
+    entries.flatMap(({ kind, namespace, name }) =>
+      ["", clusterKey(release)].map((cluster) => formatLocation(cluster, kind, namespace, name))
+    ),
+  ).add(keyOf(release));
+  const versions = new Map<string, Promise<string>>();
+  for (const reader of await listReaders(ctx, own, entries.map(({ namespace }) => namespace))) {
+    const { namespace = "", uid, deletionTimestamp } = reader.metadata;
+    if (uid === release.metadata.uid || deletionTimestamp) continue;
+    for (const reference of listReferences(reader.status)) {
+      const { kind, name, clusterNamespace, version, supplier = "" } = reference;
+      const location = locate(reader, reference);
+      if (version === UNREAD || !(own.has(location) || own.has(supplier))) continue;
+      if (clusterNamespace && clusterKey(reader as Release) !== clusterKey(release)) continue;
+      const key = { namespace: clusterNamespace ?? namespace, name };
+      const from: KubeClient = clusterNamespace ? unconfined(target).client : client;
+      const readVersion = async (): Promise<string> =>
+        readReferenceVersion(await ignoreNotFound(from.get(RESOURCES[kind], key, { signal }))).version;
+      if (version === await versions.getOrInsertComputed(location, readVersion)) continue;
+      const title = namespace === release.metadata.namespace
+        ? `${reader.kind} ${reader.metadata.name}`
+        : `a ${reader.kind} of another namespace`;
+      return `Waiting for ${title} to read the change of ${kind} ${keyOf({ metadata: key })}`;
+    }
+  }
+  return undefined;
+}
+
+/** A shard caches the readers on its own Clusters, but those of objects in the hub can be in any shard. */
+async function listReaders(
+  { release, releases, sets, shard, client, signal }: Context,
+  keys: ReadonlySet<string>,
+  namespaces: readonly string[],
+): Promise<Set<Reader>> {
+  const readers = new Set(
+    [...keys].flatMap((key) => [...releases.byIndex(BY_REFERENCE, key), ...sets.byIndex(BY_REFERENCE, key)]),
+  );
+  if (!shard || !release.spec.hub) return readers;
+  for (const namespace of new Set([release.metadata.namespace!, ...namespaces])) {
+    const { items } = await client.list<Release>(RELEASES, {
+      namespace,
+      signal,
+      labelSelector: selectUnpinned(sets, namespace),
+    });
+    for (const reader of items) readers.add(reader);
+  }
+  return readers;
+}
+
+/** Excludes the Releases of the sets that read the hub's objects in their place. */
+function selectUnpinned(sets: Informer<ReleaseSet>, namespace: string): string {
+  const labels = [...sets.list()].filter(({ metadata, spec }) =>
+    metadata.namespace === namespace && spec.strategy.commits !== "Follow"
+  )
+    .slice(0, MAX_EXCLUDED_SETS).map(({ metadata }) => setLabel(metadata.name));
+  return labels.length > 0 ? `${RELEASE_SET} notin (${labels.join()})` : "";
+}
+
+function locate(reader: Reader, { kind, name, clusterNamespace }: Reference): string {
+  const cluster = clusterNamespace ? clusterKey(reader as Release) : "";
+  return formatLocation(cluster, kind, clusterNamespace ?? reader.metadata.namespace!, name);
+}
+
+/** @param cluster empty for the hub */
+function formatLocation(cluster: string, kind: string, namespace: string, name: string): string {
+  return `${cluster} ${kind} ${namespace}/${name}`;
+}

@@ -1,0 +1,124 @@
+/**
+ * Decides whether a hold excuses a child from a commit of its parent. A rollback or a pause is the usual response to a bad
+ * commit, so it excuses only a child that has not tried the commit, or has succeeded with it.
+ * @module
+ */
+import type { HistoryEntry } from "../history/mod.ts";
+import type { SetHistoryEntry } from "../kinds/release_set_status.ts";
+import type { GitRepository, Release, ReleaseSet } from "../kinds/types.ts";
+import { matchesRevision, parseCommit } from "../queries/revision.ts";
+import { type Input, listFileInputs } from "./inputs.ts";
+import { findRenderError, findRollout, type RevisionProgress } from "./progress.ts";
+import { isNewerRevision } from "./sets/set_actions.ts";
+
+export interface AwaitedCommit {
+  revision: string;
+  /** The source that has fetched it. */
+  source: GitRepository | undefined;
+  /** Whether that source has a later revision by now. */
+  isReplaced: boolean;
+  /** The child's parent and the suppliers of its values, which can change a child that does not read the commit. */
+  managers: readonly Release[];
+}
+
+/** It is empty if the child has no record of the commit. */
+export type UnsuccessfulAttempt = Pick<RevisionProgress, "rollout" | "renderError">;
+
+/**
+ * Returns undefined if the held Release is excused.
+ * @param child must have the equal revisions of its last rollout if the commit is replaced
+ * @param inputs those that get the commit, each with its source
+ * @param isSupplier whether it applies the values of others. Like a parent, it must then still have the objects
+ */
+export function findUnsuccessfulAttempt(
+  child: Release,
+  inputs: readonly (Input & { followed: GitRepository | undefined })[],
+  commit: AwaitedCommit,
+  isSupplier = false,
+): UnsuccessfulAttempt | undefined {
+  const { history = [], failedRevisions = [], source, observedSince } = child.status ?? {};
+  const direct = inputs.filter(({ kind }) => kind !== "Generator");
+  if (direct.length === 0) {
+    const managers = [...commit.managers, ...inputs.map(({ use }) => use)];
+    return findAttemptSince(child, findChangeTime({ ...commit, managers }));
+  }
+  const renderError = findRenderError(child, commit.revision);
+  if (renderError) return { renderError };
+  for (const { read, followed } of direct) {
+    const rollout = findRollout(history, read, commit.revision);
+    const hasChangedOthers = (child.spec.hub || isSupplier) && rollout !== history.at(-1);
+    if (rollout && (!isSuccess(rollout) || hasChangedOthers)) return { rollout };
+    if (rollout || !commit.isReplaced || observedSince) continue;
+    // The records are limited, and a reconcile can skip a commit. Their silence counts only if the hold came first.
+    const later = listLaterRevisions(commit, followed);
+    const tried = [read(source), ...history.map(read), ...failedRevisions.map(({ revision }) => revision)];
+    if (tried.some((one) => one !== undefined && (!later || later.includes(one)))) return {};
+  }
+  return undefined;
+}
+
+/** Returns the step in which a paused or pinned set has not finished the commit, or undefined if the set is excused. */
+export function findUnsuccessfulStep(
+  set: ReleaseSet,
+  readsCommit: boolean,
+  commit: AwaitedCommit,
+): Pick<SetHistoryEntry, "step" | "result"> | undefined {
+  const { revisions = [], history = [] } = set.status ?? {};
+  const since = findChangeTime(commit);
+  const own = readsCommit
+    ? revisions.find(({ sources }) => sources?.some(({ revision }) => matchesRevision(revision, commit.revision)))
+    : revisions.findLast(({ createdAt }) => Date.parse(createdAt) >= since);
+  if (!own) return undefined;
+  const promotions = history.filter(({ trigger, startedAt }) => trigger === "Promotion" && startedAt >= own.createdAt);
+  const last = promotions.findLast(({ revision }) => revision === own.revision);
+  // A pin does not stop the earlier steps.
+  if (last?.result === "Progressing") return set.spec.suspend ? last : undefined;
+  if (last?.result === "Failed" || last?.result === "Superseded") return last;
+  const step = Math.max(own.passedSteps, last?.step ?? 0) + 1;
+  const isOvertaken = promotions.some((entry) =>
+    entry.step === step && isNewerRevision(set, entry.revision, own.revision)
+  );
+  return isOvertaken && own.heldStep !== step ? { step, result: "Superseded" } : undefined;
+}
+
+/** Returns the recent revisions of a GitRepository, newest first. */
+export function listFetchedRevisions(repository: GitRepository | undefined): string[] {
+  const { artifact, changes = [] } = repository?.status ?? {};
+  return artifact ? [artifact, ...changes].map(({ revision }) => revision) : [];
+}
+
+/** Returns what a source of the same branch has fetched after the commit, or undefined if that is no longer known. */
+function listLaterRevisions(
+  { revision, source }: AwaitedCommit,
+  other: GitRepository | undefined,
+): string[] | undefined {
+  const fetched = listFetchedRevisions(source);
+  const position = fetched.findIndex((one) => matchesRevision(one, revision));
+  if (position < 0) return undefined;
+  const earlier = new Set(fetched.slice(position).map(parseCommit));
+  const revisions = listFetchedRevisions(other);
+  const end = revisions.findIndex((one) => earlier.has(parseCommit(one)));
+  return end < 0 ? undefined : revisions.slice(0, end);
+}
+
+/** Returns when the first manager started to apply the commit's changes, in ms, or Infinity if it changed none of them. */
+function findChangeTime(commit: AwaitedCommit): number {
+  const revisions = [commit.revision, ...listLaterRevisions(commit, commit.source) ?? []];
+  const rollouts = commit.managers.flatMap((manager) =>
+    listFileInputs(manager).flatMap(({ read }) =>
+      manager.status?.history?.find((entry) => revisions.some((one) => matchesRevision(read(entry), one))) ?? []
+    )
+  );
+  return Math.min(...rollouts.map(({ startedAt }) => Date.parse(startedAt)));
+}
+
+function findAttemptSince({ status }: Release, since: number): UnsuccessfulAttempt | undefined {
+  const failure = status?.failedRevisions?.find(({ time = "" }) => Date.parse(time) >= since);
+  if (failure) return { renderError: failure.message };
+  const rollout = status?.history?.find(({ startedAt }) => Date.parse(startedAt) >= since);
+  return rollout && !isSuccess(rollout) ? { rollout } : undefined;
+}
+
+function isSuccess({ result }: HistoryEntry): boolean {
+  return result === "Succeeded" || result === "Suspended";
+}

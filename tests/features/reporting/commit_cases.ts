@@ -1,0 +1,142 @@
+/** Runs commits and commands below a root Release, and checks the wait and the statuses of one commit. @module */
+import assert from "node:assert/strict";
+import { API_VERSION, GIT_REPOSITORIES, NOTIFICATIONS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { deployment } from "../../harness/manifests.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+
+export type Files = Record<string, string | undefined>;
+
+export const BROKEN = "kind: [";
+export const PASSED = /release "\w+" rolled out/;
+
+export const app = (name: string, version: string): Files => ({
+  [`${name}/app.yaml`]: version === BROKEN
+    ? BROKEN
+    : deployment(name, { image: `img:${version}`, namespace: "default" }),
+});
+export const manifest = (kind: string, name: string, spec: object, folder = "hub"): Files => ({
+  [`${folder}/${name}.yaml`]: JSON.stringify({ apiVersion: API_VERSION, kind, metadata: { name }, spec }),
+});
+export const child = (name: string, spec: object = {}, folder?: string): Files =>
+  manifest("Release", name, { cluster: { name: "c1" }, ...inGit(name), ...spec }, folder);
+export const set = (name: string, strategy: object = {}): Files =>
+  manifest("ReleaseSet", name, { clusters: { names: ["c1", "c2"] }, template: { spec: inGit(name) }, strategy });
+export const canary = (first: object, last: object = {}): object => ({
+  steps: [{ clusters: { names: ["c1"] }, ...first }, { clusters: { names: ["c2"] }, ...last }],
+});
+export const notes = (text: string): Files => ({ "README.md": text });
+/** Changes the root's own objects, and no child. */
+export const settings = (version: string): Files => ({ "hub/settings.yaml": versioned("settings", version) });
+
+export const inOther = (path: string): object => ({ source: { git: { repository: "other", path } } });
+
+export const FILES = { ...app("web", "1"), ...app("db", "1"), ...child("web"), ...child("db") };
+export const NESTED = {
+  ...manifest("Release", "team", { hub: { maxDelete: 1 }, cluster: { name: "c1" }, ...inGit("team") }),
+  "team/settings.yaml": versioned("team", "1"),
+  ...child("api", {}, "team"),
+  ...app("api", "1"),
+};
+
+export interface Case {
+  /** Added to the first commit. */
+  files?: Files;
+  /** The commits before the awaited one. */
+  before?: (Files | string)[];
+  /** The awaited commit, and the later commits and commands. */
+  commits: (Files | string)[];
+  expected: RegExp;
+  /** The seconds after each commit. */
+  pause?: number;
+  /** Starts the wait with its commit, instead of after the last one. */
+  isLive?: boolean;
+  /** The health loop misses everything that happens before the wait. */
+  isUnobserved?: boolean;
+  /** Unaffected Releases record commits late, and each of these managers is a shard. */
+  shards?: (number | undefined)[];
+  target?: string;
+  /** The files of the GitRepository `other`, which gets none of the commits. */
+  other?: Files;
+  /** Whether the commit gets a successful status, both for all Releases and for the root alone. */
+  isGreen?: boolean;
+  /** The versions of ConfigMaps on the clusters when the wait has ended. */
+  deployed?: Record<string, string>;
+}
+
+export async function installRoot(fleet: SimulatedFleet): Promise<void> {
+  const { url } = fleet.platform.sources.specs.git as { url: string };
+  await fleet.cli(...`bootstrap root --git ${url} --branch main --path hub --all-namespaces --no-wait`.split(" "));
+  await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "root" }, {
+    type: "merge",
+    body: { spec: { ...inGit("hub"), hub: { maxDelete: 1 } } },
+  });
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+  await fleet.run(40);
+}
+
+const SELECTIONS = { all: undefined, root: { names: ["root"] } };
+
+async function reportStatuses(fleet: SimulatedFleet): Promise<void> {
+  await fleet.apply(SECRETS, "github", { stringData: { token: "dummy" } });
+  for (const [name, releases] of Object.entries(SELECTIONS)) {
+    const commitStatus = { source: { name: "apps" }, repository: `team/${name}`, apiURL: fleet.platform.receiver.url };
+    await fleet.apply(NOTIFICATIONS, name, {
+      spec: { type: "GitHub", commitStatus, secretRef: { name: "github" }, releases },
+    });
+  }
+}
+
+export function testCommitCases(cases: Record<string, Case>): void {
+  for (
+    const [title, { files, before = [], commits, expected, pause = 6, target = "root", ...mode }] of Object.entries(
+      cases,
+    )
+  ) {
+    testFleet(`a wait for a commit ${title}`, { ...FILES, ...files }, async (fleet) => {
+      const { convoy } = fleet;
+      if (mode.shards) {
+        convoy.killProcess("manager");
+        convoy.maxUndeferredReleases = 0;
+        for (const shard of mode.shards) convoy.startProcess("manager", {}, shard);
+      }
+      if (mode.other) {
+        const { sources } = fleet.platform;
+        const commit = await sources.commitToBranch("other", mode.other as Record<string, string>);
+        await fleet.apply(GIT_REPOSITORIES, "other", {
+          spec: { ...sources.specs.git, url: "https://git.invalid/other.git", ref: { commit } },
+        });
+      }
+      await installRoot(fleet);
+      if (mode.isGreen !== undefined) await reportStatuses(fleet);
+      if (mode.isUnobserved) convoy.killProcess("observer");
+      let awaited = "";
+      let wait: (() => Promise<string>) | undefined;
+      for (const changes of [...before, ...commits]) {
+        const sha = typeof changes === "string" ? await fleet.cli(...changes.split(" ")) : await fleet.commit(changes);
+        if (changes === commits[0]) {
+          awaited = sha!;
+          const line = `wait ${target} --revision ${sha} --timeout 60`;
+          wait = mode.isLive ? fleet.start(line) : () => fleet.output(line);
+        }
+        await fleet.run(pause);
+      }
+      convoy.startProcess("observer");
+      const output = await wait!();
+      assert.match(output, expected);
+      if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /error/);
+      for (const [name, versions] of Object.entries(mode.deployed ?? {})) {
+        assert.equal(await fleet.read(name), versions, output);
+      }
+      if (mode.isGreen === undefined) return;
+      await fleet.run(30);
+      for (const name of Object.keys(SELECTIONS)) {
+        const statuses = fleet.platform.receiver.requests.filter(({ path }) =>
+          path.endsWith(`/${name}/statuses/${awaited}`)
+        )
+          .map(({ text }) => text).join("\n");
+        assert.equal(statuses.includes('"success"'), mode.isGreen, `${name}: ${statuses}`);
+        if (mode.isGreen) assert.doesNotMatch(statuses, /"failure"/);
+      }
+    });
+  }
+}

@@ -1,0 +1,297 @@
+/** A wait for a parent covers every Release and set below it. A hold excuses one only from commits that it has not tried. */
+import assert from "node:assert/strict";
+import { waitForRollout } from "../../../cli/wait/rollout.ts";
+import { GIT_REPOSITORIES, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { createKubeClient, failure } from "../../../shared/kube/client/mod.ts";
+import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import {
+  app,
+  BROKEN,
+  canary,
+  child,
+  FILES,
+  inOther,
+  installRoot,
+  manifest,
+  NESTED,
+  notes,
+  PASSED,
+  set,
+  settings,
+  testCommitCases,
+} from "./commit_cases.ts";
+
+const manyNotes = (count: number) => Array.from({ length: count }, (_, i) => notes(String(i)));
+const API_SET = { ...set("api", canary({})), ...app("api", "1") };
+const VERSIONS = {
+  "one/app.yaml": app("api", "1")["api/app.yaml"],
+  "two/app.yaml": app("api", "2")["api/app.yaml"],
+  "crash/app.yaml": app("api", "broken")["api/app.yaml"],
+  "invalid/app.yaml": BROKEN,
+};
+const otherSet = (path: string) =>
+  manifest("ReleaseSet", "api", {
+    clusters: { names: ["c1", "c2"] },
+    template: { spec: inOther(path) },
+    strategy: canary({}),
+  });
+const OTHER_TEAM = {
+  files: {
+    ...manifest("Release", "team", { hub: {}, cluster: { name: "c1" }, ...inOther("team") }),
+    ...app("api", "1"),
+  },
+  other: child("api", {}, "team"),
+};
+const inTeam = (kind: string, name: string, spec: object) => {
+  const object = JSON.parse(Object.values(manifest(kind, name, spec))[0]!);
+  return { [`hub/${name}.yaml`]: JSON.stringify({ ...object, metadata: { name, namespace: "team" } }) };
+};
+const TENANT = {
+  "hub/team.yaml": JSON.stringify({ apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } }),
+  ...manifest("Grant", "grant", {
+    namespaces: ["team"],
+    clusters: { selector: {} },
+    targetNamespaces: ["default"],
+    sources: [{ kind: "GitRepository", name: "apps" }],
+  }),
+  ...inTeam("Release", "api", {
+    cluster: { name: "c1", namespace: "default" },
+    source: { ...inGit("api").source, namespace: "default" },
+  }),
+  ...app("api", "1"),
+};
+
+const item = (path: string) => ({ "items/api.yaml": JSON.stringify({ folder: path }) });
+const ITEM_SET = {
+  other: VERSIONS,
+  files: {
+    ...item("one"),
+    ...manifest("ReleaseSet", "api", {
+      clusters: { names: ["c1"] },
+      items: { git: { repository: "apps", files: ["items/*.yaml"] } },
+      template: { spec: inOther("${{ item.data.folder }}") },
+    }),
+  },
+};
+
+testCommitCases({
+  "fails if it broke the item of a set that has another source": {
+    ...ITEM_SET,
+    commits: [item("invalid"), item("two")],
+    expected: /error: .*ReleaseSet/,
+    isGreen: false,
+  },
+  "passes if it changed such an item": {
+    ...ITEM_SET,
+    commits: [item("two"), notes("1")],
+    pause: 45,
+    expected: PASSED,
+    isGreen: true,
+  },
+  "fails if a paused child has failed too often to remember it": {
+    commits: [app("web", BROKEN), ...manyNotes(11), "pause web", app("web", "2")],
+    expected: /error: .*Release default\/web/,
+  },
+  "fails if the source no longer lists it either": {
+    files: { "hub/db.yaml": undefined },
+    commits: [{ ...settings("1"), ...app("web", BROKEN) }, ...manyNotes(22), "pause web"],
+    isUnobserved: true,
+    expected: /error: /,
+  },
+  "fails if it broke the child of a paused parent": {
+    files: NESTED,
+    before: ["pause team"],
+    commits: [app("api", BROKEN), app("api", "1")],
+    expected: /error: .*Release default\/api/,
+  },
+  "fails if it broke the child of a parent that reads another branch": {
+    ...OTHER_TEAM,
+    commits: [app("api", BROKEN), app("api", "1")],
+    expected: /error: .*Release default\/api/,
+    isGreen: false,
+  },
+  "fails if it broke a child in another namespace": {
+    files: TENANT,
+    commits: [app("api", BROKEN)],
+    isUnobserved: true,
+    pause: 9,
+    expected: /error: .*api/,
+    isGreen: false,
+  },
+  "fails if a user has rolled back the child whose version it changed": {
+    files: child("api", inOther("one")),
+    other: VERSIONS,
+    commits: [child("api", inOther("crash")), "rollback api"],
+    expected: /error: .*Release default\/api/,
+    isGreen: false,
+  },
+  "fails if a user has paused the child whose spec it broke": {
+    files: child("api", inOther("one")),
+    other: VERSIONS,
+    commits: [child("api", inOther("invalid")), "pause api"],
+    expected: /error: .*Release default\/api could not render it/,
+    isGreen: false,
+  },
+  "fails if a user has rolled a set back from it": {
+    files: API_SET,
+    commits: [app("api", "broken"), "rollback releaseset/api"],
+    pause: 10,
+    expected: /error: .*ReleaseSet default\/api/,
+    isGreen: false,
+  },
+  "fails if a user has rolled back the set whose version it changed": {
+    files: otherSet("one"),
+    other: VERSIONS,
+    commits: [otherSet("crash"), "rollback releaseset/api"],
+    pause: 10,
+    expected: /error: .*ReleaseSet default\/api/,
+    isGreen: false,
+  },
+  "does not pass while a user has paused its rollout in a set": {
+    files: API_SET,
+    commits: [app("api", "broken"), "pause releaseset/api"],
+    pause: 10,
+    expected: /error: .*ReleaseSet default\/api/,
+  },
+  "fails if a set with an open window has skipped it": {
+    files: {
+      ...API_SET,
+      ...set("api", { ...canary({}), onChange: "Queue", windows: [{ schedule: "* * * * *", duration: "1h" }] }),
+    },
+    before: [app("api", "2-start-20s")],
+    commits: [app("api", "broken"), app("api", "3"), notes("1"), notes("2"), notes("3"), notes("4"), notes("5")],
+    expected: /error: .*ReleaseSet.* was superseded by/,
+  },
+
+  "passes if a child was paused before it": {
+    before: [app("web", BROKEN), "pause web"],
+    commits: [app("db", "2"), ...manyNotes(11), app("web", "2")],
+    expected: /rolled out.*warning: Release default\/web still waits/s,
+  },
+  "passes if a child was paused after a later commit had broken it": {
+    commits: [app("db", "2"), notes("1"), app("web", BROKEN), "pause web"],
+    shards: [undefined],
+    expected: PASSED,
+  },
+  "passes if a child was rolled back from a later commit": {
+    commits: [{ ...settings("1"), ...app("db", "2") }, app("web", "broken"), "rollback web"],
+    expected: PASSED,
+  },
+  "passes if unaffected children were pinned or stopped after a later commit": {
+    commits: [notes("1"), notes("2"), "pin web", "suspend db", notes("3")],
+    expected: PASSED,
+  },
+  "passes if a manual child has not been synced": {
+    before: [child("web", { syncPolicy: "Manual" })],
+    commits: [app("web", "2"), notes("1"), app("web", "3")],
+    expected: /rolled out.*warning: Release default\/web still waits/s,
+  },
+  "passes with a manual child that it does not affect": {
+    before: [child("web", { syncPolicy: "Manual" })],
+    commits: [app("db", "2"), notes("1"), app("web", "3"), "sync web"],
+    expected: PASSED,
+  },
+  "passes with an observing child": {
+    before: [child("web", { observeOnly: true })],
+    commits: [app("db", "2"), notes("1"), app("web", "3")],
+    expected: PASSED,
+  },
+  "passes through a paused parent": {
+    files: NESTED,
+    commits: [app("api", "2"), notes("1"), "pause team"],
+    expected: PASSED,
+  },
+  "passes through a parent that reads another branch": {
+    ...OTHER_TEAM,
+    commits: [app("api", "2"), notes("1")],
+    pause: 10,
+    expected: PASSED,
+    isGreen: true,
+  },
+  "passes with a child in another namespace": {
+    files: TENANT,
+    commits: [app("api", "2-start-10s")],
+    expected: PASSED,
+    isGreen: true,
+  },
+  "passes if a child of another source was rolled back before it": {
+    files: child("api", inOther("one")),
+    other: VERSIONS,
+    before: [child("api", inOther("crash")), "rollback api"],
+    commits: [app("web", "2")],
+    expected: PASSED,
+    isGreen: true,
+  },
+  "passes if a child was rolled back after it had succeeded": {
+    files: child("api", inOther("one")),
+    other: VERSIONS,
+    commits: [child("api", inOther("two")), "rollback api"],
+    pause: 10,
+    expected: PASSED,
+  },
+  "passes if a set was rolled back before it": {
+    files: API_SET,
+    before: [app("api", "broken"), "rollback releaseset/api"],
+    commits: [{ ...settings("1"), ...app("web", "2") }, notes("1")],
+    pause: 10,
+    expected: /rolled out.*warning: ReleaseSet default\/api still waits/s,
+  },
+  "passes if a set was paused before it": {
+    files: API_SET,
+    before: ["pause releaseset/api"],
+    commits: [app("api", "2"), notes("1")],
+    expected: /rolled out.*warning: ReleaseSet default\/api still waits/s,
+  },
+});
+
+/** Waits for the root as a user whose requests for some paths are denied. Returns the error, or "passed". */
+async function waitWithout(fleet: SimulatedFleet, denied: RegExp, revision: string): Promise<string> {
+  const { viewer } = fleet.convoy;
+  const client = createKubeClient({
+    ...viewer,
+    request: (request) =>
+      denied.test(request.path) ? Promise.reject(failure(403, "Forbidden", "denied")) : viewer.request(request),
+  });
+  const root = await client.get<Release>(RELEASES, { namespace: "default", name: "root" });
+  const options = { clock: fleet.platform.clock, timeoutMs: 60_000, timeoutMessage: "root", revision };
+  const waiting = waitForRollout(client, root, options).then(() => "passed", ({ message }) => message);
+  await fleet.run(61);
+  return await waiting;
+}
+
+testFleet("a wait for a parent needs to read the children, and only those", { ...FILES, ...TENANT }, async (fleet) => {
+  await installRoot(fleet);
+  const revision = await fleet.commit(app("web", "2"));
+  assert.equal(await waitWithout(fleet, /releasesets/, revision), "passed");
+  assert.match(await waitWithout(fleet, /namespaces\/team/, revision), /Cannot check the children .* role view/);
+  assert.match(
+    await waitWithout(fleet, /releasesets/, await fleet.commit({ ...set("cache"), ...app("cache", "1") })),
+    /Cannot check the children/,
+  );
+});
+
+const TWIN = { source: { git: { repository: "slow", path: "api" } } };
+const TWIN_READERS = {
+  Release: child("api", TWIN),
+  ReleaseSet: manifest("ReleaseSet", "api", { clusters: { names: ["c1"] }, template: { spec: TWIN } }),
+};
+
+for (const [kind, files] of Object.entries(TWIN_READERS)) {
+  testFleet(`a wait follows a ${kind} on a second GitRepository that the user may not read`, {
+    ...FILES,
+    ...files,
+    ...app("api", "1"),
+  }, async (fleet) => {
+    await fleet.apply(GIT_REPOSITORIES, "slow", { spec: { ...fleet.platform.sources.specs.git, interval: "1h" } });
+    await installRoot(fleet);
+    await fleet.cli("pause", "db");
+    const revision = await fleet.commit(app("api", "2"));
+    assert.match(await waitWithout(fleet, /gitrepositories/, revision), /within 60 s: .*default\/api/);
+    await fleet.cli("sync", "gitrepo/slow");
+    assert.equal(await waitWithout(fleet, /gitrepositories/, revision), "passed");
+    await fleet.commit(notes("1"));
+    await fleet.cli("sync", "gitrepo/slow");
+    await fleet.run(10);
+    assert.equal(await waitWithout(fleet, /gitrepositories/, revision), "passed");
+  });
+}

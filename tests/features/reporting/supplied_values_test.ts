@@ -1,0 +1,76 @@
+/** A commit that changes a ConfigMap has the result of the Releases and sets that read their values from it. */
+import { inGit, versioned } from "../../harness/simulated_fleet.ts";
+import { type Case, child, type Files, inOther, manifest, notes, PASSED, testCommitCases } from "./commit_cases.ts";
+
+const CHART = {
+  "chart/Chart.yaml": "{apiVersion: v2, name: chart, version: 1.0.0}",
+  "chart/values.yaml": "version: default",
+  "chart/templates/map.yaml": versioned("chart", "{{ .Values.version }}"),
+  "chart/templates/check.yaml": '{{ if eq .Values.version "bad" }}{{ fail "not supported" }}{{ end }}',
+};
+const reading = (source: object, reference: object = {}) => ({
+  ...source,
+  render: { helm: { valuesFrom: [{ kind: "ConfigMap", name: "values", key: "c1", optional: true, ...reference }] } },
+});
+const set = (spec: object, fields: object = {}) =>
+  manifest("ReleaseSet", "chart", { clusters: { names: ["c1"] }, template: { spec }, ...fields });
+const sibling = (spec: object) => ({ ...child("config", spec), "config/marker.yaml": versioned("marker", "1") });
+const IN_HUB = sibling({ hub: {}, cluster: { name: "convoy-hub" } });
+const overrides = [{ configMap: { name: "values", as: "HelmValues", optional: true } }];
+
+/** The files, and the folder that has the ConfigMap. */
+const READERS: Record<string, [Files, string]> = {
+  "a sibling": [{ ...IN_HUB, ...child("chart", reading(inGit("chart"))) }, "config"],
+  "a chart of another source": [child("chart", reading(inOther("chart"))), "hub"],
+  "a chart on the same cluster": [
+    { ...sibling({}), ...child("chart", reading(inOther("chart"), { clusterNamespace: "default" })) },
+    "config",
+  ],
+  "a set": [{ ...IN_HUB, ...set(reading(inGit("chart"))) }, "config"],
+  "a set of another source": [set(reading(inOther("chart"))), "hub"],
+  "a set's override": [set(inOther("chart"), { overrides }), "hub"],
+};
+
+for (const [reader, [setup, folder]] of Object.entries(READERS)) {
+  const values = (version?: string): Files => ({
+    [`${folder}/values.yaml`]: version &&
+      JSON.stringify({ ...JSON.parse(versioned("values", "")), data: { c1: `version: ${version}` } }),
+  });
+  const absent = { files: { ...CHART, ...setup }, other: CHART, isLive: true, pause: 0 };
+  const present = { ...absent, files: { ...absent.files, ...values("one") } };
+  const fails = { expected: /error: .*chart/, isGreen: false };
+  const passes = (version: string) => ({ expected: PASSED, isGreen: true, deployed: { chart: `${version} -` } });
+  const late = { ...present, isLive: false, pause: 20 };
+  const cases: Record<string, Case> = {
+    "fails if it adds bad values": { ...absent, commits: [values("bad")], ...fails },
+    "fails with shards if it breaks the values": { ...present, commits: [values("bad")], shards: [0, 1, 2], ...fails },
+    "fails if a later commit repairs its values": {
+      ...late,
+      commits: [values("bad"), values("one")],
+      ...fails,
+      expected: /error: /,
+    },
+    "fails if a user rolls back the values": {
+      ...late,
+      commits: [values("bad"), `rollback ${folder === "hub" ? "root" : folder}`],
+      ...fails,
+      expected: /error: /,
+    },
+    "passes once it has changed the values": { ...present, commits: [values("two")], ...passes("two") },
+    "passes once it has removed the values": { ...present, commits: [values()], ...passes("default") },
+    "passes if it repairs the values": {
+      ...late,
+      before: [values("bad")],
+      commits: [values("two"), notes("1")],
+      ...passes("two"),
+    },
+    "passes despite the pause": {
+      ...present,
+      before: [reader.includes("set") ? "pause releaseset/chart" : "pause chart"],
+      commits: [values("two")],
+      expected: /rolled out.*warning: .*chart still waits/s,
+      deployed: { chart: "one -" },
+    },
+  };
+  testCommitCases(Object.fromEntries(Object.entries(cases).map(([title, one]) => [`${title} of ${reader}`, one])));
+}

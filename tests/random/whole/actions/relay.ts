@@ -1,0 +1,71 @@
+/** Commits that reach a cluster only through an optional ConfigMap, two parents below the Release that reports them. @module */
+import { CONFIG_MAPS, type ConfigMap, GIT_REPOSITORIES, NOTIFICATIONS, RELEASES } from "../../../../shared/api/mod.ts";
+import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
+import type { App } from "../model/app.ts";
+import { SOURCE } from "../model/fixtures.ts";
+import { RELAY_PARENT, RELAY_SOURCE } from "../model/relay.ts";
+import type { World } from "../world.ts";
+import { type Action, onApp } from "./action.ts";
+import { publishDraft } from "./changes.ts";
+
+const STATUSES = "successful statuses of relays";
+
+export async function installRelay(world: World, { name }: App): Promise<void> {
+  const { sources, receiver } = world.platform;
+  const fixed = { url: "https://git.invalid/fixed.git", ref: { commit: world.headCommit } };
+  await world.create(GIT_REPOSITORIES, RELAY_SOURCE, { ...sources.specs.git, ...fixed });
+  const source = { git: { repository: SOURCE, path: `relay/${name}/top` } };
+  await world.create(RELEASES, `relay-${name}`, { ...RELAY_PARENT, source });
+  await world.create(NOTIFICATIONS, `relay-${name}`, {
+    type: "GitHub",
+    secretRef: { name: "receiver" },
+    releases: { names: [`relay-${name}`] },
+    commitStatus: { source: { name: SOURCE }, repository: `shop/${name}`, apiURL: `${receiver.url}/relay` },
+  });
+}
+
+export const RELAY: Record<string, Action> = {
+  /** `relay APP [due]` commits a new value and waits for it. With `due`, the wait and the commit status must succeed. */
+  relay: onApp({
+    weight: 20,
+    suits: (app) => app.has("relay"),
+    async run(world, app, [due]) {
+      if (!app.has("relay")) return;
+      const { name } = app;
+      const statuses = world.counts[STATUSES] ?? 0;
+      const relayed = world.createToken();
+      await publishDraft(
+        world,
+        { contents: new Map([[app, { ...app.head.value, relayed }]]), values: new Map() },
+        false,
+      );
+      const commit = world.headCommit;
+      const { code, err } = await world.run(["wait", `relay-${name}`, "--revision", commit, "--timeout", "25"]);
+      if (code === 0 && !err.includes(" still waits: ")) await checkRelayed(world, app, "wait");
+      if (!due) return;
+      const isGreen = await world.runUntil(() => (world.counts[STATUSES] ?? 0) > statuses, 90_000);
+      if (code !== 0 || !isGreen) {
+        world.report({ rule: "root/waits", message: `The wait or the status failed: ${err}` });
+      }
+    },
+  }),
+};
+
+/** Checks a request of the notifier, if it reports that the newest commit has succeeded in a relay. */
+export async function checkRelayStatus(world: World, { path, text }: { path: string; text: string }): Promise<void> {
+  const app = world.apps.find(({ name }) => path === `/relay/repos/shop/${name}/statuses/${world.headCommit}`);
+  if (!app || JSON.parse(text).state !== "success") return;
+  world.count(STATUSES);
+  await checkRelayed(world, app, "commit status");
+}
+
+async function checkRelayed(world: World, app: App, reporter: string): Promise<void> {
+  // A set does not wait for a cluster that is held or unreachable.
+  if (Math.max(world.listReleases(app)[0]!.lastHeldStep, world.lastFaultStep) >= app.head.step) return;
+  const key = { namespace: "default", name: `relay-${app.name}` };
+  const live = await ignoreNotFound(world.platform.clusters[app.clusters[0]!]!.client.get<ConfigMap>(CONFIG_MAPS, key));
+  const { relayed = "none" } = app.head.value;
+  const value = live?.data?.["relayed"];
+  if (value === relayed) return;
+  world.report({ rule: "root/relay", message: `The ${reporter} passed ${relayed}, but the cluster has ${value}` });
+}

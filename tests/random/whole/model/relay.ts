@@ -1,0 +1,38 @@
+/** The files of a relay: a parent of a fixed commit, whose set reads a value that a sibling applies from the branch. @module */
+import { API_VERSION } from "../../../../shared/api/mod.ts";
+import type { App, Content } from "./app.ts";
+
+export const RELAY_SOURCE = "fixed";
+export const RELAY_PARENT = { cluster: { name: "convoy-hub" }, hub: { scope: "Fleet" } };
+
+export function buildRelay({ name, clusters }: App, { relayed }: Content, branch: string): Record<string, string> {
+  const id = `relay-${name}`;
+  const source = (repository: string, folder: string) => ({ git: { repository, path: `relay/${name}/${folder}` } });
+  const own = (kind: string, suffix: string, spec: object) => ({
+    apiVersion: API_VERSION,
+    kind,
+    metadata: { name: `${id}-${suffix}` },
+    spec,
+  });
+  const map = (name: string, data = {}) => ({
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name, namespace: "default" },
+    data,
+  });
+  const render = { substitute: { variablesFrom: [{ kind: "ConfigMap", name: `${id}-input`, optional: true }] } };
+  const objects = {
+    "top/team": own("Release", "team", { ...RELAY_PARENT, source: source(RELAY_SOURCE, "team") }),
+    "team/values": own("Release", "values", { ...RELAY_PARENT, source: source(branch, "values") }),
+    "team/set": own("ReleaseSet", "set", {
+      clusters: { names: clusters.slice(0, 1) },
+      template: { spec: { source: source(RELAY_SOURCE, "app"), render } },
+    }),
+    "values/marker": map(`${id}-marker`),
+    ...relayed && { "values/input": map(`${id}-input`, { relayed }) },
+    "app/map": map(id, { relayed: "${relayed:=none}" }),
+  };
+  return Object.fromEntries(
+    Object.entries(objects).map(([path, object]) => [`relay/${name}/${path}.yaml`, JSON.stringify(object)]),
+  );
+}
