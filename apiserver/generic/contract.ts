@@ -146,8 +146,6 @@ export interface ApiServerOptions {
   explainUnknown?(kind: KindDefinition, version: KindVersion, problems: readonly string[]): string[];
   /** Additional `/readyz` checks by name. A check fails by rejecting. */
   readyChecks?: Record<string, () => Promise<void>>;
-  /** Maximum size of a request body in bytes. @default 3145728 */
-  maxBodyBytes?: number;
   /** Maximum size of a stored object in bytes. Larger objects are rejected. @default unlimited */
   maxObjectBytes?: number;
   /** Interval between watch bookmarks in milliseconds. @default 60_000 */

@@ -2,7 +2,6 @@
 import { type JsonObject, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
 import { silentLogger, systemClock, trimTrailing } from "../../shared/base/runtime/mod.ts";
 import { authorize } from "./authorize.ts";
-import { MAX_BODY_BYTES } from "./codec/body.ts";
 import type { ApiServer, ApiServerOptions, KindDefinition, ServerRequest, ServerResponse } from "./contract.ts";
 import {
   apiGroupList,
@@ -60,7 +59,6 @@ class Server implements ApiServer {
       onDeleted: options.onDeleted,
       explainUnknown: options.explainUnknown,
       events: new EventCache(),
-      maxBodyBytes: options.maxBodyBytes ?? MAX_BODY_BYTES,
       maxObjectBytes: options.maxObjectBytes ?? Infinity,
       bookmarkMs: options.bookmarkMs ?? 60_000,
       finalizesCrds: (options.serveCrds ?? false) && options.workers !== false,

@@ -17,11 +17,8 @@ export async function readSource<T>(
 }
 
 /** Returns the registries of `spec.images` by name, without those that cannot be read. */
-export async function readImageRegistries(
-  client: KubeClient,
-  release: Release,
-  signal: AbortSignal = new AbortController().signal,
-): Promise<Map<string, OCIRegistry>> {
+export async function readImageRegistries(client: KubeClient, release: Release): Promise<Map<string, OCIRegistry>> {
+  const { signal } = new AbortController();
   const registries = new Map<string, OCIRegistry>();
   for (const [name, [use]] of Map.groupBy(listImageUses(release), (use) => getSourceRef(use).name)) {
     const registry = await readSource<OCIRegistry>(client, { kind: "Image", use: use! }, signal);

@@ -10,14 +10,14 @@ import {
 import { serveAndAnnounce } from "./announce.ts";
 import { createInspectHandler } from "./handler.ts";
 
-export function createInspectRole(createHandler: (ctx: RoleContext) => InspectHandler = createInspectHandler): Role {
+export function createInspectRole(): Role {
   return {
     name: "inspect",
     group: "observer",
     shardable: "optional",
     async run(ctx) {
       const { localInspector = {}, inspectListen } = ctx.options;
-      const inspector = localInspector.current = limitToShard(ctx, createHandler(ctx));
+      const inspector = localInspector.current = limitToShard(ctx, createInspectHandler(ctx));
       try {
         await (inspectListen ? serveAndAnnounce(ctx, inspector, inspectListen) : whenAborted(ctx.signal));
       } finally {

@@ -2,7 +2,7 @@
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { managerFromUserAgent } from "../../../shared/kube/ssa/mod.ts";
 import { authorize } from "../authorize.ts";
-import { bodyFormat, mediaType, readBodyText } from "../codec/body.ts";
+import { bodyFormat, MAX_BODY_BYTES, mediaType, readBodyText } from "../codec/body.ts";
 import type { ApiServerOptions, Authorizer, ServerRequest, ServerResponse } from "../contract.ts";
 import { applyFieldValidation, decodeBody, type DecodedBody } from "./decode.ts";
 import { deleteObject, parseDeleteOptions } from "./delete.ts";
@@ -40,7 +40,6 @@ export interface ResourceHost extends WriteHost, WatchHost {
   admitDelete: ApiServerOptions["admitDelete"];
   onDeleted: ApiServerOptions["onDeleted"];
   explainUnknown: ApiServerOptions["explainUnknown"];
-  maxBodyBytes: number;
 }
 
 export async function handleResource(
@@ -196,7 +195,7 @@ class ResourceRequest {
   }
 
   #readBody(): string {
-    return readBodyText(this.request.body, this.host.maxBodyBytes);
+    return readBodyText(this.request.body, MAX_BODY_BYTES);
   }
 
   #isYaml(): boolean {

@@ -10,15 +10,10 @@ import { childPath, indexPath } from "../schema/path.ts";
 import { addErrors, duplicate, invalidValue, MAX_ERRORS, required, typeInvalid } from "../field_error.ts";
 import { checkEnum, checkValue, notInteger, typeName } from "./value.ts";
 
-/** Validates `value` at `path`. `old` is the previous value, which is used for ratcheting. */
-export function validateBySchema(
-  node: SchemaNode,
-  value: JsonValue | undefined,
-  old?: JsonValue,
-  path = "",
-): FieldError[] {
+/** Validates `value`. `old` is the previous value, which is used for ratcheting. */
+export function validateBySchema(node: SchemaNode, value: JsonValue | undefined, old?: JsonValue): FieldError[] {
   const errors: FieldError[] = [];
-  walk(node, value, old, path, errors);
+  walk(node, value, old, "", errors);
   return errors;
 }
 

@@ -1,6 +1,6 @@
 /** Shows a state as a shape, a word and a color. @module */
 import type { ComponentChildren, JSX } from "preact";
-import { Icon, type IconName } from "./icon.tsx";
+import { Icon } from "./icon.tsx";
 
 export type Tone = "ok" | "bad" | "warn" | "progress" | "paused" | "unknown" | "stale";
 
@@ -14,16 +14,15 @@ export interface SignalCondition {
 }
 
 export function Badge(
-  { tone, icon = tone, title, children }: {
+  { tone, title, children }: {
     tone: Tone;
-    icon?: IconName;
     title?: string | undefined;
     children: ComponentChildren;
   },
 ): JSX.Element {
   return (
     <span class={`badge tone-${tone}`} title={title}>
-      <Icon name={icon} />
+      <Icon name={tone} />
       {children}
     </span>
   );
