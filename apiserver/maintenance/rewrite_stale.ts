@@ -1,4 +1,5 @@
 /** Re-encrypts stored values that are unencrypted or use an old key, so that encryption keys can be rotated. @module */
+import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import type { Clock, Logger } from "../../shared/base/runtime/mod.ts";
 import type { KindDefinition } from "../generic/mod.ts";
 import {
@@ -84,11 +85,7 @@ export function rewriteStale(options: RewriteOptions): () => Promise<void> {
     counts: { rewritten: number },
   ): Promise<string | undefined> => {
     for (let cursor = after; !stopped;) {
-      const page = await options.storage.list(prefix, { limit: 1, after: cursor })
-        .catch((error) => {
-          if (error instanceof StorageUnreadable) return undefined;
-          throw error;
-        });
+      const page = await unlessRejected(StorageUnreadable, options.storage.list(prefix, { limit: 1, after: cursor }));
       const item = page?.items[0];
       if (!item) break;
       if (await rewrite(item.key, item.value, item.revision)) counts.rewritten++;

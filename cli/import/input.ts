@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { SECRETS } from "../../shared/api/mod.ts";
+import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
@@ -160,9 +161,7 @@ export async function listClusterObjects(
     }
     const secrets = listSecrets?.(objects.map(({ object }) => object)) ?? [];
     for (const key of new Map(secrets.map((key) => [`${key.namespace}/${key.name}`, key])).values()) {
-      const secret = await client.get(SECRETS, key).catch((error) => {
-        if (!(error instanceof StatusError)) throw error;
-      });
+      const secret = await unlessRejected(StatusError, client.get(SECRETS, key));
       if (secret) objects.push({ object: secret as unknown as JsonObject, location: "cluster" });
     }
   } catch (error) {

@@ -2,6 +2,7 @@
 import { RELEASE_SET, type ReleaseSet, SET_ITEM, type StepStatus } from "../../shared/api/mod.ts";
 import type { InstallPreview } from "../../shared/api/preview/mod.ts";
 import { listSteps } from "../../shared/api/state/mod.ts";
+import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { deleteRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { getInstallPreviews, putInstallPreviews, putInstallRender } from "../../shared/release/diff/mod.ts";
@@ -72,9 +73,7 @@ export class InstallPreviews {
       if (!pending?.previewRef) continue;
       const { revision, previewRef } = pending;
       this.#renders.add(previewRef);
-      const items = await getInstallPreviews(this.deps.client, set, previewRef).catch((error) => {
-        if (!(error instanceof RenderStoreError)) throw error;
-      });
+      const items = await unlessRejected(RenderStoreError, getInstallPreviews(this.deps.client, set, previewRef));
       if (items) this.#lists.set(step, { revision, items, previewRef });
       for (const item of items ?? []) {
         this.#previews.set(item.name, item);

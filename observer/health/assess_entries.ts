@@ -1,5 +1,6 @@
 /** Assesses the health of each inventory entry from its live object. @module */
 import type { Release } from "../../shared/api/mod.ts";
+import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
@@ -196,11 +197,8 @@ export async function markExcluded(
     const observed = view.lookup(entry).kind;
     const isCandidate = observed === "unserved" || observed !== "object" && current && state !== "Healthy";
     if (!isCandidate || !isApplied(release, entry)) continue;
-    const render = await getRender(client, release.metadata.namespace ?? "", toRenderName(entry.renderRef)).catch(
-      (error) => {
-        if (!(error instanceof RenderStoreError)) throw error;
-      },
-    );
+    const request = getRender(client, release.metadata.namespace ?? "", toRenderName(entry.renderRef));
+    const render = await unlessRejected(RenderStoreError, request);
     const manifest = render && findManifest(render, entry, release, { namespaced: entry.namespace !== "" });
     const skip = manifest && findSkipMarker(manifest);
     if (!skip) continue;

@@ -81,3 +81,13 @@ export function printable(text: string, max = 200): string {
   const plain = text.replace(/[\x00-\x1f\x7f-\x9f\u2028\u2029]+/g, " ").trim();
   return plain.length > max ? `${plain.slice(0, max)}…` : plain;
 }
+
+/** Resolves with undefined if the request fails with the reason NotFound. */
+export async function unlessMissing<T>(request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (error instanceof SourceFailure && error.reason === "NotFound") return undefined;
+    throw error;
+  }
+}

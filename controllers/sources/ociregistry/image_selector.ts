@@ -1,6 +1,6 @@
 /** Resolves followed images to a tag and a digest. @module */
 import { getImageName, type ImagePolicy, parseImageReference } from "../../../shared/api/mod.ts";
-import { type ImageSelector, SourceFailure, UntrustedSelection } from "../common/mod.ts";
+import { type ImageSelector, SourceFailure, unlessMissing, UntrustedSelection } from "../common/mod.ts";
 import { PRE_RELEASE_HINT, type RegistryClient, repositoryPath, type Verifier } from "../registry/mod.ts";
 import { createTagSelector } from "./select_tag.ts";
 
@@ -37,7 +37,7 @@ export function createImageSelector(
       throw new SourceFailure("VersionNotFound", message);
     }
     const isDowngrade = previous !== undefined && previous !== tag && select([previous, tag]) === previous;
-    if (isDowngrade && await resolve(repository, previous, signal).catch(ignoreNotFound)) {
+    if (isDowngrade && await unlessMissing(resolve(repository, previous, signal))) {
       const detail = `the registry's list is incomplete, because it omits the existing tag ${previous}`;
       throw new SourceFailure("FetchFailed", `Cannot fetch the tags of ${repository}: ${detail}; it will be retried`);
     }
@@ -72,8 +72,4 @@ export function createImageSelector(
     const Failure = isUntrusted ? UntrustedSelection : SourceFailure;
     throw new Failure(rejection.reason, `Tag ${version} is not selected. ${rejection.message}`);
   };
-}
-
-function ignoreNotFound(error: unknown): undefined {
-  if (!(error instanceof SourceFailure && error.reason === "NotFound")) throw error;
 }

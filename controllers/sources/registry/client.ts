@@ -3,7 +3,7 @@ import { createWriteStream } from "node:fs";
 import { rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { hasMoreValues } from "../../../shared/base/net/mod.ts";
-import { SourceFailure } from "../common/mod.ts";
+import { SourceFailure, unlessMissing } from "../common/mod.ts";
 import type { RegistryAddress } from "./address.ts";
 import { Authorizer } from "./authorizer.ts";
 import { parseChallenges } from "./challenge.ts";
@@ -163,13 +163,8 @@ export class RegistryClient {
     }
     await response.body?.cancel();
     // Fall back to the referrers tag schema for registries without the referrers API.
-    try {
-      const { manifest } = await this.manifest(repository, digest.replace(":", "-"), signal);
-      return manifest.kind === "index" ? manifest.manifests : [];
-    } catch (error) {
-      if (error instanceof SourceFailure && error.reason === "NotFound") return [];
-      throw error;
-    }
+    const tagged = await unlessMissing(this.manifest(repository, digest.replace(":", "-"), signal));
+    return tagged?.manifest.kind === "index" ? tagged.manifest.manifests : [];
   }
 
   /** Streams a blob. Its size and digest are verified at the end, so callers must not use the data before then. */

@@ -1,6 +1,6 @@
 /** Verifies cosign signatures in the legacy format, under a `.sig` tag or as referrers, and in Sigstore bundles. @module */
 import { Buffer } from "node:buffer";
-import { SourceFailure } from "../common/mod.ts";
+import { SourceFailure, unlessMissing } from "../common/mod.ts";
 import type { RegistryClient } from "./client.ts";
 import type { Descriptor } from "./manifest.ts";
 
@@ -68,7 +68,7 @@ async function* checkSignatures(
   signal: AbortSignal,
 ): AsyncGenerator<boolean> {
   const tag = digest.replace(":", "-");
-  const legacy = await ignoreNotFound(client.manifest(repository, `${tag}.sig`, signal));
+  const legacy = await unlessMissing(client.manifest(repository, `${tag}.sig`, signal));
   if (legacy?.manifest.kind === "manifest") yield* checkLayers(legacy.manifest.layers);
   for (const { digest: name, artifactType } of await client.referrers(repository, digest, signal)) {
     if (artifactType !== undefined && ![EMPTY, LEGACY].includes(artifactType) && !BUNDLE.test(artifactType)) continue;
@@ -88,15 +88,6 @@ async function* checkSignatures(
         yield statement !== undefined && signsDigest(statement, digest);
       }
     }
-  }
-}
-
-async function ignoreNotFound<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (error instanceof SourceFailure && error.reason === "NotFound") return undefined;
-    throw error;
   }
 }
 

@@ -8,7 +8,7 @@ import { getRelease } from "../../hub/mod.ts";
 import { activeRender, goesToHub, type Release } from "../../api/mod.ts";
 import { checkOwnership, formatOwner } from "../../cluster/apply/mod.ts";
 import { isContainerKind } from "../../cluster/deletion/mod.ts";
-import { hasReason, type Unstructured } from "../../kube/client/mod.ts";
+import { ignoreForbidden, type Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isHook, selectManagedObjects } from "../../render/pipeline/mod.ts";
 import { type EntryKey, recordedHooks } from "../../status/inventory/mod.ts";
 import { Blocked } from "../common/mod.ts";
@@ -72,11 +72,7 @@ function isWorkload({ group, kind }: EntryKey): boolean {
 
 /** Reads the live object. Forbidden counts as not found, because the object cannot have been applied either. */
 export async function findReadable(ctx: Uses<"target" | "signal">, item: ApplyItem): Promise<LiveObject | undefined> {
-  try {
-    return item.resource && await findLive(ctx, item, item.version);
-  } catch (error) {
-    if (!hasReason(error, "Forbidden")) throw error;
-  }
+  return item.resource && await ignoreForbidden(findLive(ctx, item, item.version));
 }
 
 /** Returns the name of the Render whose delete hooks an uninstall runs, if it runs any. */

@@ -1,5 +1,6 @@
 /** Resolves rendered objects to their API resource, namespace and wave. @module */
 import type { Release } from "../../api/mod.ts";
+import { unlessRejected } from "../../base/errors/mod.ts";
 import { isObject } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import { createRedactor, type Redact } from "../../masking/mod.ts";
@@ -70,12 +71,7 @@ export function findNamespaces(names: ReadonlySet<string>, items: readonly Apply
  * so that an unavailable service blocks only the objects of its own kinds.
  */
 export async function findResource(target: Target, kind: GroupKind): Promise<Resource | undefined> {
-  try {
-    return await target.resourceFor(kind);
-  } catch (error) {
-    if (error instanceof DiscoveryError) return undefined;
-    throw error;
-  }
+  return await unlessRejected(DiscoveryError, target.resourceFor(kind));
 }
 
 /**

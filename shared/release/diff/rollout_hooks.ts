@@ -1,6 +1,7 @@
 /** Decides which hook phases a rollout has, and whether it installs, upgrades or rolls back the application. @module */
 import { activeRender, type Release, type ReleaseInventory, type ReleaseStatus } from "../../api/mod.ts";
 import { activePin } from "../../api/state/mod.ts";
+import { unlessThrown } from "../../base/errors/mod.ts";
 import { applyOverrides, MutationError } from "../../cluster/apply/mod.ts";
 import type { PlannedHook } from "../../cluster/diff/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
@@ -113,11 +114,7 @@ export function selectRolloutHooks(
   const isPinned = target.isPinned ?? (isSelected || (row !== undefined && !pending));
   const checked = isPinned ? undefined : target.action ?? pending?.action;
   const { action, completesInstall } = decideRolloutKind(status, inventory, { renderRef, isPinned, action: checked });
-  let hooks = objects.filter(isHook);
-  try {
-    hooks = hooks.map((hook) => applyOverrides(hook, release, now));
-  } catch (error) {
-    if (!(error instanceof MutationError)) throw error;
-  }
-  return selectHooks(hooks, rolloutPhases(release), action, completesInstall);
+  const hooks = objects.filter(isHook);
+  const overridden = unlessThrown(MutationError, () => hooks.map((hook) => applyOverrides(hook, release, now)));
+  return selectHooks(overridden ?? hooks, rolloutPhases(release), action, completesInstall);
 }

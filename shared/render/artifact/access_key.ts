@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { NAMESPACES, type Secret, SECRETS, SYSTEM_NAMESPACE } from "../../api/mod.ts";
-import { hasReason, ignoreNotFound, type KubeClient, type KubeObject } from "../../kube/client/mod.ts";
+import { ignoreNotFound, ignoreReasons, type KubeClient, type KubeObject } from "../../kube/client/mod.ts";
 
 export const ACCESS_KEY_SECRET = { namespace: SYSTEM_NAMESPACE, name: "convoy-artifacts" };
 const FIELD = "key";
@@ -22,10 +22,9 @@ export async function ensureAccessKey(client: KubeClient, namespace: string = SY
   const existing = await readAccessKey(client, namespace);
   if (existing) return existing;
   const metadata = { name: namespace };
-  await client.create<KubeObject>(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata }).catch((error) => {
-    // A pod needs no permission to create the namespace that it runs in.
-    if (!hasReason(error, "Forbidden")) ignoreExisting(error);
-  });
+  const creation = client.create<KubeObject>(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata });
+  // A pod needs no permission to create the namespace that it runs in.
+  await ignoreReasons(creation, "AlreadyExists", "Forbidden");
   const secret: Secret = {
     apiVersion: "v1",
     kind: "Secret",
@@ -33,7 +32,7 @@ export async function ensureAccessKey(client: KubeClient, namespace: string = SY
     type: "Opaque",
     data: { [FIELD]: Buffer.from(randomBytes(32).toString("hex")).toString("base64") },
   };
-  await client.create<Secret>(SECRETS, secret).catch(ignoreExisting);
+  await ignoreReasons(client.create<Secret>(SECRETS, secret), "AlreadyExists");
   const created = await readAccessKey(client, namespace);
   if (!created) {
     throw new Error(
@@ -41,10 +40,6 @@ export async function ensureAccessKey(client: KubeClient, namespace: string = SY
     );
   }
   return created;
-}
-
-function ignoreExisting(error: unknown): void {
-  if (!hasReason(error, "AlreadyExists")) throw error;
 }
 
 /** Returns a function that reads the access key and caches it for one minute. */

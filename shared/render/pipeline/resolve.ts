@@ -8,6 +8,7 @@
  * @module
  */
 import { activeRender, getRestoreState, type Release, type ReleaseStatus, type RenderRow } from "../../api/mod.ts";
+import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
@@ -196,12 +197,8 @@ class Resolver {
       conditions.some(({ type, status }) => type === "Applied" && status !== "True");
     // Earlier versions stored no warnings.
     if (!isBehind && (warnings.length > 0 || this.job.notes.length === 0)) return undefined;
-    try {
-      return (await this.#render(rollout)).notes.map(describeProblem);
-    } catch (error) {
-      if (error instanceof RenderError) return undefined;
-      throw error;
-    }
+    const rendered = await unlessRejected(RenderError, this.#render(rollout));
+    return rendered?.notes.map(describeProblem);
   }
 
   /** Finds the Render that was rolled back if the job is the same, so that new generated values do not pass for a fix. */
