@@ -3,13 +3,10 @@ import {
   type Cluster,
   CLUSTERS,
   getClusterRef,
-  GIT_REPOSITORIES,
   GROUP,
-  HELM_REGISTRIES,
   type HelmRegistry,
   type Notification,
   NOTIFICATIONS,
-  OCI_REGISTRIES,
   ORIGINAL_REPOSITORY_ANNOTATION,
   PULL_REQUESTS_LISTED,
   type Release,
@@ -18,6 +15,7 @@ import {
   type ReleaseInventory,
   RELEASES,
   type ReleaseSet,
+  SOURCE_RESOURCES,
 } from "../../shared/api/mod.ts";
 import {
   explainHolds,
@@ -164,7 +162,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   } else await check<ReleaseSet>(RELEASE_SETS, (set) => inspectReleaseSet(set, api.clock.now()));
   if (releaseSet || selector) return fleet;
   await check(CLUSTERS, inspectCluster);
-  for (const resource of [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES]) await check(resource, inspectSource);
+  for (const resource of SOURCE_RESOURCES) await check(resource, inspectSource);
   await check<Notification>(NOTIFICATIONS, (notification) => requireTrue(notification, "Ready"));
   for (const parent of parents) await referToChildren(api, parent, fleet.problems);
   return fleet;

@@ -1,14 +1,12 @@
 /** Waits until a revision of a ReleaseSet has passed a step, or has reached all of its clusters. @module */
 import {
-  GIT_REPOSITORIES,
   type GitRepository,
-  HELM_REGISTRIES,
   type HelmRegistry,
   matchesRevision,
-  OCI_REGISTRIES,
   type Release,
   type ReleaseSet,
   type SetRevisionStatus,
+  SOURCES_BY_KIND,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import {
@@ -39,7 +37,6 @@ import {
   RevisionTracker,
 } from "../wait/set_progress.ts";
 
-const SOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
 const MAX_NAMES = 5;
 
 export interface SetWaitOptions extends WaitContext, Pick<PollOptions, "timeoutMs" | "timeoutNote" | "onProgress"> {
@@ -163,7 +160,7 @@ async function findNewest(
   const paused: string[] = [];
   for (const { kind, namespace = set.metadata.namespace ?? "", name, artifact, reference, revision } of sources) {
     const source = await ifReadable(
-      client.get<GitRepository & HelmRegistry>(SOURCES[kind], { namespace, name }, { signal }),
+      client.get<GitRepository & HelmRegistry>(SOURCES_BY_KIND[kind], { namespace, name }, { signal }),
     );
     if (!source) continue;
     const { spec, status } = source;

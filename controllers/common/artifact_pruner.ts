@@ -8,6 +8,7 @@ import {
   type OCIRegistry,
   type Release,
   RELEASES,
+  SOURCE_RESOURCES,
 } from "../../shared/api/mod.ts";
 import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import type { Clock, Logger } from "../../shared/base/runtime/mod.ts";
@@ -71,7 +72,7 @@ export function createPruner(ctx: PrunerContext, listRetained?: () => string[]):
 export function pruneDownloads(ctx: PrunerContext): () => void {
   const pruner = createPruner(ctx);
   const request = () => pruner.request();
-  const removers = [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES].map((resource) =>
+  const removers = SOURCE_RESOURCES.map((resource) =>
     ctx.informers.for(resource).addHandler({ onUpdate: request, onDelete: request })
   );
   request();

@@ -1,16 +1,14 @@
 /** Decides when the sources of a ReleaseSet have answered its sync request. @module */
 import {
-  GIT_REPOSITORIES,
   type GitRepository,
   type GrantLister,
-  HELM_REGISTRIES,
   type HelmRegistry,
   listSetFetches,
-  OCI_REGISTRIES,
   type OCIRegistry,
   type Release,
   type ReleaseSet,
   type SetFetch,
+  SOURCES_BY_KIND,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
@@ -19,7 +17,6 @@ import { findListingFailure, findUsableSource } from "../../shared/releaseset/re
 
 type Source = GitRepository | HelmRegistry | OCIRegistry;
 
-const RESOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
 const MAX_ERROR_LENGTH = 1024;
 
 interface SyncDeps {
@@ -51,7 +48,8 @@ export function readSyncRequest(
     const { kind, key, id } = fetch;
     const [namespace = "", name = ""] = key.split("/");
     const sources: Pick<Informer<Source>, "get"> = kind === "GitRepository" ? deps.repositories : deps.registries[kind];
-    const source = findUsableSource(deps.listGrants, set, sources, { resource: RESOURCES[kind], namespace, name });
+    const resource = SOURCES_BY_KIND[kind];
+    const source = findUsableSource(deps.listGrants, set, sources, { resource, namespace, name });
     // The set itself reports a source that it cannot use.
     if (typeof source === "string" || source.metadata.deletionTimestamp) continue;
     if (!source.spec.suspend && !source.status?.handledSyncRequests?.includes(id)) return undefined;

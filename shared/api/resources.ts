@@ -49,6 +49,12 @@ export const CONVOY_RESOURCES: readonly Resource[] = [
   HEALTH_RULES,
   RENDERS,
 ];
+export const SOURCES_BY_KIND = {
+  GitRepository: GIT_REPOSITORIES,
+  HelmRegistry: HELM_REGISTRIES,
+  OCIRegistry: OCI_REGISTRIES,
+};
+export const SOURCE_RESOURCES: readonly Resource[] = Object.values(SOURCES_BY_KIND);
 /** By kind. */
 export const SHORT_NAMES: Readonly<Record<string, string[]>> = {
   Release: ["rel"],

@@ -11,7 +11,7 @@ const RECHECK_MS = 30_000;
 const OBSERVED = [api.RELEASES, api.RELEASE_INVENTORIES];
 const WATCHED: Record<Role["group"], readonly Resource[]> = {
   observer: OBSERVED,
-  "controller-manager": [...OBSERVED, api.RELEASE_SETS, api.GIT_REPOSITORIES, api.HELM_REGISTRIES, api.OCI_REGISTRIES],
+  "controller-manager": [...OBSERVED, api.RELEASE_SETS, ...api.SOURCE_RESOURCES],
 };
 
 /** Reports whether the client can list the group's resources and write its Lease, until the signal aborts. */

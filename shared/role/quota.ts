@@ -1,5 +1,5 @@
 /** Defines what each quota of `--namespace-limits` counts. @module */
-import { GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES, RELEASE_SETS, RELEASES } from "../api/mod.ts";
+import { RELEASE_SETS, RELEASES, SOURCE_RESOURCES } from "../api/mod.ts";
 import { formatCount } from "../base/format/mod.ts";
 import type { Resource } from "../kube/client/mod.ts";
 
@@ -14,7 +14,7 @@ export interface Quota {
 export const QUOTAS: readonly Quota[] = [
   { name: "maxReleases", noun: "Release", resources: [RELEASES] },
   { name: "maxReleaseSets", noun: "ReleaseSet", resources: [RELEASE_SETS] },
-  { name: "maxSources", noun: "source", resources: [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES] },
+  { name: "maxSources", noun: "source", resources: SOURCE_RESOURCES },
 ];
 
 /** The reason of the status cause with which a quota rejects a create. Its message quotes nothing of the request. */

@@ -1,5 +1,6 @@
 /** The pages of the UI. @module */
 import type { JSX } from "preact";
+import { SOURCE_RESOURCES } from "./api/resources.ts";
 import { ClusterPage, ClustersPage } from "./pages/clusters.tsx";
 import type { ObjectKey } from "./pages/common/layout.tsx";
 import { FleetPage } from "./pages/fleet.tsx";
@@ -8,7 +9,7 @@ import { PlanPage, PullRequestPlanPage } from "./pages/plan/plan_page.tsx";
 import { ReleasePage } from "./pages/release/release_page.tsx";
 import { ReleaseSetsPage } from "./pages/release_set/set_list.tsx";
 import { ReleaseSetPage } from "./pages/release_set/set_page.tsx";
-import { SOURCE_RESOURCES, SourcePage, SourcesPage } from "./pages/sources.tsx";
+import { SourcePage, SourcesPage } from "./pages/sources.tsx";
 
 export interface Route {
   /** A pattern such as `/ui/releases/:namespace/:name`. */

@@ -1,14 +1,7 @@
 /** Implements `convoy delete`. @module */
 import type { Command } from "commander";
 import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../../shared/release/common/mod.ts";
-import {
-  GIT_REPOSITORIES,
-  HELM_REGISTRIES,
-  OCI_REGISTRIES,
-  type Release,
-  RELEASE_SET,
-  RELEASES,
-} from "../../../shared/api/mod.ts";
+import { type Release, RELEASE_SET, RELEASES, SOURCE_RESOURCES } from "../../../shared/api/mod.ts";
 import { describeFreeze } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
@@ -42,7 +35,7 @@ interface Deletion {
   remaining?: string[];
 }
 
-const KINDS = [RELEASES, GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES];
+const KINDS = [RELEASES, ...SOURCE_RESOURCES];
 
 const HELP: CommandHelp = {
   group: "lifecycle",

@@ -3,17 +3,15 @@ import {
   type Cluster,
   clusterKey,
   CLUSTERS,
-  GIT_REPOSITORIES,
   type Grant,
   type GrantLister,
   GRANTS,
-  HELM_REGISTRIES,
   isHubOnly,
   NAMESPACES,
-  OCI_REGISTRIES,
   type Release,
   RELEASE_SETS,
   RELEASES,
+  SOURCE_RESOURCES,
 } from "../../../shared/api/mod.ts";
 import {
   ignoreNotFound,
@@ -27,10 +25,8 @@ import { HubChanges, type HubView, viewHub } from "../../../shared/releaseset/re
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
 
-const SOURCES: readonly Resource[] = [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES];
-
 /** Convoy's kinds that determine what is deployed. */
-export const FOLLOWED_RESOURCES: readonly Resource[] = [RELEASES, RELEASE_SETS, CLUSTERS, GRANTS, ...SOURCES];
+export const FOLLOWED_RESOURCES: readonly Resource[] = [RELEASES, RELEASE_SETS, CLUSTERS, GRANTS, ...SOURCE_RESOURCES];
 
 type Side = PlanSide | "live";
 type ObjectsByKey<T = KubeObject> = ReadonlyMap<string, T>;
@@ -67,7 +63,7 @@ export class PlanSides {
       }
     }
     this.editedSources = new Map(
-      SOURCES.flatMap(({ kind }) => this.listEdits(kind)).filter(({ merged }) => merged !== undefined)
+      SOURCE_RESOURCES.flatMap(({ kind }) => this.listEdits(kind)).filter(({ merged }) => merged !== undefined)
         .map(({ kind, key, merged }) => [`${kind} ${key}`, merged as SourceObject | null]),
     );
   }

@@ -4,16 +4,16 @@ import {
   type GitRepository,
   HELM_REGISTRIES,
   type HelmRegistry,
-  OCI_REGISTRIES,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   RELEASE_SETS,
   RELEASES,
   type ReleaseSet,
+  SOURCES_BY_KIND,
 } from "../../../shared/api/mod.ts";
 import type { Enqueue, EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { type Informer, keyOf, type Resource } from "../../../shared/kube/client/mod.ts";
+import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { MissingDependencyCache } from "../../../shared/render/pipeline/mod.ts";
 import type { Role, RoleContext } from "../../../shared/role/mod.ts";
 import {
@@ -33,11 +33,6 @@ import { runRoleController } from "../../common/mod.ts";
 
 const BY_NAMESPACE = "source-by-namespace";
 const BY_ORIGINAL = "source-by-original";
-const RESOURCES: Record<SourceKind, Resource> = {
-  GitRepository: GIT_REPOSITORIES,
-  HelmRegistry: HELM_REGISTRIES,
-  OCIRegistry: OCI_REGISTRIES,
-};
 
 /** Extends a source role so that it also fetches what the charts and kustomizations in its sources reference. */
 export function withDependencies(role: SourceRole, kind: SourceKind): Role {
@@ -59,7 +54,7 @@ async function fetchDependencies(
   const { artifacts, events, clock, options, signal } = ctx;
   const name = `${role}-dependencies`;
   const logger = ctx.logger.with({ role });
-  const resource = RESOURCES[kind];
+  const resource = SOURCES_BY_KIND[kind];
   const sources = ctx.informers.for<Source>(resource);
   const releases = ctx.informers.for<Release>(RELEASES);
   const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);

@@ -7,8 +7,8 @@ import {
   GRANTS,
   HELM_REGISTRIES,
   type HelmRegistry,
-  OCI_REGISTRIES,
   type Plan,
+  SOURCE_RESOURCES,
 } from "../../../shared/api/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
@@ -44,8 +44,7 @@ export function createPlanSources(ctx: RoleContext, replaced: Partial<SourceClie
         : openOciSession(deps, registry, signal),
     ...replaced,
   };
-  const kinds = [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES]
-    .map((resource) => ({ resource, informer: informers.for<SourceObject>(resource) }));
+  const kinds = SOURCE_RESOURCES.map((resource) => ({ resource, informer: informers.for<SourceObject>(resource) }));
   const grants = informers.for<Grant>(GRANTS);
   const listGrants = createGrantLister(grants);
   const missingDependencies = new MissingDependencyCache(artifacts);

@@ -13,6 +13,7 @@ export {
   RELEASE_INVENTORIES,
   RELEASE_SETS,
   RELEASES,
+  SOURCE_RESOURCES,
 } from "../../../../shared/api/browser/mod.ts";
 
 export const EVENTS: Resource = { group: "", version: "v1", plural: "events", kind: "Event", namespaced: true };

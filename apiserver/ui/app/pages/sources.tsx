@@ -4,7 +4,7 @@ import { useMemo } from "preact/hooks";
 import type { GitRepository, HelmRegistry, RegistryStatus, Release } from "../../../../shared/api/mod.ts";
 import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../shared/api/browser/mod.ts";
 import { useList, useObject } from "../api/hooks.ts";
-import { GIT_REPOSITORIES, GROUP, HELM_REGISTRIES, OCI_REGISTRIES, type Resource } from "../api/resources.ts";
+import { GIT_REPOSITORIES, GROUP, type Resource, SOURCE_RESOURCES } from "../api/resources.ts";
 import { Badge, type Column, PageHeader, Table } from "../components/mod.ts";
 import { useNamespace } from "../namespace.ts";
 import { type Action, ActionBar } from "./actions/action_bar.tsx";
@@ -21,8 +21,6 @@ import { planAction, PullRequests, RepositoryPlans } from "./plan/repository_pla
 /** Has the fields of all source kinds. Those of the other kinds are unset. */
 type Source = GitRepository & HelmRegistry;
 type Artifact = NonNullable<RegistryStatus["artifacts"]>[number];
-
-export const SOURCE_RESOURCES = [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES];
 
 /** Removes credentials, although the API server rejects URLs that have them. */
 const formatUrl = (url: string): string => url.replace(/^(https?|oci):\/\/[^/]*@/, "$1://");
