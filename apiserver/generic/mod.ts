@@ -6,7 +6,7 @@
 export * from "./contract.ts";
 export { createApiHandler } from "./handler.ts";
 export { isTrue, parseRequest, type RequestInfo } from "./request_info.ts";
-export { badRequest, conflict, forbidden, invalid, notFound } from "./errors.ts";
+export { badRequest, conflict, forbidden, invalid, notFound, tooLarge } from "./errors.ts";
 export { forbiddenField, invalidOmitted, MAX_ERRORS, required, tooLongBytes } from "./field_error.ts";
 export { goQuote } from "./go_text.ts";
 export { negotiateMediaType } from "./codec/negotiate.ts";

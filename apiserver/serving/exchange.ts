@@ -5,10 +5,10 @@ import type { Http2ServerRequest, ServerHttp2Stream } from "node:http2";
 import type { Writable } from "node:stream";
 import { once } from "node:events";
 import { createGzip } from "node:zlib";
-import { type ApiStatus, failure, type StatusError } from "../../shared/kube/client/mod.ts";
+import { type ApiStatus, failure } from "../../shared/kube/client/mod.ts";
 import { stringifyJson } from "../../shared/base/json/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { badRequest, type ServerResponse, StreamInterrupted } from "../generic/mod.ts";
+import { badRequest, type ServerResponse, StreamInterrupted, tooLarge } from "../generic/mod.ts";
 
 export type Incoming = IncomingMessage | Http2ServerRequest;
 /** The destination of a response. HTTP/2 uses the stream directly, because `Http2ServerResponse` sends an extra frame. */
@@ -65,7 +65,7 @@ export function readRequestBody(
   if (declared === undefined && headers["transfer-encoding"] === undefined && (method === "GET" || method === "HEAD")) {
     return Promise.resolve(undefined);
   }
-  if (Number(declared ?? 0) > options.limit) return Promise.reject(tooLarge(options.limit));
+  if (Number(declared ?? 0) > options.limit) return Promise.reject(tooLarge(`limit is ${options.limit}`));
   // If the client disconnected during authentication or while queued, the "close" event has already fired.
   if (isAborted(request)) {
     return Promise.reject(new ClientDisconnected("The client disconnected before its request was read"));
@@ -81,7 +81,7 @@ export function readRequestBody(
     const onData = (chunk: Buffer) => {
       size += chunk.length;
       if (size <= options.limit) chunks.push(chunk);
-      else done(() => reject(tooLarge(options.limit)));
+      else done(() => reject(tooLarge(`limit is ${options.limit}`)));
     };
     // A reset HTTP/2 stream also emits "end", although its body is incomplete.
     const onEnd = () =>
@@ -124,10 +124,6 @@ export function discardRequestBody(
     const cancel = options.clock.after(options.ms, done);
     request.on("data", onData).on("end", done).on("close", done).on("error", done);
   });
-}
-
-function tooLarge(limit: number): StatusError {
-  return failure(413, "RequestEntityTooLarge", `Request entity too large: limit is ${limit}`);
 }
 
 export function toStatusResponse(status: ApiStatus): ServerResponse {

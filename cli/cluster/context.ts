@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { readTextFile } from "../../shared/base/text/mod.ts";
-import { parseKubeconfig } from "../../shared/kube/client/mod.ts";
+import { type ClusterEntry, parseKubeconfig } from "../../shared/kube/client/mod.ts";
 import { findKubeconfigFiles } from "../common/connect.ts";
 import {
   homeKubeconfigFiles,
@@ -20,15 +20,6 @@ export interface ConnectionOverrides {
   server?: string;
   tlsServerName?: string;
   proxyUrl?: string;
-}
-
-/** The `cluster` section of a kubeconfig. */
-export interface ClusterEntry {
-  server: string;
-  "certificate-authority-data"?: string;
-  "insecure-skip-tls-verify"?: boolean;
-  "tls-server-name"?: string;
-  "proxy-url"?: string;
 }
 
 interface KubeconfigFlags {

@@ -4,6 +4,7 @@ import { type Cluster, CLUSTERS, type Secret, SECRETS, SYNC_REQUESTED_AT } from 
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { toYaml } from "../../shared/base/yaml/mod.ts";
 import {
+  type ClusterEntry,
   type Condition,
   keyOf,
   type KubeClient,
@@ -13,7 +14,7 @@ import {
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { poll } from "../wait/poll.ts";
 import { type Change, type ClusterKey, getOwned, ownerLabels, planWrite } from "./changes.ts";
-import type { ClusterEntry, ConnectionOverrides } from "./context.ts";
+import type { ConnectionOverrides } from "./context.ts";
 
 /** Identifies the target of a Secret even if the hub has never reached it. */
 export const CLUSTER_ID = "convoy.kumodo.io/cluster-id";

@@ -119,14 +119,10 @@ function locateMarkers(text: string): LocatedMarker[] {
 /** Replaces the scalar with a token and searches for it, so that aliases and merge keys resolve as in any manifest. */
 function findFields(text: string, scalar: LocatedScalar): { document: number; path: FieldPath }[] {
   const token = crypto.randomUUID();
-  const search = (value: JsonValue, path: FieldPath): FieldPath[] => {
-    if (typeof value !== "object" || value === null) return value === token ? [path] : [];
-    const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value);
-    return entries.flatMap(([key, item]) => search(item, [...path, key]));
-  };
+  const search = (value: JsonValue) => listStrings(value).filter(({ text }) => text === token);
   const changed = text.slice(0, scalar.start) + quote(text, scalar, token) + text.slice(scalar.end);
   return parseDocuments(changed, { duplicates: "report" })
-    .flatMap(({ value }, document) => search(value, []).map((path) => ({ document, path })));
+    .flatMap(({ value }, document) => search(value).map(({ path }) => ({ document, path })));
 }
 
 /** A block scalar includes its last line break. */
@@ -142,4 +138,10 @@ function enterLists(object: JsonValue, path: FieldPath): { object: JsonValue; pa
 export function formatMarkerPath(path: FieldPath): string {
   return path.map((key) => typeof key === "number" ? `[${key}]` : /^[\w-]+$/.test(key) ? `.${key}` : `["${key}"]`)
     .join("").replace(/^\./, "");
+}
+
+export function listStrings(value: JsonValue, path: FieldPath = []): { path: FieldPath; text: string }[] {
+  if (typeof value !== "object" || value === null) return typeof value === "string" ? [{ path, text: value }] : [];
+  const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value);
+  return entries.flatMap(([key, item]) => listStrings(item, [...path, key]));
 }

@@ -1,10 +1,9 @@
 /** `convoy cluster`, whose subcommands register, list and remove clusters. @module */
 import type { Command } from "commander";
-import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { type ClusterEntry, keyOf } from "../../../shared/kube/client/mod.ts";
 import type { Change } from "../../cluster/changes.ts";
 import {
   buildClusterEntry,
-  type ClusterEntry,
   type ConnectionOverrides,
   deriveClusterName,
   findTargetContext,

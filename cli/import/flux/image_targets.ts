@@ -4,9 +4,9 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { normalizeImageName } from "../../../shared/render/pipeline/mod.ts";
 import type { Spec } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
-import { formatMarkerPath } from "../markers.ts";
+import { formatMarkerPath, listStrings } from "../markers.ts";
 import type { Policy } from "./image_policies.ts";
-import { type FileMarker, listStrings, removeVersion, type Tracer, type Use } from "./trace.ts";
+import { type FileMarker, removeVersion, type Tracer, type Use } from "./trace.ts";
 
 export type Target =
   | { type: "Containers"; name: string; useDigest: boolean }

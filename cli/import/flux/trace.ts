@@ -5,13 +5,13 @@
  */
 import { join } from "node:path";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
-import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
+import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { expandLists } from "../../local/object_files.ts";
 import type { Checkout } from "../checkout.ts";
 import type { Importer } from "../importer.ts";
 import { getNamespacedName, type Input } from "../input.ts";
-import { type FieldPath, type Marker, readMarkedText, replaceMarkedValues } from "../markers.ts";
+import { type FieldPath, listStrings, type Marker, readMarkedText, replaceMarkedValues } from "../markers.ts";
 import { Report } from "../report.ts";
 import { discover } from "./discover.ts";
 import { isOmitted } from "./kustomization.ts";
@@ -135,12 +135,6 @@ export class Tracer {
       }
     }
   }
-}
-
-export function listStrings(value: JsonValue, path: FieldPath = []): { path: FieldPath; text: string }[] {
-  if (typeof value !== "object" || value === null) return typeof value === "string" ? [{ path, text: value }] : [];
-  const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value);
-  return entries.flatMap(([key, item]) => listStrings(item, [...path, key]));
 }
 
 /** Returns an image reference without its tag and digest. */

@@ -1,5 +1,5 @@
 /** Executes the steps that {@link ./plan.ts nextStep} returns until there is something to wait for. @module */
-import type { InventoryEntry, ReleaseInventory } from "../../../shared/api/mod.ts";
+import { type InventoryEntry, isReleaseSet, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { entryId, entryKey, hookId } from "../../../shared/status/inventory/mod.ts";
 import { isRejected } from "../apply/apply.ts";
 import { recheckHealth } from "../apply/recheck_health.ts";
@@ -14,7 +14,7 @@ import { startHooks } from "../hooks/start.ts";
 import { pruneBlockers } from "../prune/blockers/prune_blockers.ts";
 import { awaitPendingHandovers, dropEntries } from "../prune/handover.ts";
 import { prune, type StaleObjects } from "../prune/prune.ts";
-import { isReleaseSet, nextStep, type ObjectState, type RolloutState, type Step } from "./plan.ts";
+import { nextStep, type ObjectState, type RolloutState, type Step } from "./plan.ts";
 import { discountRepair, findUnusableHealth } from "./usable_health.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
 import { omitBuiltInRule } from "../../../shared/api/state/mod.ts";

@@ -37,6 +37,7 @@ export { createInformerFactory, type InformerFactoryOptions } from "./informer/i
 export { ServerChangedError } from "./informer/reflector.ts";
 export { deepFreeze, dropManagedFields } from "./informer/store.ts";
 export { RateLimiter } from "./rate_limit.ts";
+export type { ClusterEntry } from "./kubeconfig/exec_plugin.ts";
 export { inClusterTransport, kubeconfigFileTransport, kubeconfigTransport } from "./kubeconfig/connect.ts";
 export { parseKubeconfig } from "./kubeconfig/kubeconfig.ts";
 export { KubeconfigError, parseKubeconfigDocument } from "./kubeconfig/kubeconfig_document.ts";

@@ -1,24 +1,16 @@
 /** Elects one leader for each role of a Lease, with the timing of client-go. @module */
-import { type Clock, type Logger, sleep, startExpiryTimer } from "../../base/runtime/mod.ts";
-import type { KubeClient } from "../client/mod.ts";
-import { type Choose, type Claims, LeaseLock } from "./lease_lock.ts";
+import { type Logger, sleep, startExpiryTimer } from "../../base/runtime/mod.ts";
+import { type Choose, type Claims, LeaseLock, type LeaseLockOptions } from "./lease_lock.ts";
 import { runInTerm, type Term } from "./term.ts";
 
-interface LeaderElectionOptions {
-  client: KubeClient;
-  clock: Clock;
+interface LeaderElectionOptions extends LeaseLockOptions {
   logger: Logger;
-  /** Namespace of the Lease. */
-  namespace: string;
-  name: string;
   /** The roles that this candidate competes for. @default one role with the name of the Lease */
   roles?: readonly string[];
   /** Returns what to hold, given the roles that others hold. Roles that they hold are ignored. @default all `roles` */
   choose?: Choose;
   /** Called with what this candidate holds after each renewal, once `lead` has been called for those roles. */
   onRenewed?(held: Claims): void;
-  /** Holder identity of this candidate. It must be unique across processes. */
-  identity: string;
   /** Aborting this signal withdraws the candidate from the election. */
   signal: AbortSignal;
   /** Runs in a {@link Term} while this candidate holds the role. The signal aborts on loss of leadership and at shutdown. */

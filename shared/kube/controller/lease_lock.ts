@@ -8,11 +8,13 @@ import { ALL_ROLES, createRenewalPatch, readRoleHolders, type RoleHolder, withRo
 export type Claims = ReadonlyMap<string, string | undefined>;
 export type Choose = (others: ReadonlyMap<string, RoleHolder>) => Claims;
 
-interface LeaseLockOptions {
+export interface LeaseLockOptions {
   client: KubeClient;
   clock: Clock;
+  /** Namespace of the Lease. */
   namespace: string;
   name: string;
+  /** Holder identity of this candidate. It must be unique across processes. */
   identity: string;
 }
 

@@ -15,13 +15,17 @@ export interface ExecSpec extends Program {
   installHint?: string;
 }
 
-/** The cluster information that a plugin receives when `provideClusterInfo` is set. */
-interface ExecClusterInfo {
+/** The `cluster` section of a kubeconfig. */
+export interface ClusterEntry {
   server: string;
   "certificate-authority-data"?: string;
   "insecure-skip-tls-verify"?: boolean;
   "tls-server-name"?: string;
   "proxy-url"?: string;
+}
+
+/** The cluster information that a plugin receives when `provideClusterInfo` is set. */
+interface ExecClusterInfo extends ClusterEntry {
   config?: JsonValue;
 }
 
