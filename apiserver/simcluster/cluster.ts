@@ -5,6 +5,7 @@ import {
   createApiHandler,
   inProcessTransport,
   parseRequest,
+  type RequestAttributes,
   type ServerRequest,
   type ServerResponse,
   type UserInfo,
@@ -16,8 +17,7 @@ import { stringifyJson } from "../../shared/base/json/mod.ts";
 import { type Clock, type Logger, sleep } from "../../shared/base/runtime/mod.ts";
 import { seedCluster } from "./seed.ts";
 import { Engine } from "./engine.ts";
-import { FaultState } from "./faults.ts";
-import { checkAccess } from "./impersonation.ts";
+import { FaultState, matches } from "./faults.ts";
 import { type LogSource, servePodLog } from "./pod_log.ts";
 import { createSimStore } from "./store.ts";
 import type { Delays, ImpersonationRule } from "./types.ts";
@@ -203,4 +203,28 @@ export class SimCluster implements ApiHandler {
       iterator.return?.().catch(() => {});
     }
   }
+}
+
+/**
+ * Returns the 403 message for a denied request, or undefined if it is allowed. A request is allowed if there are no
+ * rules, the user is in `system:masters`, the path is not a resource (such as discovery), or a rule matches.
+ */
+function checkAccess(
+  rules: readonly ImpersonationRule[] | undefined,
+  user: UserInfo,
+  request: RequestAttributes,
+): string | undefined {
+  if (!rules || user.groups.includes("system:masters") || !request.isResourceRequest) return undefined;
+  const allowed = rules.some((rule) =>
+    matches(rule.user, user.name) && matches(rule.namespace, request.namespace) && matches(rule.group, request.group) &&
+    matches(rule.resource, request.resource) &&
+    (!rule.verbs || rule.verbs.includes("*") || rule.verbs.includes(request.verb))
+  );
+  if (allowed) return undefined;
+  const resource = request.group ? `${request.resource}.${request.group}` : request.resource;
+  const scope = request.namespace ? `in the namespace "${request.namespace}"` : "at the cluster scope";
+  return `${resource}${
+    request.name ? ` "${request.name}"` : ""
+  } is forbidden: User "${user.name}" cannot ${request.verb} resource ` +
+    `"${request.resource}" in API group "${request.group}" ${scope}`;
 }

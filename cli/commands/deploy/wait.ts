@@ -1,12 +1,15 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { hasReason } from "../../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
-import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
-import { waitForSets } from "./set_wait.ts";
+import { requestSetSync } from "../../set/client.ts";
+import { addStepOption, RELEASES_OR_SETS, resolveStep, selectsSets, type StepOptions } from "../../set/selection.ts";
+import { waitForSet, waitForSetSync } from "../../set/wait.ts";
+import { runSetRequest, type SetOptions } from "../common/set_run.ts";
 import { runTargetAction } from "../../common/target_action.ts";
-import { addTargetArguments, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../../common/targets.ts";
 import { parseTimeout } from "../../wait/poll.ts";
 import { isMovingName } from "../../wait/revision.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
@@ -81,4 +84,36 @@ export function addWait(program: Command, io: CommandIo): void {
           }),
       );
     });
+}
+
+/** Implements `convoy wait` for ReleaseSets. */
+function waitForSets(
+  selection: Selection,
+  options: SetOptions & { revision?: string },
+  io: CommandIo,
+): Promise<void> {
+  const { revision } = options;
+  return runSetRequest(selection, { ...options, wait: true }, io, async (set, { client, report }) => {
+    const step = resolveStep(set, options);
+    if (revision !== undefined && isMovingName(revision, set.spec.template as Release)) {
+      throw new UsageError(
+        `Cannot wait for "${revision}": --revision takes a revision ID, a commit or digest of at least ` +
+          `${MIN_HASH_LENGTH} digits, or a version such as 1.2.3. A branch or tag name could match the previous content`,
+      );
+    }
+    // Until the sources are fetched, the newest revision of the set can be older than the user's push.
+    const fetching = revision !== undefined ? undefined : await requestSetSync(client, set.metadata, { retry: false })
+      .catch((error) => {
+        if (!hasReason(error, "Forbidden")) throw error;
+        report("warning: you may not fetch the sources, so this waits for the last fetched revision; pass --revision");
+      });
+    return {
+      set,
+      async wait(context) {
+        if (fetching) await waitForSetSync(client, fetching, context);
+        return await waitForSet(client, set, { ...context, step, revision });
+      },
+      describe: (title, waited) => `${title} ${waited}`,
+    };
+  });
 }

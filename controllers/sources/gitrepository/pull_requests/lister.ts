@@ -5,6 +5,7 @@ import {
   durationMs,
   getPullRequests,
   type GitRepository,
+  type GitRepositorySpec,
   PULL_REQUESTS_LISTED,
   type PullRequestRef,
   type PullRequestsStatus,
@@ -12,12 +13,13 @@ import {
 } from "../../../../shared/api/mod.ts";
 import { isCurrent } from "../../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../../shared/base/json/mod.ts";
-import { HostDeniedError } from "../../../../shared/base/net/mod.ts";
+import { type HostAllowlist, HostDeniedError } from "../../../../shared/base/net/mod.ts";
 import { type Condition, keyOf } from "../../../../shared/kube/client/mod.ts";
 import { type Action, findCondition, setCondition } from "../../../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../../../shared/role/mod.ts";
 import {
   createResponseCache,
+  findDefaultAddress,
   type GitHostClient,
   GitHostError,
   GitHubApps,
@@ -35,7 +37,6 @@ import {
   withHostLimit,
   withTimeLimit,
 } from "../../common/mod.ts";
-import { resolveApiAddress } from "./access.ts";
 import { type Listing, listPullRequests } from "./listing.ts";
 import { formatCount } from "../../../../shared/base/format/mod.ts";
 
@@ -243,4 +244,27 @@ function classify({ status, retryAfterMs }: GitHostError): [reason: string, fix:
   if (status === 404) return ["NotFound", `${address}, and the token's access`];
   if (status >= 300 && status < 400) return ["FetchFailed", `redirects are not followed, so ${address}`];
   return ["FetchFailed", `if this persists, ${address}`];
+}
+
+/** The API must belong to the host of `spec.url`, or be an allowed host. @throws SourceFailure */
+function resolveApiAddress(
+  spec: GitRepositorySpec,
+  hosts: HostAllowlist,
+): { apiURL: string; repository: string } {
+  const defaults = findDefaultAddress(spec.pullRequests!.type, spec.url);
+  const { apiURL = defaults?.apiURL, repository = defaults?.repository } = spec.pullRequests!;
+  const url = URL.parse(apiURL ?? "");
+  if (!url || !repository) {
+    throw new SourceFailure(
+      "InvalidURL",
+      "Cannot determine the address of the API: set spec.pullRequests.apiURL and spec.pullRequests.repository",
+    );
+  }
+  if (url.origin !== URL.parse(defaults?.apiURL ?? "")?.origin && !hosts.allows(url)) {
+    throw new SourceFailure(
+      "HostNotAllowed",
+      "spec.pullRequests.apiURL has another host, port or scheme than spec.url: correct it, or ask the operator to add it to --notification-hosts",
+    );
+  }
+  return { apiURL: url.href, repository };
 }
