@@ -1,8 +1,14 @@
 /** Suggests the commands that let a ReleaseSet continue. @module */
 import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
-import { findClusterStep, findStep, isCurrent, listSteps, planRollback } from "../../shared/api/state/mod.ts";
+import {
+  findClusterStep,
+  findStep,
+  getRolloutCondition,
+  isCurrent,
+  listSteps,
+  planRollback,
+} from "../../shared/api/state/mod.ts";
 import type { NextStep } from "./next_steps.ts";
-import { getRolloutCondition } from "../wait/set_progress.ts";
 
 interface SetCommand extends NextStep {
   /** The namespace to run it in. The default is that of the set. */

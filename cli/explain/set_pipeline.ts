@@ -8,6 +8,7 @@ import {
   findUnpinDowngrade,
   formatStepState,
   getFinalStep,
+  getRolloutCondition,
   isCurrent,
   listActivePins,
   listShownSteps,
@@ -18,7 +19,6 @@ import {
 import type { NamespaceFlag, NextStep } from "./next_steps.ts";
 import { formatRows } from "../common/output.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
-import { getRolloutCondition } from "../wait/set_progress.ts";
 
 interface PipelineStep extends StepStatus, RevisionSummary {
   pin?: StepPin | undefined;

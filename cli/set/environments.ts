@@ -1,6 +1,7 @@
 /** Waits for a ReleaseSet with an environment for each pull request. One pull request never waits for another. @module */
 import { getHeadCommit, isHeadCommit, type Release, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
-import { getRevision, hasUnrecordedInputs } from "../../shared/api/state/mod.ts";
+import { checkStatus, describeRollout, formatSet } from "../wait/set_progress.ts";
+import { getRevision, getRolloutCondition, hasUnrecordedInputs } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { poll, type Progress, type WaitOptions } from "../wait/poll.ts";
@@ -8,7 +9,6 @@ import { waitForRollout } from "../wait/rollout.ts";
 import { listHealthWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { checkSetHealth } from "./health.ts";
-import { checkStatus, describeRollout, formatSet, getRolloutCondition } from "../wait/set_progress.ts";
 
 /** Waits for the Releases of the pull request whose head is `revision`, or else for all Releases. @throws Error */
 export async function waitForEnvironments(

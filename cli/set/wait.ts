@@ -10,11 +10,19 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import {
+  checkStatus,
+  describeOtherRevisions,
+  describeRollout,
+  formatSet,
+  RevisionTracker,
+} from "../wait/set_progress.ts";
+import {
   describeRevision,
   describeStep,
   findReleaseStep,
   findRevisions,
   getRevision,
+  getRolloutCondition,
   hasUnrecordedInputs,
   isCurrent,
   isReachedBySet,
@@ -28,14 +36,6 @@ import { listHealthWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { waitForEnvironments } from "./environments.ts";
 import { checkSetHealth } from "./health.ts";
-import {
-  checkStatus,
-  describeOtherRevisions,
-  describeRollout,
-  formatSet,
-  getRolloutCondition,
-  RevisionTracker,
-} from "../wait/set_progress.ts";
 
 const MAX_NAMES = 5;
 

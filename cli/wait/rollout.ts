@@ -7,6 +7,7 @@ import { checkChildren } from "./children.ts";
 import { evaluateRolloutWait, type Expectation } from "./evaluate.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { addEarlierCommits, addUnrecordedCommits, readSources, type Sources } from "./sources.ts";
+import { listSupplierLags } from "./suppliers.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
 
@@ -36,6 +37,7 @@ export function waitForRollout(
     // The sources are read first, so the Release's status is never older than what it is compared with.
     const { generation } = release.metadata;
     const sources = await readSources(client, release, signal);
+    const lags = options.revision ? await listSupplierLags(client, release, sources, signal) : [];
     const stale: string[] = [];
     release = await rereadRelease(client, release, signal, (text) => stale.push(text));
     reportWaves?.(release);
@@ -55,6 +57,11 @@ export function waitForRollout(
     const replaced = options.evaluateFirst?.(release);
     const result = replaced ??
       evaluateRolloutWait(seen, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
+    const lag = replaced || release.status?.pin ? undefined : lags.find(({ isHeld }) => !isHeld);
+    // The new values can cause a failure, or end one.
+    if (lag && !("pending" in result)) {
+      return { pending: [lag.message, ..."failed" in result ? [result.failed] : []].join("; ") };
+    }
     if ("failed" in result && !replaced && awaitsRepair(release, sources)) {
       const family = await checkFamily();
       return "children" in family ? { pending: result.failed, failsIfLasting: result.failed } : family;
@@ -71,7 +78,15 @@ export function waitForRollout(
     }
     if (unhealthy) return unhealthy;
     const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
-    for (const text of new Set([sources.pauseWarning, ...stale, ...waits, ...readWarnings(release, children)])) {
+    for (
+      const text of new Set([
+        sources.pauseWarning,
+        ...stale,
+        ...lags.map(({ message }) => message),
+        ...waits,
+        ...readWarnings(release, children),
+      ])
+    ) {
       if (text) options.report?.(`warning: ${subject}${text}`);
     }
     return { done: release };

@@ -19,8 +19,6 @@ import type { Progress } from "./poll.ts";
 /** With these reasons nothing is deployed until a user changes the set. */
 const NEEDS_USER = ["LimitExceeded", "PinOutdated", "ObserveOnly"];
 
-export { getRolloutCondition };
-
 export function formatSet({ metadata }: ReleaseSet): string {
   return `ReleaseSet "${metadata.name}"`;
 }

@@ -10,7 +10,13 @@ export async function getRelease(
   signal: AbortSignal,
 ): Promise<Release | undefined> {
   const cached = releases.get(key);
+  if (cached || !shard) return cached;
+  const parsed = parseReleaseKey(key);
+  return parsed && await ignoreNotFound(client.get<Release>(RELEASES, parsed, { signal }));
+}
+
+/** Returns undefined unless the text is a `namespace/name`. It can come from an annotation that anyone may have written. */
+export function parseReleaseKey(key: string): { namespace: string; name: string } | undefined {
   const [, namespace, name] = /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(key) ?? [];
-  if (cached || !shard || !namespace || !name) return cached;
-  return await ignoreNotFound(client.get<Release>(RELEASES, { namespace, name }, { signal }));
+  return namespace && name ? { namespace, name } : undefined;
 }

@@ -13,11 +13,12 @@ import {
   type ReleaseSet,
   SECRETS,
 } from "../../../shared/api/mod.ts";
+import { impersonation } from "../../../shared/cluster/apply/mod.ts";
 import { readReferenceVersion } from "../../../shared/render/inputs/mod.ts";
 import { listReferences, type Reference, UNREAD } from "../../../shared/api/state/mod.ts";
-import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
-import { ignoreNotFound, type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreForbidden, ignoreNotFound, type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import {
   Blocked,
   catchTargetErrors,
@@ -74,7 +75,7 @@ export async function awaitValueReaders(ctx: Context, target: Target, outcome: O
 }
 
 async function describeOutdatedReader(ctx: Context, target: Target): Promise<string | undefined> {
-  const { release, client, signal } = ctx;
+  const { release } = ctx;
   const entries = managedEntries(ctx.inventory()).filter(({ group, kind }) => !group && Object.hasOwn(RESOURCES, kind));
   // Any Cluster can be the one that hosts the hub.
   const own = new Set(
@@ -82,7 +83,7 @@ async function describeOutdatedReader(ctx: Context, target: Target): Promise<str
       ["", clusterKey(release)].map((cluster) => formatLocation(cluster, kind, namespace, name))
     ),
   ).add(keyOf(release));
-  const versions = new Map<string, Promise<string>>();
+  const versions = new Map<string, Promise<string | undefined>>();
   for (const reader of await listReaders(ctx, own, entries.map(({ namespace }) => namespace))) {
     const { namespace = "", uid, deletionTimestamp } = reader.metadata;
     if (uid === release.metadata.uid || deletionTimestamp) continue;
@@ -92,10 +93,11 @@ async function describeOutdatedReader(ctx: Context, target: Target): Promise<str
       if (version === UNREAD || !(own.has(location) || own.has(supplier))) continue;
       if (clusterNamespace && clusterKey(reader as Release) !== clusterKey(release)) continue;
       const key = { namespace: clusterNamespace ?? namespace, name };
-      const from: KubeClient = clusterNamespace ? unconfined(target).client : client;
-      const readVersion = async (): Promise<string> =>
-        readReferenceVersion(await ignoreNotFound(from.get(RESOURCES[kind], key, { signal }))).version;
-      if (version === await versions.getOrInsertComputed(location, readVersion)) continue;
+      const live = await versions.getOrInsertComputed(
+        location,
+        () => readLiveVersion(ctx, target, reference, key.namespace),
+      );
+      if (live === undefined || live === version) continue;
       const title = namespace === release.metadata.namespace
         ? `${reader.kind} ${reader.metadata.name}`
         : `a ${reader.kind} of another namespace`;
@@ -103,6 +105,19 @@ async function describeOutdatedReader(ctx: Context, target: Target): Promise<str
     }
   }
   return undefined;
+}
+
+/** Returns undefined if the Release may not read the object, and so cannot have changed it. */
+function readLiveVersion(
+  { release, client, signal }: Context,
+  target: Target,
+  { kind, name, clusterNamespace }: Reference,
+  namespace: string,
+): Promise<string | undefined> {
+  const request = clusterNamespace
+    ? target.client.get(RESOURCES[kind], { namespace, name }, { ...impersonation(release), signal })
+    : client.get(RESOURCES[kind], { namespace, name }, { signal });
+  return ignoreForbidden(ignoreNotFound(request).then((object) => readReferenceVersion(object).version));
 }
 
 /** A shard caches the readers on its own Clusters, but those of objects in the hub can be in any shard. */

@@ -1,5 +1,6 @@
 /** Runs {@link carryRevisions}, or a similar decision, for readers that have no cache of all Releases. @module */
 import { GIT_REPOSITORIES, type GitRepository, type Release, RELEASES } from "../../api/mod.ts";
+import { parseReleaseKey } from "../get_release.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type KubeObject, type Resource } from "../../kube/client/mod.ts";
 import type { Shard } from "../../role/mod.ts";
 import { carryRevisions } from "./carry_revisions.ts";
@@ -35,10 +36,10 @@ export async function readCarried(
 ): Promise<Release> {
   let hasReadManager = false;
   const load = async <T extends KubeObject>(resource: Resource, key: string): Promise<T | undefined> => {
-    const [, namespace, name] = /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(key) ?? [];
-    if (!namespace || !name) return undefined;
+    const parsed = parseReleaseKey(key);
+    if (!parsed) return undefined;
     hasReadManager ||= resource === RELEASES;
-    return await ignoreNotFound(client.get<T>(resource, { namespace, name }, { signal }));
+    return await ignoreNotFound(client.get<T>(resource, parsed, { signal }));
   };
   const { carried, managers } = await loadCarried(release, known, load, carry);
   if (carried === release || !hasReadManager) return carried;

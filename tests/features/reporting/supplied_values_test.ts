@@ -1,6 +1,16 @@
 /** A commit that changes a ConfigMap has the result of the Releases and sets that read their values from it. */
 import { inGit, versioned } from "../../harness/simulated_fleet.ts";
-import { type Case, child, type Files, inOther, manifest, notes, PASSED, testCommitCases } from "./commit_cases.ts";
+import {
+  app,
+  type Case,
+  child,
+  type Files,
+  inOther,
+  manifest,
+  notes,
+  PASSED,
+  testCommitCases,
+} from "./commit_cases.ts";
 
 const CHART = {
   "chart/Chart.yaml": "{apiVersion: v2, name: chart, version: 1.0.0}",
@@ -74,3 +84,45 @@ for (const [reader, [setup, folder]] of Object.entries(READERS)) {
   };
   testCommitCases(Object.fromEntries(Object.entries(cases).map(([title, one]) => [`${title} of ${reader}`, one])));
 }
+
+const onCluster = (version: string): Files => ({
+  "config/values.yaml": JSON.stringify({ ...JSON.parse(versioned("values", "")), data: { c1: `version: ${version}` } }),
+});
+const SINGLE = {
+  files: {
+    ...CHART,
+    ...onCluster("one"),
+    ...sibling({ dependsOn: [{ name: "db" }] }),
+    ...child("chart", reading(inGit("chart"), { clusterNamespace: "default" })),
+  },
+  target: "chart",
+  isLive: true,
+  pause: 0,
+};
+const SLOW = app("db", "2-start-20s");
+
+testCommitCases({
+  "fails for one Release if a slower supplier breaks its values": {
+    ...SINGLE,
+    commits: [{ ...SLOW, ...onCluster("bad") }],
+    expected: /error: .*not supported/,
+  },
+  "passes for one Release once a slower supplier has changed its values": {
+    ...SINGLE,
+    commits: [{ ...SLOW, ...onCluster("two") }],
+    expected: PASSED,
+    deployed: { chart: "two -" },
+  },
+  "passes for one Release whose supplier is unaffected": {
+    ...SINGLE,
+    commits: [notes("1")],
+    shards: [undefined],
+    expected: PASSED,
+  },
+  "passes for one Release with a warning if its supplier is paused": {
+    ...SINGLE,
+    before: ["pause config"],
+    commits: [onCluster("two")],
+    expected: /rolled out.*warning: Release default\/config/s,
+  },
+});
