@@ -78,10 +78,11 @@ export const SETUP: Record<string, Action> = {
     async run(world) {
       if (!world.hasRoot) return;
       const { url } = world.platform.sources.specs.git as { url: string };
+      const root = world.has("relay") ? " --root root" : "";
       const commands = {
         [`bootstrap root --git ${url} --branch main --path hub --no-wait`]: [],
         "bootstrap root --no-plans": ["access", "root", "source"].map((name) => `hub/convoy-${name}.yaml`),
-        [`create releaseset ${NEW_SET} --path ${NEW_SET} --cluster ${Object.keys(world.clusters)}`]: [
+        [`create releaseset ${NEW_SET} --path ${NEW_SET} --cluster ${Object.keys(world.clusters)}${root}`]: [
           `hub/${NEW_SET}.yaml`,
         ],
       };

@@ -3,7 +3,7 @@
  * gates are evaluated whenever a set updates a Release. Those that can close again also apply when the rollout starts.
  * @module
  */
-import type { Version } from "../model/expected.ts";
+import { listVersions, type Version } from "../model/expected.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import type { SetModel, StepPin } from "../model/set.ts";
 import { findSteps, listMembers, listSteps, type Step, WINDOW, ZONE } from "../model/steps.ts";
@@ -142,7 +142,8 @@ export function recordPromotion(world: World, release: ReleaseModel): void {
   // With upTo, a cluster can keep a place that it took at any time since the version appeared.
   const listOwn = (version: Version): Step[] =>
     findSteps(world, release, app.has("upto") ? version.step : world.lastKnownStep + 1);
-  for (const version of world.listVersions(app)) {
+  // A set that follows its source promotes only the template, even that of a commit whose files cannot be rendered.
+  for (const version of app.has("follow") ? listVersions(app, true) : world.listVersions(app)) {
     const content = release.describeContent(version);
     const pins = listOwn(version).flatMap((step) => listPossiblePins(world, set, step)).filter(({ contents }) =>
       contents.has(content)

@@ -39,7 +39,7 @@ export function formatPassword(token: string): string {
 export const PASSWORD_CORE = "Zq7kXmwPt4rB";
 
 /** Lists every combination of past and present inputs that renders without an error, oldest revision first. */
-export function listVersions(app: App): Version[] {
+export function listVersions(app: App, includesBroken = false): Version[] {
   const inputs = app.configMap.flatMap((configMap) =>
     app.secret.flatMap((secret) =>
       app.values.flatMap((values) => listTags(app).map((tag) => ({ configMap, secret, values, tag })))
@@ -54,7 +54,7 @@ export function listVersions(app: App): Version[] {
       : [revision];
     const allSettings = inGit ? commits.map(({ value, step }) => ({ value: value.settings!, step })) : app.settings;
     return allSettings.flatMap((settings) => {
-      if (failsToRender(revision, settings.value)) return [];
+      if (!includesBroken && failsToRender(revision, settings.value)) return [];
       return inputs.map((input) => render(app, revision, settings, input, input === inputs.at(-1)));
     });
   });
