@@ -9,6 +9,7 @@ import {
   RELEASES,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
+import { listUnpinnedEdits } from "./order_notes.ts";
 import { followsSource, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { PlanSide } from "../../sources/plan/mod.ts";
@@ -62,6 +63,8 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
   const { lifted = [] } = subject;
   const isAffected = !before || !after || lifted.length > 0 || subject.consequence !== undefined ||
     (await ctx.predictor.hasChangedInputs(before, after) ?? await mayEditSource(ctx, subject));
+  const bypassesSet = live && listUnpinnedEdits({ before, after }).length > 0 && lifted.length === 0 &&
+    await ctx.predictor.hasChangedInputs(before!, { ...after!, targetObjects: before!.targetObjects! }) === false;
   const hub: CommitLookup = {
     releases: view.objects<Release>("live", "Release"),
     repositories: view.objects<GitRepository>("live", "GitRepository"),
@@ -72,6 +75,7 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
     );
   return {
     ...candidate,
+    holds: holds.slice(bypassesSet ? subject.holds.length : 0),
     // A Release that the base commit has yet to create is still an installation.
     change: isAffected && !live ? { pending: before, after, lifted } : { before, after, lifted },
     isAffected,

@@ -4,6 +4,7 @@
  * @module
  */
 import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { listOrderNotes } from "./order_notes.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
@@ -244,7 +245,7 @@ export class Planner {
   }
 
   async #predict(
-    { subject, exists, isBehind, holds }: Candidate,
+    { subject, exists, isBehind, holds, change }: Candidate,
     rendered: RenderedChange,
     clusterPeers: readonly PlannedPeer[],
     referenced: ReadonlySet<string>,
@@ -261,6 +262,7 @@ export class Planner {
     );
     this.report.addRelease(subject, exists, {
       ...prediction,
+      consequences: [...prediction.consequences, ...listOrderNotes(change!, this.#fleet!.releases)],
       holds: [...new Set([...holds, ...prediction.holds])],
       notChecked: [...prediction.notChecked, ...unfollowed, ...notChecked],
     });

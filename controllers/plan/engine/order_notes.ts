@@ -1,0 +1,33 @@
+/** Finds the ways in which a change departs from the order that a reviewer would assume. @module */
+import { type Release, RELEASE_SET, type ReleaseLookup } from "../../../shared/api/mod.ts";
+import { findEdited } from "../predict/placeholders/references.ts";
+import type { Consequence } from "../../../shared/api/plan/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { dependencyKey } from "../../../shared/release/common/mod.ts";
+import type { ReleaseChange } from "../predict/types.ts";
+
+/** A set does not pin the ConfigMaps and Secrets on a target cluster, so its Releases get their changes at once. */
+export function listUnpinnedEdits({ before, after }: ReleaseChange): string[] {
+  if (!before || !after?.release.metadata.labels?.[RELEASE_SET]) return [];
+  const { helm, substitute } = before.release.spec.render;
+  return [...helm?.valuesFrom ?? [], ...substitute?.variablesFrom ?? []]
+    .filter((from) => from.clusterNamespace && !equalJson(findEdited(before, from), findEdited(after, from)))
+    .map(({ kind, clusterNamespace, name }) => `${kind} ${clusterNamespace}/${name}`);
+}
+
+/** @param releases as they are after the merge */
+export function listOrderNotes(change: ReleaseChange, releases: ReleaseLookup): Consequence[] {
+  const { before, after } = change;
+  if (!before || !after) return [];
+  const listNames = ({ spec }: Release): Set<string> => new Set(spec.dependsOn?.map(({ name }) => name));
+  const missing = [...listNames(after.release).difference(listNames(before.release))]
+    .filter((name) => !releases.get(dependencyKey(after.release, name)));
+  return [
+    ...new Set(
+      listUnpinnedEdits(change).map((title) =>
+        `The change of ${title} bypasses the steps and approvals of the ReleaseSet, which does not pin clusterNamespace references`
+      ),
+    ),
+    ...missing.map((name) => `spec.dependsOn names Release ${name}, which does not exist, so the next rollout waits`),
+  ].map((message) => ({ type: "Note", message }));
+}
