@@ -371,6 +371,8 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
   {
     name: "Convoy",
     kinds: ["convoy.kumodo.io/*"],
+    pausedBy: [{ field: "spec.suspend", is: /true/ }],
+    staleWhilePaused: true,
     checks: [
       { condition: "Ready=False", reason: /^(?!Suspended)/, state: "Degraded" },
       { condition: "Reachable=False", reason: /^(?!Suspended)/, state: "Degraded" },
