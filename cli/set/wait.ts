@@ -26,6 +26,7 @@ import {
   hasUnrecordedInputs,
   isCurrent,
   isReachedBySet,
+  listTargetSuppliers,
 } from "../../shared/api/state/mod.ts";
 import { ifReadable, ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
@@ -67,10 +68,13 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   let deployed: string[] = [];
   if (isUnpinned || hidesFailures) {
     const expected = isUnpinned && !getRevision(result.set, revision) ? revision : undefined;
-    deployed = await waitForMembers(client, result.set, relevant, { ...options, revision: expected });
+    deployed = await waitForMembers(client, result.set, relevant, options, expected);
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
   } else {
+    // A set does not pin the values on its clusters, so only its Releases show what a commit has done to those.
+    const supplied = relevant.filter((one) => revision && isReachedBySet(one) && listTargetSuppliers(one).length > 0);
+    if (supplied.length > 0) await waitForMembers(client, result.set, supplied, options, undefined);
     for (const text of [...result.warnings, ...listHealthWarnings(relevant)]) options.report(`warning: ${text}`);
   }
   const held = relevant.filter((release) => !isReachedBySet(release)).map(({ metadata }) => metadata.name);
@@ -187,11 +191,18 @@ async function waitForMembers(
   set: ReleaseSet,
   members: readonly Release[],
   options: SetWaitOptions,
+  revision: string | undefined,
 ): Promise<string[]> {
   const revisions = new Set<string>();
   for (const release of members.filter(isReachedBySet)) {
     const timeoutMessage = `Release "${release.metadata.name}" of ${formatSet(set)} was not rolled out`;
-    const { status } = await waitForRollout(client, release, { ...options, timeoutMessage, isSetMember: true });
+    const { status } = await waitForRollout(client, release, {
+      ...options,
+      revision,
+      suppliedRevision: options.revision,
+      timeoutMessage,
+      isSetMember: true,
+    });
     revisions.add(status!.source!.revision);
   }
   if (revisions.size > 0) return [...revisions];

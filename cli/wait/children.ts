@@ -1,16 +1,14 @@
 /** Extends the wait for a parent to the Releases and ReleaseSets below it. @module */
 import {
   getSourceRef,
-  GIT_REPOSITORIES,
-  type GitRepository,
   matchesRevision,
-  ORIGINAL_REPOSITORY_ANNOTATION,
   parseCommit,
   type Release,
+  RELEASE_SET,
   type ReleaseSet,
   requestedArtifact,
 } from "../../shared/api/mod.ts";
-import { type Followed, listReadSources } from "../../shared/releaseset/order/mod.ts";
+import { compareSetSources } from "./set_sources.ts";
 import {
   type AwaitedCommit,
   describeSetWait,
@@ -26,13 +24,15 @@ import {
   listFileInputs,
   listInputs,
   listSuppliers,
+  mayBeRepaired,
   readProgress,
   readReleaseState,
+  readSelectedProgress,
   RevisionFollower,
   type RevisionProgress,
 } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type Descendant, type Descendants, hasIgnoredHealth, listDescendants } from "./family.ts";
 import { formatVerdict } from "./set_progress.ts";
 import { evaluateRolloutWait } from "./evaluate.ts";
@@ -41,11 +41,13 @@ import {
   addEarlierCommits,
   addUnrecordedCommits,
   areTwins,
-  followSameBranch,
   readSources,
+  type SourceCache,
   type Sources,
   type SourceState,
 } from "./sources.ts";
+
+type Failure = Extract<Progress<never>, { failed: string }>;
 
 export interface Family {
   /** The Releases that have rolled out. */
@@ -82,9 +84,9 @@ export async function checkChildren(
     }
     return family;
   };
-  // A child may have been read before a sibling changed its values or its source. After one success, all of that is applied.
+  // A child may have been read before a sibling changed its values or its source. After one result, all of that is applied.
   const first = await check();
-  return "children" in first ? await check() : first;
+  return "pending" in first ? first : await check();
 }
 
 /** One observation of the children, for one input of the root. */
@@ -97,9 +99,14 @@ class FamilyCheck {
   /** The Releases that are checked so far, with the commits that do not affect them. */
   readonly #members: Map<string, Release>;
   readonly #suppliers: Set<string>;
-  readonly #sources = new Map<string, GitRepository | undefined>();
+  readonly #sources: SourceCache = { sources: new Map(), sets: new Map() };
   readonly #waits: string[] = [];
-  #pending: Progress<never> | undefined;
+  #pending: Extract<Progress<never>, { pending: string }> | undefined;
+  /** Whether something that is pending can end the failure of another child, as new values or a new spec can. */
+  #mayRepair = false;
+  /** A set and a parent report a failure until they have seen its repair. */
+  #setFailure: string | undefined;
+  #parentFailure: string | undefined;
   /** The first child without a success for the expected revision. That is final only when nothing is pending. */
   #superseded: Progress<never> | undefined;
 
@@ -124,15 +131,18 @@ class FamilyCheck {
   }
 
   async run(): Promise<Family | Progress<never>> {
-    for (const set of this.descendants.sets) {
-      const failure = await this.#checkSet(set);
-      if (failure) return failure;
-    }
+    let failure: Failure | undefined;
+    for (const set of this.descendants.sets) failure = await this.#checkSet(set) ?? failure;
     for (const child of this.descendants.releases) {
-      const isHeld = child.isExcused || this.#noteHold(child.object, child.isWaiting);
-      const failure = isHeld ? await this.#checkHeld(child) : await this.#checkRelease(child.object);
-      if (failure) return failure;
+      const isHeld = this.#noteHold(child.object, child.isWaiting) || child.isExcused;
+      const result = isHeld ? await this.#checkHeld(child) : await this.#checkRelease(child.object);
+      failure ??= result;
     }
+    const cause = failure?.failed ?? this.#setFailure;
+    if (cause && this.#mayRepair) return { pending: `${this.#pending!.pending}; until then, ${cause}` };
+    if (failure) return failure;
+    const lasting = this.#setFailure ?? (this.#pending ? undefined : this.#parentFailure);
+    if (lasting) return { pending: lasting, failsIfLasting: lasting };
     return this.#pending ?? this.#superseded ?? { children: [...this.#members.values()].slice(1), waits: this.#waits };
   }
 
@@ -147,8 +157,7 @@ class FamilyCheck {
     return isHeld || !followsSource(state);
   }
 
-  /** Returns only a failure. */
-  async #checkHeld(descendant: Descendant<Release>): Promise<Progress<never> | undefined> {
+  async #checkHeld(descendant: Descendant<Release>): Promise<Failure | undefined> {
     if (!this.#expected) return undefined;
     const { object: stored } = descendant;
     const sources = await readSources(this.client, stored, this.options.signal, this.#sources);
@@ -175,8 +184,7 @@ class FamilyCheck {
     return { revision: this.#expected!, source: this.shared?.object, isReplaced, managers: [parent, ...suppliers] };
   }
 
-  /** Returns only a failure. */
-  async #checkRelease(stored: Release): Promise<Progress<never> | undefined> {
+  async #checkRelease(stored: Release): Promise<Failure | undefined> {
     const { client, shared, options: { signal, confirmed } } = this;
     const sources = await readSources(client, stored, signal, this.#sources);
     const inputs = listInputs(stored, sources.generators).filter((input) => this.#isShared(input, sources));
@@ -196,8 +204,20 @@ class FamilyCheck {
       ? { pending: `${behind.title} is at another commit than ${shared!.title}; a sync of the Release fetches it` }
       : evaluated;
     const { uid } = child.metadata;
+    const configuresOthers = child.spec.hub !== undefined || this.#suppliers.has(keyOf(child));
     if ("pending" in progress) {
       this.#pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
+      const isApplied = readReleaseState(child).conditions.Applied.current?.status === "True" &&
+        this.#listAwaitedInputs(child, sources).every(({ applied }) =>
+          parseCommit(applied) === parseCommit(shared?.revision)
+        );
+      this.#mayRepair ||= (configuresOthers && !isApplied) || child.metadata.labels?.[RELEASE_SET] !== undefined;
+      return undefined;
+    }
+    if (
+      "failed" in progress && readSelectedProgress(child).state === "Failed" && mayBeRepaired(child, shared?.object)
+    ) {
+      this.#parentFailure ??= progress.failed;
       return undefined;
     }
     if (!this.#successor || inputs.length === 0) {
@@ -205,7 +225,6 @@ class FamilyCheck {
       confirmed.add(uid);
       return undefined;
     }
-    const configuresOthers = child.spec.hub || this.#suppliers.has(keyOf(child));
     const missing = confirmed.has(uid) && !configuresOthers
       ? undefined
       : await this.#findMissingSuccess(child, sources);
@@ -260,24 +279,25 @@ class FamilyCheck {
     return undefined;
   }
 
-  /** Returns only a failure. */
-  async #checkSet(descendant: Descendants["sets"][number]): Promise<Progress<never> | undefined> {
+  async #checkSet(descendant: Descendants["sets"][number]): Promise<Failure | undefined> {
     const { object: set, isWaiting, members } = descendant;
     const status = getRolloutCondition(set)?.status;
     const message = formatSetHeadline(set);
     const title = `ReleaseSet ${keyOf(set)}`;
-    let readsCommit = false;
-    for (const source of listReadSources(set)) {
-      const { isShared, fetched } = await this.#readSetSource(source, members);
-      readsCommit ||= isShared;
-      if (set.spec.suspend || !fetched || parseCommit(source.revision) === parseCommit(fetched)) continue;
-      this.#pending ??= { pending: `${title} has not read ${fetched}` };
+    const { client, input, shared, options: { signal } } = this;
+    const compared = await compareSetSources({ client, input, shared, cache: this.#sources, signal }, set, members[0]);
+    if ("unread" in compared) {
+      this.#pending ??= { pending: `${title} has not read ${compared.unread}` };
+      this.#mayRepair ||= this.#hasSupplier(members);
       return undefined;
     }
+    const { readsCommit } = compared;
     if (isWaiting) this.#waits.push(`${title} still waits: ${message}`);
-    else if (status === "False") {
-      this.#pending = { pending: `${title}: ${message}`, failsIfLasting: `${title} failed: ${message}` };
-    } else if (status !== "True") this.#pending ??= { pending: `${title}: ${describeSetWait(set)}` };
+    else if (status === "False") this.#setFailure ??= `${title} failed: ${message}`;
+    else if (status !== "True") {
+      this.#pending ??= { pending: `${title}: ${describeSetWait(set)}` };
+      this.#mayRepair ||= this.#hasSupplier(members);
+    }
     if (!this.#expected) return undefined;
     const isHeld = set.spec.suspend || listActivePins(set, this.options.now).length > 0;
     const open = isHeld && findUnsuccessfulStep(set, readsCommit, this.#describeCommit(descendant));
@@ -287,48 +307,21 @@ class FamilyCheck {
       this.#pending ??= { pending: cause };
     }
     if (!readsCommit || set.spec.strategy.commits === "Follow") return undefined;
-    if (this.#successor) return this.#checkEarlierRevision(set, this.#expected);
+    if (this.#successor) return this.#checkEarlierRevision(set, this.#expected, this.#hasSupplier(members));
     if (isWaiting || status === "True") this.options.confirmed.add(set.metadata.uid);
     return undefined;
   }
 
-  /** Returns whether a source of a set gets the root's revisions, and which revision the set has to read from it. */
-  async #readSetSource(
-    { kind, namespace, name, artifact, reference }: Followed,
-    members: readonly Release[],
-  ): Promise<{ isShared: boolean; fetched: string | undefined }> {
-    const { client, shared, input: { use }, options: { signal } } = this;
-    const ref = getSourceRef(use);
-    const requested = requestedArtifact(use.spec);
-    const isSameObject = kind === ref.resource.kind && namespace === ref.namespace && name === ref.name;
-    const same = { isShared: true, fetched: shared?.revision };
-    if (isSameObject && artifact === requested?.name && reference === requested?.reference) return same;
-    if (kind !== "GitRepository") return { isShared: false, fetched: undefined };
-    const key = `${namespace}/${name}`;
-    if (!this.#sources.has(key)) {
-      this.#sources.set(
-        key,
-        await ifReadable(client.get<GitRepository>(GIT_REPOSITORIES, { namespace, name }, { signal })),
-      );
-    }
-    const other = this.#sources.get(key);
-    const branch = other ? !other.spec.suspend && other : await this.#findSnapshot(name, members[0]);
-    if (branch && shared && followSameBranch(branch, shared.object)) return same;
-    return { isShared: false, fetched: other?.status?.artifact?.revision };
-  }
-
-  /** A user who may not read a set's GitRepository learns its branch from the copy that a Release of the set uses. */
-  async #findSnapshot(name: string, member: Release | undefined): Promise<GitRepository | undefined> {
-    const sources = member && await readSources(this.client, member, this.options.signal, this.#sources);
-    return sources?.states.values().map(({ object }) => object)
-      .find(({ metadata }) => metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === name);
-  }
-
   /** Uses the verdict of a wait for the set itself, except that waiting as designed is no failure. */
-  #checkEarlierRevision(set: ReleaseSet, expected: string): Progress<never> | undefined {
+  #checkEarlierRevision(set: ReleaseSet, expected: string, isSupplier: boolean): Failure | undefined {
     const { confirmed, now } = this.options;
     const isConfirmed = confirmed.has(set.metadata.uid);
     const [found] = findRevisions(set, expected);
+    if (isSupplier && found?.revision !== set.status?.revision) {
+      this.#superseded ??= this.#supersede(
+        `ReleaseSet ${keyOf(set)}, which configures other Releases, has changed since`,
+      );
+    }
     if (!found) {
       if (!isConfirmed) this.#superseded ??= this.#supersede(describeMissingSuccess(`ReleaseSet ${keyOf(set)}`));
       return undefined;
@@ -342,11 +335,15 @@ class FamilyCheck {
     return undefined;
   }
 
-  #fail(cause: string): Progress<never> {
+  #hasSupplier(members: readonly Release[]): boolean {
+    return members.some((member) => this.#suppliers.has(keyOf(member)));
+  }
+
+  #fail(cause: string): Failure {
     return { failed: `Revision ${this.#expected} of release "${this.root.metadata.name}" is not rolled out: ${cause}` };
   }
 
-  #supersede(cause: string): Progress<never> {
+  #supersede(cause: string): Failure {
     const { name } = this.root.metadata;
     return { failed: `Revision ${this.#expected} of release "${name}" was superseded by ${this.#successor}; ${cause}` };
   }

@@ -1,6 +1,7 @@
 /** Lists the Releases and ReleaseSets below a parent. @module */
 import {
   GROUP,
+  listGeneratorNames,
   type Release,
   RELEASE_INVENTORIES,
   RELEASE_SET,
@@ -9,7 +10,14 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { DesignedWaits, isAtRest, isReachedBySet, type Neighbors } from "../../shared/api/state/mod.ts";
+import {
+  DesignedWaits,
+  isAtRest,
+  isReachedBySet,
+  listTargetSuppliers,
+  type Neighbors,
+  readSelectedProgress,
+} from "../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { isIgnored } from "../../shared/cluster/health/mod.ts";
 import { setLabel } from "../../shared/hub/mod.ts";
@@ -25,8 +33,8 @@ export interface Descendant<T> {
 
 export interface Descendants {
   /**
-   * Parents come before their children. The Releases of sets with `commits: Follow` are included, because such a set has
-   * no result for a commit. `isExcused` means that the set does not update or await the Release at the moment.
+   * Parents come before their children. The Releases of sets are included if a commit can bypass the steps, because the set has
+   * no result for it then. `isExcused` means that the set does not update or await the Release at the moment.
    */
   releases: (Descendant<Release> & { isExcused: boolean })[];
   /** Without sets of pull requests. */
@@ -107,8 +115,16 @@ function selectChildren(parent: Release, names: ReadonlySet<string>, neighbors: 
   const excused = new Map(
     active.filter(({ metadata }) => names.has(`Release/${metadata.name}`)).map((one) => [one, false]),
   );
-  for (const { members, isWaiting } of sets.filter(({ object }) => object.spec.strategy.commits === "Follow")) {
-    for (const member of members) excused.set(member, isWaiting || !isReachedBySet(member));
+  for (const { object, members, isWaiting } of sets) {
+    for (const member of members.filter((one) => bypassesSteps(one, object))) {
+      const awaitsSet = isWaiting && readSelectedProgress(member).state === "Held";
+      excused.set(member, awaitsSet || !isReachedBySet(member));
+    }
   }
   return { sets, releases: [...excused].map(([release, isExcused]) => ({ ...describe(release), isExcused })) };
+}
+
+function bypassesSteps(member: Release, { spec }: ReleaseSet): boolean {
+  return spec.strategy.commits === "Follow" || listTargetSuppliers(member).length > 0 ||
+    listGeneratorNames(member).length > 0;
 }

@@ -24,6 +24,8 @@ export function waitForRollout(
     report?(text: string): void;
     /** Warnings then name the Release, because the user has named only its set. */
     isSetMember?: boolean;
+    /** The commit that the suppliers of values must have applied. The default is `revision`. */
+    suppliedRevision?: string | undefined;
     /** Returns a result that replaces the evaluation of the rollout. */
     evaluateFirst?(release: Release): Progress<Release> | undefined;
   },
@@ -37,7 +39,8 @@ export function waitForRollout(
     // The sources are read first, so the Release's status is never older than what it is compared with.
     const { generation } = release.metadata;
     const sources = await readSources(client, release, signal);
-    const lags = options.revision ? await listSupplierLags(client, release, sources, signal) : [];
+    const { suppliedRevision = options.revision } = options;
+    const lags = suppliedRevision ? await listSupplierLags(client, release, sources, suppliedRevision, signal) : [];
     const stale: string[] = [];
     release = await rereadRelease(client, release, signal, (text) => stale.push(text));
     reportWaves?.(release);

@@ -56,12 +56,17 @@ interface Carried {
   equalRevisions?: Revisions[];
 }
 
-/** @param cache shares the source objects between several Releases */
+/** Shares requests between several Releases. */
+export interface SourceCache {
+  sources: Map<string, GitRepository | undefined>;
+  sets: Map<string, Promise<ReleaseSet | undefined>>;
+}
+
 export async function readSources(
   client: KubeClient,
   release: Release,
   signal: AbortSignal = new AbortController().signal,
-  cache: Map<string, GitRepository | undefined> = new Map(),
+  cache: SourceCache = { sources: new Map(), sets: new Map() },
 ): Promise<Sources> {
   const sources: Sources = { generators: new Map(), states: new Map() };
   for (const name of listGeneratorNames(release)) {
@@ -71,12 +76,12 @@ export async function readSources(
   for (const input of listInputs(release, sources.generators)) {
     const ref = getSourceRef(input.use);
     const key = JSON.stringify([ref, requestedArtifact(input.use.spec), input.image]);
-    if (!cache.has(key)) cache.set(key, await readSource(client, input, signal));
-    const object = cache.get(key);
+    if (!cache.sources.has(key)) cache.sources.set(key, await readSource(client, input, signal));
+    const object = cache.sources.get(key);
     if (!object) continue;
     const title = `${ref.resource.kind} ${ref.name}`;
     const followed = object.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
-    const equivalentRevision = followed && await readSetRevision(client, input.use, followed, signal);
+    const equivalentRevision = followed && await readSetRevision(client, input.use, followed, signal, cache);
     sources.states.set(input.label, { ...readFetch(input, object), title, ref, object, equivalentRevision });
     // A ReleaseSet manages its own copies of a repository.
     if (!object.spec.suspend || followed) continue;
@@ -170,6 +175,7 @@ async function readSetRevision(
   release: Release,
   repository: string,
   signal: AbortSignal,
+  { sets }: SourceCache,
 ): Promise<string | undefined> {
   const { metadata: { namespace = "", labels }, spec } = release;
   const name = labels?.[RELEASE_SET];
@@ -177,7 +183,8 @@ async function readSetRevision(
   if (activePin(release)) return undefined;
   // A set does not compare values files outside the Release's path.
   if (!name || spec.render.helm?.valuesFiles?.some((file) => file.includes(".."))) return undefined;
-  const { status } = await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal })) ?? {};
+  const read = () => ifReadable(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal }));
+  const { status } = await sets.getOrInsertComputed(`${namespace}/${name}`, read) ?? {};
   const isWaiting = status?.conditions?.some((c) => c.reason === "WaitingForSource");
   if (!status?.clusters || isWaiting || status.unmatched || status.clusters.updated < status.clusters.total) {
     return undefined;

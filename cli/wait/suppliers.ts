@@ -1,8 +1,13 @@
 /** Extends the wait for a commit to the Releases that apply values from it. @module */
-import { parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { equalJson } from "../../shared/base/json/mod.ts";
+import { matchesRevision, parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { parseReleaseKey } from "../../shared/hub/mod.ts";
-import { followsSource, listFileInputs, listReferences, readReleaseState } from "../../shared/api/state/mod.ts";
+import {
+  followsSource,
+  listFetchedRevisions,
+  listFileInputs,
+  listTargetSuppliers,
+  readReleaseState,
+} from "../../shared/api/state/mod.ts";
 import { ifReadable, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { addUnrecordedCommits, areTwins, readSources, type Sources } from "./sources.ts";
 
@@ -13,18 +18,18 @@ export interface SupplierLag {
 }
 
 /**
- * Lists the suppliers on the target cluster that have yet to apply the fetched commit of one of the Release's branches.
+ * Lists the suppliers on the target cluster that have yet to apply the awaited commit.
  * The controller itself waits for those in the hub. Read the Release afterward, so that it reflects what they have applied.
  */
 export async function listSupplierLags(
   client: KubeClient,
   release: Release,
   { states }: Sources,
+  revision: string,
   signal: AbortSignal,
 ): Promise<SupplierLag[]> {
   const lags: SupplierLag[] = [];
-  const references = listReferences(release.status).filter(({ clusterNamespace }) => clusterNamespace);
-  for (const key of new Set(references.flatMap(({ supplier }) => supplier ?? []))) {
+  for (const key of listTargetSuppliers(release)) {
     const parsed = parseReleaseKey(key);
     const stored = parsed && await ifReadable(client.get<Release>(RELEASES, parsed, { signal }));
     if (!stored) continue;
@@ -33,7 +38,9 @@ export async function listSupplierLags(
     const applied = state.conditions.Applied.current;
     for (const input of listFileInputs(state.release).filter(({ use }) => use.spec.source.git)) {
       const theirs = sources.states.get(input.label);
-      const shared = theirs && states.values().find((own) => equalJson(own.ref, theirs.ref) || areTwins(own, theirs));
+      if (!theirs) continue;
+      const hasRevision = listFetchedRevisions(theirs.object).some((one) => matchesRevision(one, revision));
+      const shared = hasRevision ? theirs : states.values().find((own) => areTwins(own, theirs));
       if (!shared || (applied?.status === "True" && parseCommit(input.applied) === parseCommit(shared.revision))) {
         continue;
       }

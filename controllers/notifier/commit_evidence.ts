@@ -104,7 +104,9 @@ function awaitsChild(hub: BranchLookup, child: Release, commit: BranchCommit): b
   const isPinnedBySet = set !== undefined && set.spec.strategy.commits !== "Follow";
   if (isPinnedBySet && !(hasSetCommit(hub, child, commit) && hasFinished(set))) return true;
   const isHeld = !followsSource(readReleaseState(child)) || new DesignedWaits().find(child) === "Held";
-  if (!isPinnedBySet && !isHeld && isReachedBySet(child)) return !hasRunCommit(hub, child, commit);
+  if (!isHeld && isReachedBySet(child)) {
+    return isPinnedBySet ? readSelectedProgress(child).state !== "Succeeded" : !hasRunCommit(hub, child, commit);
+  }
   const isReplaced = !isPinnedBySet && parseCommit(repository.status?.artifact?.revision) !== sha;
   const parent = hub.releases.get(getOwner(set ?? child)?.release ?? "");
   const managers = [parent ?? [], listBranchSuppliers(hub, child, repository)].flat();
@@ -116,6 +118,14 @@ function awaitsChild(hub: BranchLookup, child: Release, commit: BranchCommit): b
 /** Whether the Releases that apply the values of this one have the objects of the commit. */
 export function hasValues(hub: BranchLookup, release: Release, commit: BranchCommit): boolean {
   return listBranchSuppliers(hub, release, commit.repository).every((supplier) => hasObjects(hub, supplier, commit));
+}
+
+/** Whether a supplier is going to apply the commit without a user's action. */
+export function awaitsValues(hub: BranchLookup, release: Release, commit: BranchCommit): boolean {
+  return listBranchSuppliers(hub, release, commit.repository).some((supplier) =>
+    followsSource(readReleaseState(supplier)) && readSelectedProgress(supplier).state !== "Failed" &&
+    !hasObjects(hub, supplier, commit)
+  );
 }
 
 /** Whether a parent or a supplier has applied the commit's objects, and still has them. */

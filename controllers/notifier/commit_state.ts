@@ -25,6 +25,7 @@ import {
   getRolloutCondition,
   type Input,
   listFileInputs,
+  listSuppliers,
   readProgress,
   readSetHeadline,
   readSetVerdict,
@@ -41,6 +42,7 @@ import {
   listBranchSuppliers,
 } from "./branch_inputs.ts";
 import {
+  awaitsValues,
   type BranchCommit,
   describeUnfinishedRelatives,
   type FamilyLookup,
@@ -160,6 +162,10 @@ export async function planCommitStatus(
     const results = listRead(release).map((group) => readGroupProgress(inputs, release, group, sha));
     const progress = WORST_FIRST.find((progress) => results.includes(progress)) ??
       readIndirectProgress(inputs, release, { repository, sha });
+    // The failure can come from the previous values.
+    const mayRecover = isOpen && (progress === "Failed" || progress === "Degraded") &&
+      awaitsValues(inputs, release, { repository, sha });
+    if (mayRecover) return "RollingOut";
     const verdict = set && readSetProgress(release, set, sha);
     if (verdict === "Waiting") return progress === "Succeeded" ? verdict : progress;
     return verdict && progress !== "Failed" ? verdict : progress;
@@ -320,9 +326,15 @@ function readIndirectProgress(inputs: CommitInputs, release: Release, commit: Br
   const set = inputs.findSet(release);
   if (activePin(release) || release.spec.suspend) return "Waiting";
   if (!hasValues(inputs, release, commit) || (set && !hasSetCommit(inputs, release, commit))) return "RollingOut";
-  if (set && !isSetDone(release, set)) return getRolloutCondition(set)?.status === "False" ? "Failed" : "RollingOut";
   const input = listFileInputs(release)[0]!;
-  return readCommitProgress(inputs, release, input, input.selected ?? "");
+  const own = readCommitProgress(inputs, release, input, input.selected ?? "");
+  if (!set || isSetDone(release, set)) return own;
+  const { revision = "" } = set.status ?? {};
+  const step = findReleaseStep(set, release);
+  const verdict = readSetVerdict(set, revision, step);
+  const isInRevision = listSuppliers(set).length > 0 || hasItemsInBranch(inputs, set, commit.repository);
+  if (isInRevision && verdict.cause === "StepFailed") return (step ?? 0) > verdict.step ? "Stopped" : "Failed";
+  return own === "Succeeded" || (isInRevision && listSuppliers(release).length === 0) ? "RollingOut" : own;
 }
 
 /** Combines the progress of a commit with the current health of the Release. */

@@ -67,7 +67,7 @@ export function findUnsuccessfulStep(
   const since = findChangeTime(commit);
   const own = readsCommit
     ? revisions.find(({ sources }) => sources?.some(({ revision }) => matchesRevision(revision, commit.revision)))
-    : revisions.findLast(({ createdAt }) => Date.parse(createdAt) >= since);
+    : revisions.find(({ createdAt }) => Date.parse(createdAt) >= since);
   if (!own) return undefined;
   const promotions = history.filter(({ trigger, startedAt }) => trigger === "Promotion" && startedAt >= own.createdAt);
   const last = promotions.findLast(({ revision }) => revision === own.revision);
@@ -115,7 +115,10 @@ function findChangeTime(commit: AwaitedCommit): number {
 function findAttemptSince({ status }: Release, since: number): UnsuccessfulAttempt | undefined {
   const failure = status?.failedRevisions?.find(({ time = "" }) => Date.parse(time) >= since);
   if (failure) return { renderError: failure.message };
-  const rollout = status?.history?.find(({ startedAt }) => Date.parse(startedAt) >= since);
+  // One commit can start several rollouts, through several managers. Only the last has all of its changes.
+  const rollout = status?.history?.findLast(({ action, startedAt }) =>
+    action !== "Rollback" && Date.parse(startedAt) >= since
+  );
   return rollout && !isSuccess(rollout) ? { rollout } : undefined;
 }
 

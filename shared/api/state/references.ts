@@ -39,6 +39,15 @@ export function listSuppliers(...readers: (Release | ReleaseSet | undefined)[]):
   return readers.flatMap((reader) => reader?.status?.references ?? []).flatMap(({ supplier }) => supplier ?? []);
 }
 
+/** Returns the suppliers of the values on the target cluster, which neither a parent's order nor a set's steps cover. */
+export function listTargetSuppliers({ status }: Release): string[] {
+  return [
+    ...new Set(
+      listReferences(status).flatMap(({ clusterNamespace, supplier }) => clusterNamespace && supplier ? supplier : []),
+    ),
+  ];
+}
+
 /**
  * Returns the new `status.references`. A missing object keeps its supplier, whose commit may have removed it.
  * @param read omitted if the reconcile has read nothing

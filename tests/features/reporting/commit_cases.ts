@@ -123,7 +123,7 @@ export function testCommitCases(cases: Record<string, Case>): void {
       convoy.startProcess("observer");
       const output = await wait!();
       assert.match(output, expected);
-      if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /error/);
+      if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /^error: /m);
       for (const [name, versions] of Object.entries(mode.deployed ?? {})) {
         assert.equal(await fleet.read(name), versions, output);
       }

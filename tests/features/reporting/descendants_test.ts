@@ -196,6 +196,28 @@ testCommitCases({
     commits: [app("db", "2"), notes("1"), app("web", "3")],
     expected: PASSED,
   },
+  "passes while an unrelated source is paused": {
+    files: manifest("GitRepository", "spare", { url: "https://git.invalid/spare.git" }),
+    before: ["pause gitrepo/spare"],
+    commits: [app("web", "2")],
+    expected: PASSED,
+    isGreen: true,
+  },
+  "passes if it repairs the child of a failed parent below the root": {
+    files: NESTED,
+    before: [{ ...child("api", { timeout: "10s" }, "team"), ...app("api", "broken") }],
+    commits: [app("api", "2-start-5s")],
+    pause: 30,
+    isLive: true,
+    expected: PASSED,
+  },
+  "fails if it breaks a set that follows the branch and is paused": {
+    files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
+    before: ["pause releaseset/api"],
+    commits: [app("api", BROKEN)],
+    isLive: true,
+    expected: /error: .*api-c/,
+  },
   "passes through a paused parent": {
     files: NESTED,
     commits: [app("api", "2"), notes("1"), "pause team"],
@@ -295,3 +317,12 @@ for (const [kind, files] of Object.entries(TWIN_READERS)) {
     assert.equal(await waitWithout(fleet, /gitrepositories/, revision), "passed");
   });
 }
+
+testFleet("a plan names a new dependency that does not exist", FILES, async (fleet) => {
+  await installRoot(fleet);
+  const plan = async (name: string, files = {}) =>
+    JSON.stringify(await fleet.plan({ ...child("web", { dependsOn: [{ name }] }), ...files }));
+  assert.match(await plan("dbb"), /Release dbb, which does not exist/);
+  assert.doesNotMatch(await plan("db"), /does not exist/);
+  assert.doesNotMatch(await plan("api", { ...child("api"), ...app("api", "1") }), /does not exist/);
+});

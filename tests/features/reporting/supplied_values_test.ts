@@ -1,5 +1,6 @@
 /** A commit that changes a ConfigMap has the result of the Releases and sets that read their values from it. */
-import { inGit, versioned } from "../../harness/simulated_fleet.ts";
+import assert from "node:assert/strict";
+import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import {
   app,
   type Case,
@@ -38,6 +39,10 @@ const READERS: Record<string, [Files, string]> = {
   ],
   "a set": [{ ...IN_HUB, ...set(reading(inGit("chart"))) }, "config"],
   "a set of another source": [set(reading(inOther("chart"))), "hub"],
+  "a set that reads its clusters": [{
+    ...sibling({}),
+    ...set(reading(inOther("chart"), { clusterNamespace: "default" })),
+  }, "config"],
   "a set's override": [set(inOther("chart"), { overrides }), "hub"],
 };
 
@@ -74,12 +79,21 @@ for (const [reader, [setup, folder]] of Object.entries(READERS)) {
       commits: [values("two"), notes("1")],
       ...passes("two"),
     },
+    "passes while it repairs the values": {
+      ...late,
+      isLive: true,
+      before: [values("bad")],
+      commits: [values("two")],
+      ...passes("two"),
+    },
     "passes despite the pause": {
       ...present,
-      before: [reader.includes("set") ? "pause releaseset/chart" : "pause chart"],
+      before: [
+        reader.includes("set") ? "pause releaseset/chart" : "pause chart",
+      ],
       commits: [values("two")],
-      expected: /rolled out.*warning: .*chart still waits/s,
-      deployed: { chart: "one -" },
+      expected: reader.endsWith("clusters") ? PASSED : /rolled out.*warning: .*chart still waits/s,
+      deployed: { chart: reader.endsWith("clusters") ? "two -" : "one -" },
     },
   };
   testCommitCases(Object.fromEntries(Object.entries(cases).map(([title, one]) => [`${title} of ${reader}`, one])));
@@ -113,6 +127,70 @@ testCommitCases({
     expected: PASSED,
     deployed: { chart: "two -" },
   },
+  "fails for one set if a slower supplier breaks its values": {
+    ...SINGLE,
+    files: { ...SINGLE.files, ...set(reading(inGit("chart"), { clusterNamespace: "default" })) },
+    target: "releaseset/chart",
+    commits: [{ ...SLOW, ...onCluster("bad") }],
+    expected: /error: .*not supported/,
+  },
+  "passes for one set once a slower supplier has changed its values": {
+    ...SINGLE,
+    files: { ...SINGLE.files, ...set(reading(inGit("chart"), { clusterNamespace: "default" })) },
+    target: "releaseset/chart",
+    commits: [{ ...SLOW, ...onCluster("two") }],
+    expected: /rolled out/,
+    deployed: { chart: "two -" },
+  },
+  "passes if a slower supplier repairs the values": {
+    ...SINGLE,
+    target: "root",
+    pause: 10,
+    before: [onCluster("bad")],
+    commits: [{ ...SLOW, ...onCluster("two") }],
+    expected: PASSED,
+    isGreen: true,
+  },
+  "fails if a later commit repairs the values that a set supplies": {
+    files: {
+      ...onCluster("one"),
+      ...manifest("ReleaseSet", "config", { clusters: { names: ["c1"] }, template: { spec: inGit("config") } }),
+      ...child("chart", reading(inOther("chart"), { clusterNamespace: "default" })),
+    },
+    other: CHART,
+    pause: 20,
+    commits: [onCluster("bad"), onCluster("two")],
+    expected: /error: .*ReleaseSet default\/config/,
+    isGreen: false,
+  },
+  "passes if a set supplies the values, and has no change for them": {
+    files: {
+      ...onCluster("one"),
+      ...manifest("ReleaseSet", "config", { clusters: { names: ["c1"] }, template: { spec: inGit("config") } }),
+      ...child("chart", reading(inOther("chart"), { clusterNamespace: "default" })),
+    },
+    other: CHART,
+    pause: 20,
+    commits: [app("web", "2"), notes("1")],
+    expected: PASSED,
+    isGreen: true,
+  },
+  "passes if it starts a second rollout in a set's Release during the first": {
+    files: { ...SINGLE.files, ...set(reading(inOther("chart"), { clusterNamespace: "default" })) },
+    other: {
+      ...CHART,
+      ...Object.fromEntries(Object.entries(CHART).map(([path, text]) => [`next/${path}`, text])),
+      "next/chart/templates/app.yaml": app("api", "1-start-20s")["api/app.yaml"],
+    },
+    commits: [{
+      ...app("db", "2-start-10s"),
+      ...onCluster("two"),
+      ...set(reading(inOther("next/chart"), { clusterNamespace: "default" })),
+    }],
+    pause: 30,
+    expected: PASSED,
+    isGreen: true,
+  },
   "passes for one Release whose supplier is unaffected": {
     ...SINGLE,
     commits: [notes("1")],
@@ -126,3 +204,25 @@ testCommitCases({
     expected: /rolled out.*warning: Release default\/config/s,
   },
 });
+
+testFleet(
+  "a plan does not promise an approval for values that bypass the steps",
+  { ...CHART, ...onCluster("one") },
+  async (fleet) => {
+    await fleet.applyRelease("config", "c1", inGit("config"));
+    await fleet.applySet("chart", reading(inGit("chart"), { clusterNamespace: "default" }), {
+      clusters: { names: ["c1"] },
+      strategy: { steps: [{ approval: "Required" }] },
+    });
+    await fleet.approve("chart");
+    await fleet.expect({ chart: "one -" }, 10);
+    const plan = async (files: Files) => JSON.stringify(await fleet.plan(files));
+    const template = { "chart/templates/extra.yaml": versioned("extra", "1") };
+    const summarize = (report: string) => [/needs an approval/.test(report), /bypasses the steps/.test(report)];
+    assert.deepEqual(summarize(await plan(onCluster("two"))), [false, true]);
+    assert.deepEqual(summarize(await plan(template)), [true, false]);
+    assert.deepEqual(summarize(await plan({ ...template, ...onCluster("two") })), [true, true]);
+    await fleet.commit(onCluster("two"));
+    await fleet.expect({ chart: "two -" });
+  },
+);
