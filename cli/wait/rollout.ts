@@ -60,7 +60,8 @@ export function waitForRollout(
     const replaced = options.evaluateFirst?.(release);
     const result = replaced ??
       evaluateRolloutWait(seen, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
-    const lag = replaced || release.status?.pin ? undefined : lags.find(({ isHeld }) => !isHeld);
+    const lag = replaced || release.status?.pin ? undefined : lags.find(({ state }) => state !== "Held");
+    if (lag?.state === "Superseded") return "failed" in result ? result : { failed: lag.message };
     // The new values can cause a failure, or end one.
     if (lag && !("pending" in result)) {
       return { pending: [lag.message, ..."failed" in result ? [result.failed] : []].join("; ") };
@@ -81,15 +82,8 @@ export function waitForRollout(
     }
     if (unhealthy) return unhealthy;
     const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
-    for (
-      const text of new Set([
-        sources.pauseWarning,
-        ...stale,
-        ...lags.map(({ message }) => message),
-        ...waits,
-        ...readWarnings(release, children),
-      ])
-    ) {
+    const warnings = [sources.pauseWarning, ...stale, ...lags.map(({ message }) => message), ...waits];
+    for (const text of new Set([...warnings, ...readWarnings(release, children)])) {
       if (text) options.report?.(`warning: ${subject}${text}`);
     }
     return { done: release };

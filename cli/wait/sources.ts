@@ -156,6 +156,7 @@ async function askServer(client: KubeClient, { metadata }: Release, signal: Abor
 /** Whether the sources are two GitRepositories that get the same commits. */
 export function areTwins(a: SourceState | undefined, b: SourceState | undefined): boolean {
   if (!a || !b || keyOf(a.object) === keyOf(b.object)) return false;
+  // The digest of a set's copy is that of its original, but the copy stays at one commit.
   const hasSnapshot = [a, b].some(({ object }) => object.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]);
   return !(hasSnapshot && (a.object.refDigest || b.object.refDigest)) && followSameBranch(a.object, b.object);
 }

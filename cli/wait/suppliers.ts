@@ -1,25 +1,40 @@
 /** Extends the wait for a commit to the Releases that apply values from it. @module */
-import { matchesRevision, parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { parseReleaseKey } from "../../shared/hub/mod.ts";
 import {
+  matchesRevision,
+  ORIGINAL_REPOSITORY_ANNOTATION,
+  parseCommit,
+  type Release,
+  RELEASES,
+} from "../../shared/api/mod.ts";
+import {
+  findRollout,
   followsSource,
+  type Input,
   listFetchedRevisions,
   listFileInputs,
   listTargetSuppliers,
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
-import { ifReadable, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { addUnrecordedCommits, areTwins, readSources, type Sources } from "./sources.ts";
+import { parseReleaseKey } from "../../shared/hub/mod.ts";
+import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import {
+  addEarlierCommits,
+  addUnrecordedCommits,
+  areTwins,
+  readSources,
+  type Sources,
+  type SourceState,
+} from "./sources.ts";
 
+/** Why a supplier does not have the values of the commit. `Held` lasts until a user or the supplier's set acts. */
 export interface SupplierLag {
+  state: "Waiting" | "Held" | "Superseded";
   message: string;
-  /** Whether the supplier deploys no commit until a user acts. */
-  isHeld: boolean;
 }
 
 /**
- * Lists the suppliers on the target cluster that have yet to apply the awaited commit.
- * The controller itself waits for those in the hub. Read the Release afterward, so that it reflects what they have applied.
+ * Checks the suppliers on the target cluster. The controller itself waits for those in the hub. Read the Release
+ * afterward, so that it reflects what they have applied.
  */
 export async function listSupplierLags(
   client: KubeClient,
@@ -29,25 +44,58 @@ export async function listSupplierLags(
   signal: AbortSignal,
 ): Promise<SupplierLag[]> {
   const lags: SupplierLag[] = [];
-  for (const key of listTargetSuppliers(release)) {
-    const parsed = parseReleaseKey(key);
-    const stored = parsed && await ifReadable(client.get<Release>(RELEASES, parsed, { signal }));
+  for (const key of listTargetSuppliers(release).flatMap((text) => parseReleaseKey(text) ?? [])) {
+    const stored = await ifReadable(client.get<Release>(RELEASES, key, { signal }));
     if (!stored) continue;
     const sources = await readSources(client, stored, signal);
-    const state = readReleaseState(await addUnrecordedCommits(client, stored, sources, { signal }));
-    const applied = state.conditions.Applied.current;
-    for (const input of listFileInputs(state.release).filter(({ use }) => use.spec.source.git)) {
-      const theirs = sources.states.get(input.label);
-      if (!theirs) continue;
-      const hasRevision = listFetchedRevisions(theirs.object).some((one) => matchesRevision(one, revision));
-      const shared = hasRevision ? theirs : states.values().find((own) => areTwins(own, theirs));
-      if (!shared || (applied?.status === "True" && parseCommit(input.applied) === parseCommit(shared.revision))) {
-        continue;
-      }
-      const cause = applied && applied.status !== "True" ? ` (${applied.reason})` : "";
-      const message = `Release ${key} supplies values and has not applied ${shared.revision}${cause}`;
-      lags.push({ message, isHeld: !followsSource(state) || theirs.object.spec.suspend });
+    const carried = await addUnrecordedCommits(client, stored, sources, { signal });
+    const supplier = await addEarlierCommits(client, carried, sources, { signal });
+    for (const input of listFileInputs(supplier).filter(({ use }) => use.spec.source.git)) {
+      const source = sources.states.get(input.label);
+      const lag = source && findLag(supplier, input, source, [...states.values()], revision);
+      if (lag) lags.push(lag);
     }
   }
   return lags;
+}
+
+/** @param own the sources of the Release that reads the values */
+function findLag(
+  supplier: Release,
+  input: Input,
+  source: SourceState,
+  own: readonly SourceState[],
+  revision: string,
+): SupplierLag | undefined {
+  const describe = (state: SupplierLag["state"], text: string): SupplierLag => ({
+    state,
+    message: `Release ${keyOf(supplier)} supplies values and ${text}`,
+  });
+  const isFetched = [...listFetchedRevisions(source.object), source.equivalentRevision].some((one) =>
+    matchesRevision(one, revision)
+  );
+  const shared = isFetched ? source : own.find((one) => areTwins(one, source));
+  if (!shared) {
+    const isPromoted = getFollowedName(source) !== source.ref.name &&
+      own.some((one) => getFollowedName(one) === getFollowedName(source));
+    return isPromoted ? describe("Held", `its ReleaseSet may not have given it those of ${revision}`) : undefined;
+  }
+  const { history = [] } = supplier.status ?? {};
+  const rollout = findRollout(history, input.read, revision);
+  const superseded = describe("Superseded", `has changed since ${revision}, so their result is unknown`);
+  if (rollout && rollout !== history.at(-1)) return superseded;
+  const state = readReleaseState(supplier);
+  const applied = state.conditions.Applied.current;
+  if (applied?.status === "True" && parseCommit(input.applied) === parseCommit(shared.revision)) {
+    const isNewest = [source.revision, source.equivalentRevision].some((one) => matchesRevision(one, revision));
+    return isFetched && !isNewest && !rollout ? superseded : undefined;
+  }
+  const cause = applied && applied.status !== "True" ? ` (${applied.reason})` : "";
+  const isHeld = !followsSource(state) || source.object.spec.suspend;
+  return describe(isHeld ? "Held" : "Waiting", `has not applied ${shared.revision}${cause}`);
+}
+
+/** The Release of a set reads a copy of the GitRepository. */
+function getFollowedName({ object, ref }: SourceState): string {
+  return object.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? ref.name;
 }

@@ -113,6 +113,16 @@ const SINGLE = {
   isLive: true,
   pause: 0,
 };
+const SINGLE_SET = {
+  ...SINGLE,
+  files: { ...SINGLE.files, ...set(reading(inGit("chart"), { clusterNamespace: "default" })) },
+  target: "releaseset/chart",
+};
+const FROM_SET = {
+  ...onCluster("one"),
+  ...manifest("ReleaseSet", "config", { clusters: { names: ["c1"] }, template: { spec: inGit("config") } }),
+  ...child("chart", reading(inOther("chart"), { clusterNamespace: "default" })),
+};
 const SLOW = app("db", "2-start-20s");
 
 testCommitCases({
@@ -128,16 +138,12 @@ testCommitCases({
     deployed: { chart: "two -" },
   },
   "fails for one set if a slower supplier breaks its values": {
-    ...SINGLE,
-    files: { ...SINGLE.files, ...set(reading(inGit("chart"), { clusterNamespace: "default" })) },
-    target: "releaseset/chart",
+    ...SINGLE_SET,
     commits: [{ ...SLOW, ...onCluster("bad") }],
     expected: /error: .*not supported/,
   },
   "passes for one set once a slower supplier has changed its values": {
-    ...SINGLE,
-    files: { ...SINGLE.files, ...set(reading(inGit("chart"), { clusterNamespace: "default" })) },
-    target: "releaseset/chart",
+    ...SINGLE_SET,
     commits: [{ ...SLOW, ...onCluster("two") }],
     expected: /rolled out/,
     deployed: { chart: "two -" },
@@ -152,11 +158,7 @@ testCommitCases({
     isGreen: true,
   },
   "fails if a later commit repairs the values that a set supplies": {
-    files: {
-      ...onCluster("one"),
-      ...manifest("ReleaseSet", "config", { clusters: { names: ["c1"] }, template: { spec: inGit("config") } }),
-      ...child("chart", reading(inOther("chart"), { clusterNamespace: "default" })),
-    },
+    files: FROM_SET,
     other: CHART,
     pause: 20,
     commits: [onCluster("bad"), onCluster("two")],
@@ -164,11 +166,7 @@ testCommitCases({
     isGreen: false,
   },
   "passes if a set supplies the values, and has no change for them": {
-    files: {
-      ...onCluster("one"),
-      ...manifest("ReleaseSet", "config", { clusters: { names: ["c1"] }, template: { spec: inGit("config") } }),
-      ...child("chart", reading(inOther("chart"), { clusterNamespace: "default" })),
-    },
+    files: FROM_SET,
     other: CHART,
     pause: 20,
     commits: [app("web", "2"), notes("1")],
@@ -190,6 +188,34 @@ testCommitCases({
     pause: 30,
     expected: PASSED,
     isGreen: true,
+  },
+  "fails for one set if a later commit repairs its values": {
+    ...SINGLE_SET,
+    isLive: false,
+    pause: 40,
+    commits: [onCluster("bad"), onCluster("two")],
+    expected: /error: Release default\/config supplies values/,
+  },
+  "fails for one Release if a user rolls its supplier back": {
+    ...SINGLE,
+    isLive: false,
+    pause: 10,
+    commits: [onCluster("bad"), "rollback config"],
+    expected: /error: Release default\/config supplies values/,
+  },
+  "passes for one set if later commits leave its values alone": {
+    ...SINGLE_SET,
+    isLive: false,
+    pause: 10,
+    commits: [notes("1"), app("web", "2")],
+    expected: /rolled out/,
+  },
+  "passes for one Release with a warning if a set has yet to promote its values": {
+    ...SINGLE,
+    files: { ...FROM_SET, ...CHART, ...child("chart", reading(inGit("chart"), { clusterNamespace: "default" })) },
+    before: ["pause releaseset/config"],
+    commits: [onCluster("two")],
+    expected: /rolled out.*warning: Release default\/config-c1/s,
   },
   "passes for one Release whose supplier is unaffected": {
     ...SINGLE,
