@@ -18,12 +18,14 @@ import {
   followsSource,
   formatSetHeadline,
   getRolloutCondition,
+  hasSucceeded,
   hasSucceededOnce,
   type Input,
   listActivePins,
   listFileInputs,
   listInputs,
   listSuppliers,
+  listTargetSuppliers,
   mayBeRepaired,
   readProgress,
   readReleaseState,
@@ -190,6 +192,8 @@ class FamilyCheck {
     const inputs = listInputs(stored, sources.generators).filter((input) => this.#isShared(input, sources));
     // The commit can also change a child through its spec, its source object or its values.
     if (inputs.length === 0 && hasIgnoredHealth(stored)) return undefined;
+    const paused = sources.states.values().find((own) => own.object.spec.suspend && areTwins(own, shared));
+    if (paused) this.#waits.push(`Release ${keyOf(stored)} still waits: ${paused.title} is paused`);
     // The source's revision is the same for all children only in Git.
     const revision = inputs.length > 0 && this.input.use.spec.source.git && !this.#successor
       ? this.#expected
@@ -291,9 +295,14 @@ class FamilyCheck {
       this.#mayRepair ||= this.#hasSupplier(members);
       return undefined;
     }
-    const { readsCommit } = compared;
+    const { readsCommit, paused } = compared;
+    for (const source of paused) this.#waits.push(`${title} still waits: ${source} is paused`);
+    // Values on the clusters repair the Releases without a new revision, and the step takes a while to confirm that.
+    const isRecovering = getRolloutCondition(set)?.reason === "Failed" &&
+      members.some((member) => listTargetSuppliers(member).length > 0) &&
+      members.every((member) => hasSucceeded(readReleaseState(member)));
     if (isWaiting) this.#waits.push(`${title} still waits: ${message}`);
-    else if (status === "False") this.#setFailure ??= `${title} failed: ${message}`;
+    else if (status === "False" && !isRecovering) this.#setFailure ??= `${title} failed: ${message}`;
     else if (status !== "True") {
       this.#pending ??= { pending: `${title}: ${describeSetWait(set)}` };
       this.#mayRepair ||= this.#hasSupplier(members);

@@ -23,21 +23,23 @@ interface Context {
   signal: AbortSignal;
 }
 
-/** Returns whether the set gets the input's revisions, or else a fetched revision that it has yet to read. */
+/** Returns whether the set gets the input's revisions and which GitRepositories are paused, or else a fetched revision that it has yet to read. */
 export async function compareSetSources(
   ctx: Context,
   set: ReleaseSet,
   member: Release | undefined,
-): Promise<{ readsCommit: boolean } | { unread: string }> {
+): Promise<{ readsCommit: boolean; paused: string[] } | { unread: string }> {
+  const paused: string[] = [];
   let readsCommit = false;
   for (const source of listReadSources(set)) {
-    const { isShared, fetched } = await readSetSource(ctx, source, member);
+    const { isShared, fetched, isPaused } = await readSetSource(ctx, source, member);
     readsCommit ||= isShared;
+    if (isPaused) paused.push(`${source.kind} ${source.name}`);
     if (!set.spec.suspend && fetched && parseCommit(source.revision) !== parseCommit(fetched)) {
       return { unread: fetched };
     }
   }
-  return { readsCommit };
+  return { readsCommit, paused };
 }
 
 /** Returns whether a source of a set gets the root's revisions, and which revision the set has to read from it. */
@@ -45,7 +47,7 @@ async function readSetSource(
   ctx: Context,
   { kind, namespace, name, artifact, reference }: Followed,
   member: Release | undefined,
-): Promise<{ isShared: boolean; fetched: string | undefined }> {
+): Promise<{ isShared: boolean; fetched: string | undefined; isPaused?: boolean | undefined }> {
   const { client, shared, input: { use }, cache, signal } = ctx;
   const ref = getSourceRef(use);
   const requested = requestedArtifact(use.spec);
@@ -63,7 +65,7 @@ async function readSetSource(
   const other = cache.sources.get(key);
   const branch = other ? !other.spec.suspend && other : await findSnapshot(ctx, name, member);
   if (branch && shared && followSameBranch(branch, shared.object)) return same;
-  return { isShared: false, fetched: other?.status?.artifact?.revision };
+  return { isShared: false, fetched: other?.status?.artifact?.revision, isPaused: other?.spec.suspend };
 }
 
 /** A user who may not read a set's GitRepository learns its branch from the copy that a Release of the set uses. */

@@ -326,3 +326,20 @@ testFleet("a plan names a new dependency that does not exist", FILES, async (fle
   assert.doesNotMatch(await plan("db"), /does not exist/);
   assert.doesNotMatch(await plan("api", { ...child("api"), ...app("api", "1") }), /does not exist/);
 });
+
+for (const [kind, files] of Object.entries(TWIN_READERS)) {
+  testFleet(
+    `a wait names the paused GitRepository of a ${kind}`,
+    { ...FILES, ...files, ...app("api", "1") },
+    async (fleet) => {
+      await fleet.apply(GIT_REPOSITORIES, "slow", { spec: fleet.platform.sources.specs.git });
+      await installRoot(fleet);
+      await fleet.cli("pause", "gitrepo/slow");
+      const revision = await fleet.commit(app("api", "2"));
+      assert.match(
+        await fleet.output(`wait root --revision ${revision}`),
+        /rolled out.*warning: .*default\/api .*GitRepository slow is paused/s,
+      );
+    },
+  );
+}
