@@ -36,8 +36,10 @@ export class Tools implements AsyncDisposable {
   }
 
   shell(script: string, input?: string): Promise<string> {
+    // The end of an empty standard input can race with the output, which is then lost.
+    const stdin = input === undefined ? [] : ["-i"];
     return this.cluster.kubectl(
-      ["-n", NAMESPACE, "exec", "-i", "tools", "-c", "http", "--", "sh", "-ec", script],
+      ["-n", NAMESPACE, "exec", ...stdin, "tools", "-c", "http", "--", "sh", "-ec", script],
       input,
     );
   }

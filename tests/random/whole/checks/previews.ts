@@ -36,6 +36,9 @@ function applyDiff(before: readonly string[], diff: string): string[] {
   for (const line of diff.split("\n")) {
     suffix = /^(?:---|\+\+\+) \S+\/\w+-(\w+)/.exec(line)?.[1] ?? suffix;
     const [, sign, name, value] = /^([-+])[ -]*(\w+): ["']?([\w:]+)["']?$/.exec(line) ?? [];
+    // A live value that no Render has may come from a Secret, so the diff hides it.
+    const hidden = lines.indexOf(`${suffix} ${/^- +(\w+): '\*{3} \(before\)'$/.exec(line)?.[1]}: drifted`);
+    if (hidden >= 0) lines.splice(hidden, 1);
     for (const changed of sign ? formatLine(suffix, name!, value!) : []) {
       if (sign === "+") lines.push(changed);
       else if (lines.includes(changed)) lines.splice(lines.indexOf(changed), 1);
