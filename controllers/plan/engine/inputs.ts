@@ -7,6 +7,7 @@ import {
   isHubOnly,
   listAllUses,
   listSourceUses,
+  listValueReferences,
   type Release,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
@@ -40,7 +41,7 @@ export function unpinInputs(release: Release): Release {
 /** Lists the ConfigMaps and Secrets whose current data the Release reads. */
 export function listDataReferences(view: PlanSides, release: Release): Pick<Edit, "location" | "kind" | "key">[] {
   const { metadata, spec: { render, pinnedInputs } } = release;
-  return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []]
+  return listValueReferences(render)
     .filter(({ clusterNamespace }) => clusterNamespace || !pinnedInputs?.references)
     .map((reference) => ({
       location: reference.clusterNamespace ? view.locate(release) : view.location,

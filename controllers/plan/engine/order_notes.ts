@@ -1,5 +1,5 @@
 /** Finds the ways in which a change departs from the order that a reviewer would assume. @module */
-import { type Release, RELEASE_SET, type ReleaseLookup } from "../../../shared/api/mod.ts";
+import { listValueReferences, type Release, RELEASE_SET, type ReleaseLookup } from "../../../shared/api/mod.ts";
 import { findEdited } from "../predict/placeholders/references.ts";
 import type { Consequence } from "../../../shared/api/plan/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
@@ -9,8 +9,7 @@ import type { ReleaseChange } from "../predict/types.ts";
 /** A set does not pin the ConfigMaps and Secrets on a target cluster, so its Releases get their changes at once. */
 export function listUnpinnedEdits({ before, after }: ReleaseChange): string[] {
   if (!before || !after?.release.metadata.labels?.[RELEASE_SET]) return [];
-  const { helm, substitute } = before.release.spec.render;
-  return [...helm?.valuesFrom ?? [], ...substitute?.variablesFrom ?? []]
+  return listValueReferences(before.release.spec.render)
     .filter((from) => from.clusterNamespace && !equalJson(findEdited(before, from), findEdited(after, from)))
     .map(({ kind, clusterNamespace, name }) => `${kind} ${clusterNamespace}/${name}`);
 }

@@ -1,5 +1,5 @@
 /** Predicts changes for the plan role, with the code of the Release controller but without its workers and engines. @module */
-import { clusterKey, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { clusterKey, listValueReferences, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { createBackgroundTargets, createTargets } from "../../../shared/cluster/target/mod.ts";
 import {
@@ -139,8 +139,7 @@ async function hasChangedInputs(
 ): Promise<boolean | undefined> {
   await ctx.clock.awaitTimeSlice?.();
   if (!equalJson(before.release.spec, after.release.spec)) return true;
-  const { helm, substitute } = after.release.spec.render;
-  const references = [...helm?.valuesFrom ?? [], ...substitute?.variablesFrom ?? []];
+  const references = listValueReferences(after.release.spec.render);
   if (references.some((reference) => !equalJson(findEdited(before, reference), findEdited(after, reference)))) {
     return true;
   }

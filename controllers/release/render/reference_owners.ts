@@ -1,15 +1,14 @@
 /** Finds the ConfigMaps and Secrets in the hub that a Release reads and that another Release manages. @module */
 import { LRUCache } from "lru-cache";
-import { CONFIG_MAPS, type Release, SECRETS } from "../../../shared/api/mod.ts";
+import type { Release } from "../../../shared/api/mod.ts";
 import { cacheClock, type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
 import { getOwner, OWNER_ANNOTATION, OWNER_LABEL } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
+import { DATA_RESOURCES, listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import type { Child } from "../../../shared/hub/parent/mod.ts";
 
 /** The owner of an object rarely changes, and one commit makes all Releases look it up. */
 const CACHE_MS = 30_000;
-const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
 
 export type ManagedReference = Pick<Child, "kind" | "object" | "isMissing">;
 
@@ -42,11 +41,11 @@ export class ReferenceOwners {
   }
 
   /** Returns undefined if the object does not exist. */
-  async #find(kind: keyof typeof RESOURCES, namespace: string, name: string): Promise<Ownership | undefined> {
+  async #find(kind: keyof typeof DATA_RESOURCES, namespace: string, name: string): Promise<Ownership | undefined> {
     const id = `${kind} ${namespace}/${name}`;
     const cached = this.#cache.get(id);
     if (cached) return cached;
-    const live = await ignoreNotFound(this.client.get(RESOURCES[kind], { namespace, name }));
+    const live = await ignoreNotFound(this.client.get(DATA_RESOURCES[kind], { namespace, name }));
     if (!live) return undefined;
     const ownership = { owner: getOwner(live) };
     this.#cache.set(id, ownership);

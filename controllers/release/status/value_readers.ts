@@ -4,17 +4,9 @@
  * for the result of the new ones. The rollout does not wait for their result, because they may depend on it.
  * @module
  */
-import {
-  clusterKey,
-  CONFIG_MAPS,
-  type Release,
-  RELEASE_SET,
-  RELEASES,
-  type ReleaseSet,
-  SECRETS,
-} from "../../../shared/api/mod.ts";
+import { clusterKey, type Release, RELEASE_SET, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { impersonation } from "../../../shared/cluster/apply/mod.ts";
-import { readReferenceVersion } from "../../../shared/render/inputs/mod.ts";
+import { DATA_RESOURCES, readReferenceVersion } from "../../../shared/render/inputs/mod.ts";
 import { listReferences, type Reference, UNREAD } from "../../../shared/api/state/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
@@ -31,7 +23,6 @@ import type { Uses } from "../context.ts";
 import type { Outcome } from "./outcome.ts";
 
 const BY_REFERENCE = "release-by-reference";
-const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
 const POLL_MS = 1_000;
 /** Limits the length of a label selector. */
 const MAX_EXCLUDED_SETS = 100;
@@ -76,7 +67,9 @@ export async function awaitValueReaders(ctx: Context, target: Target, outcome: O
 
 async function describeOutdatedReader(ctx: Context, target: Target): Promise<string | undefined> {
   const { release } = ctx;
-  const entries = managedEntries(ctx.inventory()).filter(({ group, kind }) => !group && Object.hasOwn(RESOURCES, kind));
+  const entries = managedEntries(ctx.inventory()).filter(({ group, kind }) =>
+    !group && Object.hasOwn(DATA_RESOURCES, kind)
+  );
   // Any Cluster can be the one that hosts the hub.
   const own = new Set(
     entries.flatMap(({ kind, namespace, name }) =>
@@ -115,8 +108,8 @@ function readLiveVersion(
   namespace: string,
 ): Promise<string | undefined> {
   const request = clusterNamespace
-    ? target.client.get(RESOURCES[kind], { namespace, name }, { ...impersonation(release), signal })
-    : client.get(RESOURCES[kind], { namespace, name }, { signal });
+    ? target.client.get(DATA_RESOURCES[kind], { namespace, name }, { ...impersonation(release), signal })
+    : client.get(DATA_RESOURCES[kind], { namespace, name }, { signal });
   return ignoreForbidden(ignoreNotFound(request).then((object) => readReferenceVersion(object).version));
 }
 

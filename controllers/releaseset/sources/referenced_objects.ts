@@ -1,15 +1,13 @@
 /** Polls the ConfigMaps and Secrets that the Releases of a set reference. @module */
-import { CONFIG_MAPS, SECRETS } from "../../../shared/api/mod.ts";
 import { formatReference } from "../../../shared/api/state/mod.ts";
 import { type Clock, inParallel } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
-import type { DataReference } from "../../../shared/render/inputs/mod.ts";
+import { DATA_RESOURCES, type DataReference } from "../../../shared/render/inputs/mod.ts";
 
 /** Shorter than the interval of an idle set's reconciles, so that each of them notices a change. */
 const CACHE_MS = 5_000;
 /** More objects of one kind are read with a single list request. */
 const MAX_GETS = 20;
-const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
 
 export interface DataObject extends KubeObject {
   data?: Record<string, string>;
@@ -37,12 +35,13 @@ export class ReferencedObjects {
     const objects = new Map<string, DataObject | undefined>();
     for (const [kind, group] of Map.groupBy(references, ({ kind }) => kind)) {
       const names = [...new Set(group.map(({ name }) => name))];
-      const listed = names.length > MAX_GETS && await client.list<DataObject>(RESOURCES[kind], { namespace, signal });
+      const listed = names.length > MAX_GETS &&
+        await client.list<DataObject>(DATA_RESOURCES[kind], { namespace, signal });
       const byName = listed && new Map(listed.items.map((object) => [object.metadata.name, object]));
       await inParallel(names, async (name) => {
         const object = byName
           ? byName.get(name)
-          : await ignoreNotFound(client.get<DataObject>(RESOURCES[kind], { namespace, name }, { signal }));
+          : await ignoreNotFound(client.get<DataObject>(DATA_RESOURCES[kind], { namespace, name }, { signal }));
         objects.set(formatReference({ kind, name }), object);
       });
     }

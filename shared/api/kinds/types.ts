@@ -50,12 +50,18 @@ export interface Secret extends KubeObject {
   stringData?: Record<string, string>;
 }
 
+type RenderOptions = Partial<Release["spec"]["render"]>;
+type ValueReference =
+  | NonNullable<NonNullable<RenderOptions["helm"]>["valuesFrom"]>[number]
+  | NonNullable<NonNullable<RenderOptions["substitute"]>["variablesFrom"]>[number];
+
+export function listValueReferences({ helm, substitute }: RenderOptions = {}): ValueReference[] {
+  return [...helm?.valuesFrom ?? [], ...substitute?.variablesFrom ?? []];
+}
+
 /** Returns whether the Release's rendered objects can contain data from a Secret or a decrypted file. */
-export function rendersSecrets(
-  { spec: { render } }: { spec: { render?: Partial<Release["spec"]["render"]> } },
-): boolean {
-  const named = [...render?.helm?.valuesFrom ?? [], ...render?.substitute?.variablesFrom ?? []];
-  return render?.decryption !== undefined || named.some(({ kind }) => kind === "Secret");
+export function rendersSecrets({ spec: { render } }: { spec: { render?: RenderOptions } }): boolean {
+  return render?.decryption !== undefined || listValueReferences(render).some(({ kind }) => kind === "Secret");
 }
 
 export { durationMs, parseDuration, VARIABLE_NAME } from "../schema/rules.ts";

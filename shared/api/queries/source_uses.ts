@@ -1,5 +1,5 @@
 /** Lists the source objects and the other Releases from which a Release's spec takes its inputs. @module */
-import type { Release } from "../kinds/types.ts";
+import { listValueReferences, type Release } from "../kinds/types.ts";
 
 /** Finds a Release by its `namespace/name` key. */
 export type ReleaseLookup = Pick<ReadonlyMap<string, Release>, "get">;
@@ -42,9 +42,8 @@ export function listAllUses(release: Release): Release[] {
 }
 
 /** Returns the names of the Releases that generate this Release's values or variables. They are in its namespace. */
-export function listGeneratorNames({ spec: { render } }: Release): string[] {
-  const references = [...render?.helm?.valuesFrom ?? [], ...render?.substitute?.variablesFrom ?? []];
-  return [...new Set(references.flatMap(({ generatedBy }) => generatedBy ?? []))];
+export function listGeneratorNames({ spec }: Release): string[] {
+  return [...new Set(listValueReferences(spec.render).flatMap(({ generatedBy }) => generatedBy ?? []))];
 }
 
 /** Returns those of {@link listGeneratorNames} that exist. */

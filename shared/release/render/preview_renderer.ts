@@ -1,6 +1,6 @@
 /** Renders previews outside the reconciles, so that they take no worker, engine or cache entry from a rollout. @module */
 import { backoffDelay, Semaphore } from "../../base/runtime/mod.ts";
-import { API_VERSION, type Release, RELEASE_SET, RELEASES, SET_ITEM } from "../../api/mod.ts";
+import { API_VERSION, listValueReferences, type Release, RELEASE_SET, RELEASES, SET_ITEM } from "../../api/mod.ts";
 import type { ReleaseContent } from "../../api/releaseset/mod.ts";
 import { keyOf, type KubeClient, StatusError } from "../../kube/client/mod.ts";
 import { type Rendered, Renderer } from "./renderer.ts";
@@ -135,7 +135,7 @@ function describeUnfixedInputs({ spec: { render } }: Release, followsSource: boo
   if (followsSource) {
     return "the source and the referenced values can change before the update, because of commits: Follow";
   }
-  const references = [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []];
+  const references = listValueReferences(render);
   return references.some(({ clusterNamespace }) => clusterNamespace)
     ? "the rollout reads the ConfigMaps and Secrets on the target cluster again"
     : undefined;

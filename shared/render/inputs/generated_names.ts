@@ -1,5 +1,5 @@
 /** Resolves `generatedBy` to the name that Kustomize has given to a ConfigMap or Secret. @module */
-import { clusterKey, type Release, RELEASE_SET } from "../../api/mod.ts";
+import { clusterKey, listValueReferences, type Release, RELEASE_SET } from "../../api/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
 import { selectManagedObjects, tryGetRender } from "../pipeline/mod.ts";
@@ -18,7 +18,7 @@ export function removeHashSuffix(name: string): string {
 }
 
 export function listGeneratedReferences({ spec: { render } }: Release): ObjectReference[] {
-  return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []]
+  return listValueReferences(render)
     .filter(({ generatedBy }) => generatedBy);
 }
 

@@ -3,5 +3,5 @@ export * from "./generated_names.ts";
 export * from "./pinned_references.ts";
 export { ReferenceWatches } from "./reference_watches.ts";
 export { MissingValuesError, ValuesError, ValuesPendingError } from "./errors.ts";
-export { describeReference, readObjectData, readReferenceVersion } from "./referenced_data.ts";
+export { DATA_RESOURCES, describeReference, readObjectData, readReferenceVersion } from "./referenced_data.ts";
 export { type ReadOptions, type ReferencedValues, type ReplaceData, ValuesReader } from "./values.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 import { Buffer } from "node:buffer";
-import type { ReleaseSpec } from "../../api/mod.ts";
+import { listValueReferences, type ReleaseSpec } from "../../api/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 
 const KIND = "PinnedReferences";
@@ -25,7 +25,7 @@ export interface PinnedReferences {
 
 /** Lists the references to objects in the hub. */
 export function listHubReferences({ render }: Pick<ReleaseSpec, "render">): DataReference[] {
-  return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []]
+  return listValueReferences(render)
     .filter(({ clusterNamespace }) => !clusterNamespace);
 }
 

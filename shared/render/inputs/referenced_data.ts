@@ -14,7 +14,7 @@ import type { ReferenceWatches, WatchedObject } from "./reference_watches.ts";
 
 /** Reconciles follow each other closely during a rollout, so reads are cached briefly. */
 const CACHE_MS = 10_000;
-const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
+export const DATA_RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
 
 export interface Data {
   /** The name of the object. Pinned data has none. */
@@ -77,7 +77,7 @@ export class ReferencedData {
     const locate = ({ kind, name, clusterNamespace }: ObjectReference): WatchedObject => ({
       client: clusterNamespace ? unconfined(target!).client : this.client,
       cluster: clusterNamespace ? target!.key ?? "target" : "",
-      resource: RESOURCES[kind],
+      resource: DATA_RESOURCES[kind],
       namespace: clusterNamespace ?? release.metadata.namespace ?? "",
       name,
     });

@@ -1,5 +1,5 @@
 /** Decides whether a change of a Release, or of the objects that it reads, can uninstall it. @module */
-import { getSourceRef, listSourceUses, type Release, type ReleaseSpec } from "../../../api/mod.ts";
+import { getSourceRef, listSourceUses, listValueReferences, type Release, type ReleaseSpec } from "../../../api/mod.ts";
 import { equalJson, isObject } from "../../../base/json/mod.ts";
 import { keyOf } from "../../../kube/client/mod.ts";
 import { managedEntries } from "../../../status/inventory/mod.ts";
@@ -72,19 +72,20 @@ function omitted(spec: Spec): object {
   return Object.fromEntries(Object.keys(spec).map((field) => [field, undefined]));
 }
 
-function listReferences({ render }: Spec): { kind: string; name: string }[] {
-  return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []];
-}
-
 function listInputs(spec: Spec): unknown {
-  return [spec.source, spec.render.helm?.valuesRepository ?? null, spec.images ?? null, listReferences(spec)];
+  return [
+    spec.source,
+    spec.render.helm?.valuesRepository ?? null,
+    spec.images ?? null,
+    listValueReferences(spec.render),
+  ];
 }
 
 function findChangedInput(changes: HubChanges, release: Release): string | undefined {
   for (const { resource: { kind }, namespace, name } of listSourceUses(release).map(getSourceRef)) {
     if (changesFiles(changes, kind, `${namespace}/${name}`)) return `${kind} ${name}`;
   }
-  const reference = listReferences(release.spec)
+  const reference = listValueReferences(release.spec.render)
     .find(({ kind, name }) => changes.get(kind, `${release.metadata.namespace}/${name}`));
   return reference && `${reference.kind} ${reference.name}`;
 }
