@@ -172,7 +172,7 @@ async function start(
   const reads = {
     Release: withLiveReads({
       ...releaseReads(() => api, authorizer, (release) => staleness?.describeStale("drift", release)),
-      source: releaseSourceRead(() => api),
+      source: releaseSourceRead(() => api, authorizer, clock),
     }, {
       api: () => loopback,
       localInspector: options.localInspector,

@@ -123,7 +123,7 @@ const entries: KindEntry[] = [
     plural: "releases",
     fields: { spec: releaseSpec, status: releaseStatus.optional() },
     status: true,
-    selectable: ["spec.cluster.name"],
+    selectable: ["spec.cluster.name", "spec.hub.scope"],
     columns: [
       column("Cluster", ".spec.cluster.name"),
       conditionStatus("Applied"),

@@ -12,30 +12,68 @@ import {
   listImageUses,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
+  RELEASES,
   requestedArtifact,
   requestedImage,
   VERSION,
 } from "../../shared/api/mod.ts";
-import { createKubeClient, failure, ignoreNotFound } from "../../shared/kube/client/mod.ts";
-import { type ApiHandler, inProcessTransport, notFound, type ReadHandler } from "../generic/mod.ts";
+import { readSupplyLags } from "../../shared/release/supply/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
+import { createKubeClient, failure, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
+import {
+  type ApiHandler,
+  authorize,
+  type Authorizer,
+  inProcessTransport,
+  notFound,
+  type ReadHandler,
+  type ServerResponse,
+} from "../generic/mod.ts";
 import { LOOPBACK_USER } from "../serving/mod.ts";
 import { digestFollowedRef } from "../../shared/hub/source_use/mod.ts";
 import { addEqualRevisions, carryRevisions, type CommitLookup, readCarried } from "../../shared/hub/unaffected/mod.ts";
 
 const KIND = "ReleaseSource";
+const ALL_SOURCES = {
+  isResourceRequest: true,
+  path: "",
+  verb: "get",
+  group: GROUP,
+  version: VERSION,
+  resource: RELEASES.plural,
+  subresource: "source",
+};
 
 /**
  * Responds with the fields of the source that describe the Release's own artifact. `part=values` selects its values
  * repository, and `part=images&registry=NAME` a registry of its images. `part=carried` adds the status fields of the
  * Release that follow from commits that do not affect it, because the paths that a commit changes are not shown.
+ * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
  */
-export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
+export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer, clock: Clock): ReadHandler {
+  let client: KubeClient;
   return {
     kind: { group: GROUP, version: VERSION, kind: KIND },
-    async run({ object, query }) {
-      const client = createKubeClient(inProcessTransport(api(), LOOPBACK_USER));
+    async run({ object, query, user, signal = new AbortController().signal }) {
+      client ??= createKubeClient(inProcessTransport(api(), LOOPBACK_USER));
       const own = object as unknown as Release;
       const part = query.get("part");
+      if (part === "supply") {
+        const { namespace = "" } = own.metadata;
+        const labelSelector = query.get("releases");
+        if (labelSelector !== null) await authorize(authorizer, user, { ...ALL_SOURCES, namespace, name: "" });
+        const selected = labelSelector === null
+          ? []
+          : (await client.list<Release>(RELEASES, { namespace, labelSelector, signal })).items;
+        const readers = [own, ...selected.filter(({ metadata }) => metadata.name !== own.metadata.name)];
+        return respond({
+          lags: await readSupplyLags(client, readers, {
+            revision: query.get("revision") ?? undefined,
+            now: clock.now(),
+            signal,
+          }),
+        });
+      }
       const images = part === "images"
         ? own.spec.images?.filter(({ registry }) => registry === query.get("registry")) ?? []
         : undefined;
@@ -63,9 +101,7 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
         ? await ignoreNotFound(client.get<GitRepository>(resource, { namespace, name: original }))
         : source;
       const carried = part === "carried" ? await readCarried(client, own, {}, undefined, addUnaffectingCommits) : own;
-      const body = {
-        apiVersion: API_VERSION,
-        kind: KIND,
+      return respond({
         metadata: { namespace, name, generation, annotations: { [ORIGINAL_REPOSITORY_ANNOTATION]: original } },
         // The name of an image contains the URL, and the Release's own status reports its failure.
         spec: { suspend, ...images && { url } },
@@ -88,10 +124,14 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
               ...images && { message },
             })),
         },
-      };
-      return { status: 200, headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
+      });
     },
   };
+}
+
+function respond(fields: object): ServerResponse {
+  const body = JSON.stringify({ apiVersion: API_VERSION, kind: KIND, ...fields });
+  return { status: 200, headers: { "content-type": "application/json" }, body };
 }
 
 function addUnaffectingCommits(hub: CommitLookup, release: Release): Release {

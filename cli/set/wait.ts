@@ -2,6 +2,7 @@
 import {
   type GitRepository,
   type HelmRegistry,
+  listValueReferences,
   matchesRevision,
   type Release,
   type ReleaseSet,
@@ -9,6 +10,8 @@ import {
   SOURCES_BY_KIND,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
+import { isRecovering, type Observation, observeWithValues, selectReaders } from "../wait/suppliers.ts";
 import {
   checkStatus,
   describeOtherRevisions,
@@ -64,19 +67,26 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   const hidesFailures = onFailure === "Continue" && step === undefined && result.passed !== result.set.status?.revision;
   const listing = listMembers(client, result.set);
   const members = isUnpinned || hidesFailures ? await listing : await ignoreForbidden(listing) ?? [];
-  const relevant = members.filter((release) => !step || (findReleaseStep(result.set, release) ?? 0) <= step);
+  const relevant = selectUpTo(result.set, members, step);
   let deployed: string[] = [];
   if (isUnpinned || hidesFailures) {
     const expected = isUnpinned && !getRevision(result.set, revision) ? revision : undefined;
+    const first = relevant.find(isReachedBySet);
+    // Once the commit is known to be fetched, one check covers the values of all Releases.
+    if (expected && first && selectReaders(relevant).length > 0) {
+      await waitForMembers(client, result.set, [first], { ...options, hasValues: false, report: () => {} }, expected);
+      await waitForPass(client, result.set, options, false);
+    }
     deployed = await waitForMembers(client, result.set, relevant, options, expected);
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
   } else {
     // A set does not pin the values on its clusters, so only its Releases show what a commit has done to those.
-    const supplied = relevant.filter((one) => revision && isReachedBySet(one) && listTargetSuppliers(one).length > 0);
+    const supplied = relevant.filter((one) => isReachedBySet(one) && listTargetSuppliers(one).length > 0);
     if (supplied.length > 0) await waitForMembers(client, result.set, supplied, options, undefined);
-    for (const text of [...result.warnings, ...listHealthWarnings(relevant)]) options.report(`warning: ${text}`);
+    for (const text of listHealthWarnings(relevant)) options.report(`warning: ${text}`);
   }
+  for (const text of new Set(result.warnings)) options.report(`warning: ${text}`);
   const held = relevant.filter((release) => !isReachedBySet(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0) {
     options.report(
@@ -86,12 +96,15 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   return { set: result.set, summary: summarize(result, step, isUnpinned ? deployed : []) };
 }
 
+function selectUpTo(set: ReleaseSet, members: readonly Release[], step: number | undefined): Release[] {
+  return members.filter((release) => !step || (findReleaseStep(set, release) ?? 0) <= step);
+}
+
 interface Pass {
   set: ReleaseSet;
   /** The IDs of the revision that was awaited, and of the one that has passed. */
   expected: string;
   passed: string;
-  /** The API server's warnings about stale results. */
   warnings: string[];
 }
 
@@ -105,11 +118,15 @@ function waitForPass(
   const { step, revision } = options;
   const fetched = new Set<string>();
   let tracker: RevisionTracker | undefined;
-  return poll<Pass>(async (signal) => {
+  let tracked: ReleaseSet["status"];
+  const evaluate = async (signal: AbortSignal): Promise<Progress<Pass>> => {
     const warnings: string[] = [];
     set = await rereadSet(client, set, signal, (text) => warnings.push(text));
     const outdated = checkStatus(set);
     if (outdated) return outdated;
+    // A commit can form a second revision, when its values arrive after its files.
+    const isSameCommit = revision !== undefined || equalJson(set.status?.sources, tracked?.sources);
+    if (isSameCommit && !equalJson(set.status?.references, tracked?.references)) tracker = undefined;
     if (!tracker) {
       const found = revision === undefined
         ? await findNewest(client, set, fetched, options.report, signal)
@@ -117,6 +134,7 @@ function waitForPass(
       if (!("done" in found)) return found;
       // If the set holds its Releases at no commit or version, they are checked for it afterward.
       const isInRevision = set.status?.sources?.length || getRevision(set, revision);
+      tracked = set.status;
       tracker = new RevisionTracker(found.done, isInRevision ? revision : undefined);
     }
     const { revision: id } = tracker.revision;
@@ -131,7 +149,26 @@ function waitForPass(
     const isFinal = hasCheckedMembers || set.status?.sources?.length;
     const unhealthy = isFinal && await checkSetHealth(client, set, step ? [step] : undefined, progress.done);
     return unhealthy || { done: { set, expected: id, passed: progress.done, warnings } };
-  }, { ...options, timeoutMessage: `${formatSet(set)} ${step ? `did not pass step ${step}` : "was not rolled out"}` });
+  };
+  const observe = async (signal: AbortSignal): Promise<Observation<Pass>> => {
+    const progress = await evaluate(signal);
+    if (("pending" in progress && !progress.failsIfLasting) || getRevision(set, revision)) return { progress };
+    const members = await ignoreForbidden(listMembers(client, set));
+    if (!members) {
+      const hasValues = listValueReferences(set.spec.template.spec.render as Release["spec"]["render"]).length > 0;
+      if (hasValues && "done" in progress) {
+        progress.done.warnings.push("cannot check the suppliers of values without the permission to list Releases");
+      }
+      return { progress };
+    }
+    if ("failed" in progress && isRecovering(set, members)) return { progress: { pending: describeRollout(set) } };
+    const readers = selectReaders(selectUpTo(set, members, step).filter(isReachedBySet), set);
+    return { progress, readers: readers.length > 0 ? readers : undefined };
+  };
+  return poll(
+    (signal) => observeWithValues(client, () => observe(signal), { revision, now: options.clock.now(), signal }),
+    { ...options, timeoutMessage: `${formatSet(set)} ${step ? `did not pass step ${step}` : "was not rolled out"}` },
+  );
 }
 
 /** Returns the newest revision with this ID, commit or version. */
@@ -190,16 +227,16 @@ async function waitForMembers(
   client: KubeClient,
   set: ReleaseSet,
   members: readonly Release[],
-  options: SetWaitOptions,
+  options: SetWaitOptions & { hasValues?: boolean },
   revision: string | undefined,
 ): Promise<string[]> {
   const revisions = new Set<string>();
   for (const release of members.filter(isReachedBySet)) {
     const timeoutMessage = `Release "${release.metadata.name}" of ${formatSet(set)} was not rolled out`;
     const { status } = await waitForRollout(client, release, {
+      hasValues: true,
       ...options,
       revision,
-      suppliedRevision: options.revision,
       timeoutMessage,
       isSetMember: true,
     });

@@ -4,10 +4,10 @@ import {
   matchesRevision,
   parseCommit,
   type Release,
-  RELEASE_SET,
   type ReleaseSet,
   requestedArtifact,
 } from "../../shared/api/mod.ts";
+import { isRecovering } from "./suppliers.ts";
 import { compareSetSources } from "./set_sources.ts";
 import {
   type AwaitedCommit,
@@ -18,14 +18,12 @@ import {
   followsSource,
   formatSetHeadline,
   getRolloutCondition,
-  hasSucceeded,
   hasSucceededOnce,
   type Input,
   listActivePins,
   listFileInputs,
   listInputs,
   listSuppliers,
-  listTargetSuppliers,
   mayBeRepaired,
   readProgress,
   readReleaseState,
@@ -35,7 +33,7 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { type Descendant, type Descendants, hasIgnoredHealth, listDescendants } from "./family.ts";
+import { type Descendant, type Descendants, hasIgnoredHealth } from "./family.ts";
 import { formatVerdict } from "./set_progress.ts";
 import { evaluateRolloutWait } from "./evaluate.ts";
 import type { Progress } from "./poll.ts";
@@ -71,24 +69,18 @@ export interface FamilyOptions {
 export async function checkChildren(
   client: KubeClient,
   root: Release,
+  descendants: Descendants,
   { states }: Sources,
   options: FamilyOptions,
 ): Promise<Family | Progress<never>> {
-  if (!root.spec.hub) return { children: [], waits: [] };
-  const check = async (): Promise<Family | Progress<never>> => {
-    const family: Family = { children: [], waits: [] };
-    const descendants = await listDescendants(client, root, options.signal);
-    for (const input of listFileInputs(root)) {
-      const result = await new FamilyCheck(client, root, descendants, input, states.get(input.label), options).run();
-      if (!("children" in result)) return result;
-      family.children.push(...result.children);
-      family.waits.push(...result.waits);
-    }
-    return family;
-  };
-  // A child may have been read before a sibling changed its values or its source. After one result, all of that is applied.
-  const first = await check();
-  return "pending" in first ? first : await check();
+  const family: Family = { children: [], waits: [] };
+  for (const input of listFileInputs(root)) {
+    const result = await new FamilyCheck(client, root, descendants, input, states.get(input.label), options).run();
+    if (!("children" in result)) return result;
+    family.children.push(...result.children);
+    family.waits.push(...result.waits);
+  }
+  return family;
 }
 
 /** One observation of the children, for one input of the root. */
@@ -100,11 +92,10 @@ class FamilyCheck {
   readonly #releases: Map<string, Release>;
   /** The Releases that are checked so far, with the commits that do not affect them. */
   readonly #members: Map<string, Release>;
-  readonly #suppliers: Set<string>;
   readonly #sources: SourceCache = { sources: new Map(), sets: new Map() };
   readonly #waits: string[] = [];
   #pending: Extract<Progress<never>, { pending: string }> | undefined;
-  /** Whether something that is pending can end the failure of another child, as new values or a new spec can. */
+  /** Whether a nested parent has yet to apply specs, which can end the failure of its children. */
   #mayRepair = false;
   /** A set and a parent report a failure until they have seen its repair. */
   #setFailure: string | undefined;
@@ -126,10 +117,9 @@ class FamilyCheck {
     // The version of a chart says nothing about the other charts of its registry.
     this.#expected = isKnown && !input.use.spec.source.chart ? expected : undefined;
     this.#successor = this.#expected && !matchesRevision(fetched, this.#expected) ? fetched : undefined;
-    const { releases, sets } = descendants;
+    const { releases } = descendants;
     this.#releases = new Map([root, ...releases.map(({ object }) => object)].map((one) => [keyOf(one), one]));
     this.#members = new Map([[keyOf(root), root]]);
-    this.#suppliers = new Set([...releases, ...sets].flatMap(({ object }) => listSuppliers(object)));
   }
 
   async run(): Promise<Family | Progress<never>> {
@@ -171,7 +161,6 @@ class FamilyCheck {
       child,
       inputs,
       this.#describeCommit(descendant),
-      this.#suppliers.has(keyOf(child)),
     );
     if (!attempt) return undefined;
     const cause = describeMissingSuccess(`Release ${keyOf(child)}`, attempt);
@@ -208,14 +197,14 @@ class FamilyCheck {
       ? { pending: `${behind.title} is at another commit than ${shared!.title}; a sync of the Release fetches it` }
       : evaluated;
     const { uid } = child.metadata;
-    const configuresOthers = child.spec.hub !== undefined || this.#suppliers.has(keyOf(child));
+    const isParent = child.spec.hub !== undefined;
     if ("pending" in progress) {
       this.#pending ??= { ...progress, pending: `Release ${keyOf(child)}: ${progress.pending}` };
       const isApplied = readReleaseState(child).conditions.Applied.current?.status === "True" &&
         this.#listAwaitedInputs(child, sources).every(({ applied }) =>
           parseCommit(applied) === parseCommit(shared?.revision)
         );
-      this.#mayRepair ||= (configuresOthers && !isApplied) || child.metadata.labels?.[RELEASE_SET] !== undefined;
+      this.#mayRepair ||= isParent && !isApplied;
       return undefined;
     }
     if (
@@ -229,9 +218,7 @@ class FamilyCheck {
       confirmed.add(uid);
       return undefined;
     }
-    const missing = confirmed.has(uid) && !configuresOthers
-      ? undefined
-      : await this.#findMissingSuccess(child, sources);
+    const missing = confirmed.has(uid) && !isParent ? undefined : await this.#findMissingSuccess(child, sources);
     if ("failed" in progress) {
       return missing ? progress : { failed: `A later revision than ${this.#expected} has failed: ${progress.failed}` };
     }
@@ -264,7 +251,7 @@ class FamilyCheck {
     if (direct.length > 0) {
       const release = await this.#addEarlierCommits(child, sources);
       const results = direct.map((input) => readProgress(release, input, this.#expected!));
-      if (hasSucceededOnce(release, results, this.#suppliers.has(keyOf(child)))) return undefined;
+      if (hasSucceededOnce(release, results)) return undefined;
       const worst = results.find(({ rollout }) => rollout?.result !== "Succeeded");
       return describeMissingSuccess(
         `Release ${keyOf(child)}`,
@@ -292,20 +279,14 @@ class FamilyCheck {
     const compared = await compareSetSources({ client, input, shared, cache: this.#sources, signal }, set, members[0]);
     if ("unread" in compared) {
       this.#pending ??= { pending: `${title} has not read ${compared.unread}` };
-      this.#mayRepair ||= this.#hasSupplier(members);
       return undefined;
     }
     const { readsCommit, paused } = compared;
     for (const source of paused) this.#waits.push(`${title} still waits: ${source} is paused`);
-    // Values on the clusters repair the Releases without a new revision, and the step takes a while to confirm that.
-    const isRecovering = getRolloutCondition(set)?.reason === "Failed" &&
-      members.some((member) => listTargetSuppliers(member).length > 0) &&
-      members.every((member) => hasSucceeded(readReleaseState(member)));
     if (isWaiting) this.#waits.push(`${title} still waits: ${message}`);
-    else if (status === "False" && !isRecovering) this.#setFailure ??= `${title} failed: ${message}`;
+    else if (status === "False" && !isRecovering(set, members)) this.#setFailure ??= `${title} failed: ${message}`;
     else if (status !== "True") {
       this.#pending ??= { pending: `${title}: ${describeSetWait(set)}` };
-      this.#mayRepair ||= this.#hasSupplier(members);
     }
     if (!this.#expected) return undefined;
     const isHeld = set.spec.suspend || listActivePins(set, this.options.now).length > 0;
@@ -316,21 +297,16 @@ class FamilyCheck {
       this.#pending ??= { pending: cause };
     }
     if (!readsCommit || set.spec.strategy.commits === "Follow") return undefined;
-    if (this.#successor) return this.#checkEarlierRevision(set, this.#expected, this.#hasSupplier(members));
+    if (this.#successor) return this.#checkEarlierRevision(set, this.#expected);
     if (isWaiting || status === "True") this.options.confirmed.add(set.metadata.uid);
     return undefined;
   }
 
   /** Uses the verdict of a wait for the set itself, except that waiting as designed is no failure. */
-  #checkEarlierRevision(set: ReleaseSet, expected: string, isSupplier: boolean): Failure | undefined {
+  #checkEarlierRevision(set: ReleaseSet, expected: string): Failure | undefined {
     const { confirmed, now } = this.options;
     const isConfirmed = confirmed.has(set.metadata.uid);
     const [found] = findRevisions(set, expected);
-    if (isSupplier && found?.revision !== set.status?.revision) {
-      this.#superseded ??= this.#supersede(
-        `ReleaseSet ${keyOf(set)}, which configures other Releases, has changed since`,
-      );
-    }
     if (!found) {
       if (!isConfirmed) this.#superseded ??= this.#supersede(describeMissingSuccess(`ReleaseSet ${keyOf(set)}`));
       return undefined;
@@ -342,10 +318,6 @@ class FamilyCheck {
     if (!wasAtRest) return { failed: text };
     this.#waits.push(text);
     return undefined;
-  }
-
-  #hasSupplier(members: readonly Release[]): boolean {
-    return members.some((member) => this.#suppliers.has(keyOf(member)));
   }
 
   #fail(cause: string): Failure {

@@ -1,5 +1,6 @@
 /** Waits for the rollout of a Release, and of the Releases that it manages. @module */
-import { matchesRevision, type Release } from "../../shared/api/mod.ts";
+import { isRenderName, matchesRevision, type Release } from "../../shared/api/mod.ts";
+import { type Descendants, hasIgnoredHealth, listDescendants } from "./family.ts";
 import { listFileInputs, listInputs, mayBeRepaired, readSelectedProgress } from "../../shared/api/state/mod.ts";
 import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -7,7 +8,7 @@ import { checkChildren } from "./children.ts";
 import { evaluateRolloutWait, type Expectation } from "./evaluate.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { addEarlierCommits, addUnrecordedCommits, readSources, type Sources } from "./sources.ts";
-import { listSupplierLags } from "./suppliers.ts";
+import { type Observation, observeWithValues, selectReaders } from "./suppliers.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
 
@@ -17,15 +18,15 @@ const REASSESS_MS = 2_000;
 const RECOVER_MS = 15_000;
 
 /** Waits for the rollout and returns the Release. @throws Error with the cause of a failure or timeout */
-export function waitForRollout(
+export async function waitForRollout(
   client: KubeClient,
   release: Release,
   options: Expectation & PollOptions & {
     report?(text: string): void;
     /** Warnings then name the Release, because the user has named only its set. */
     isSetMember?: boolean;
-    /** The commit that the suppliers of values must have applied. The default is `revision`. */
-    suppliedRevision?: string | undefined;
+    /** The caller has waited for the suppliers of values. */
+    hasValues?: boolean;
     /** Returns a result that replaces the evaluation of the rollout. */
     evaluateFirst?(release: Release): Progress<Release> | undefined;
   },
@@ -35,17 +36,16 @@ export function waitForRollout(
   const confirmed = new Set<string | undefined>();
   let wasAttempted = false;
   let rolledOutAt: number | undefined;
-  return poll(async (signal) => {
+  let descendants: Descendants | undefined;
+  const { revision, clock } = options;
+  const evaluate = async (signal: AbortSignal): Promise<Progress<{ warnings: string[] }>> => {
     // The sources are read first, so the Release's status is never older than what it is compared with.
     const { generation } = release.metadata;
     const sources = await readSources(client, release, signal);
-    const { suppliedRevision = options.revision } = options;
-    const lags = suppliedRevision ? await listSupplierLags(client, release, sources, suppliedRevision, signal) : [];
     const stale: string[] = [];
     release = await rereadRelease(client, release, signal, (text) => stale.push(text));
     reportWaves?.(release);
     if (release.metadata.generation !== generation) return { pending: "the Release's spec has changed" };
-    const { revision } = options;
     release = await addUnrecordedCommits(client, release, sources, { signal, revision });
     const isAttempted = revision !== undefined &&
       listInputs(release, sources.generators).some(({ image, selected }) =>
@@ -55,23 +55,24 @@ export function waitForRollout(
     const seen = revision === undefined || isAttempted
       ? release
       : await addEarlierCommits(client, release, sources, { signal });
-    const checkFamily = () =>
-      checkChildren(client, seen, sources, { expected: revision, confirmed, now: options.clock.now(), signal });
+    const checkFamily = async () => {
+      descendants = await listDescendants(client, seen, signal);
+      return await checkChildren(client, seen, descendants, sources, {
+        expected: revision,
+        confirmed,
+        now: clock.now(),
+        signal,
+      });
+    };
     const replaced = options.evaluateFirst?.(release);
     const result = replaced ??
       evaluateRolloutWait(seen, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
-    const lag = replaced || release.status?.pin ? undefined : lags.find(({ state }) => state !== "Held");
-    if (lag?.state === "Superseded") return "failed" in result ? result : { failed: lag.message };
-    // The new values can cause a failure, or end one.
-    if (lag && !("pending" in result)) {
-      return { pending: [lag.message, ..."failed" in result ? [result.failed] : []].join("; ") };
-    }
     if ("failed" in result && !replaced && awaitsRepair(release, sources)) {
       const family = await checkFamily();
       return "children" in family ? { pending: result.failed, failsIfLasting: result.failed } : family;
     }
     if (!("done" in result)) return result;
-    const family = replaced ? { children: [], waits: [] } : await checkFamily();
+    const family = replaced || !release.spec.hub ? { children: [], waits: [] } : await checkFamily();
     if (!("children" in family)) return family;
     const { children, waits } = family;
 
@@ -81,13 +82,34 @@ export function waitForRollout(
       return { pending: unhealthy?.pending ?? "the health of the corrected objects is being assessed" };
     }
     if (unhealthy) return unhealthy;
-    const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
-    const warnings = [sources.pauseWarning, ...stale, ...lags.map(({ message }) => message), ...waits];
-    for (const text of new Set([...warnings, ...readWarnings(release, children)])) {
-      if (text) options.report?.(`warning: ${subject}${text}`);
-    }
-    return { done: release };
-  }, options);
+    return { done: { warnings: [sources.pauseWarning ?? [], stale, waits, readWarnings(release, children)].flat() } };
+  };
+  // A request, such as a rollback, is not about a commit.
+  const needsValues = !options.hasValues && !options.evaluateFirst && !options.allowScaledDown &&
+    !isRenderName(revision ?? "");
+  const observe = async (signal: AbortSignal): Promise<Observation<{ warnings: string[] }>> => {
+    const progress = await evaluate(signal);
+    const readers = needsValues && !release.status?.pin ? listReaders(release, descendants) : [];
+    // A child may have been read before a sibling changed its source.
+    return { progress, readers: descendants || readers.length > 0 ? readers : undefined };
+  };
+  const { warnings } = await poll(
+    (signal) => observeWithValues(client, () => observe(signal), { revision, now: clock.now(), signal }),
+    options,
+  );
+  const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
+  for (const text of new Set(warnings)) options.report?.(`warning: ${subject}${text}`);
+  return release;
+}
+
+function listReaders(root: Release, { releases, sets }: Descendants = { releases: [], sets: [] }): Release[] {
+  const children = releases.map(({ object }) => object).filter((child) => !hasIgnoredHealth(child));
+  return [
+    ...new Set([
+      ...selectReaders([root, ...children]),
+      ...sets.flatMap(({ members, object }) => selectReaders(members, object)),
+    ]),
+  ];
 }
 
 function awaitsRepair(release: Release, { states }: Sources): boolean {

@@ -1,101 +1,80 @@
-/** Extends the wait for a commit to the Releases that apply values from it. @module */
+/** Extends a wait to the Releases that apply the values of the awaited ones. @module */
+import { API_VERSION, type Release, RELEASE_SET, type ReleaseSet } from "../../shared/api/mod.ts";
 import {
-  matchesRevision,
-  ORIGINAL_REPOSITORY_ANNOTATION,
-  parseCommit,
-  type Release,
-  RELEASES,
-} from "../../shared/api/mod.ts";
-import {
-  findRollout,
-  followsSource,
-  type Input,
-  listFetchedRevisions,
-  listFileInputs,
+  getRolloutCondition,
+  hasSucceeded,
   listTargetSuppliers,
   readReleaseState,
+  readSelectedProgress,
 } from "../../shared/api/state/mod.ts";
-import { parseReleaseKey } from "../../shared/hub/mod.ts";
-import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import {
-  addEarlierCommits,
-  addUnrecordedCommits,
-  areTwins,
-  readSources,
-  type Sources,
-  type SourceState,
-} from "./sources.ts";
+import { hasReason, ifReadable, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { readSupplyLags, type SupplyLag, type SupplyQuery } from "../../shared/release/supply/mod.ts";
+import type { Progress } from "./poll.ts";
 
-/** Why a supplier does not have the values of the commit. `Held` lasts until a user or the supplier's set acts. */
-export interface SupplierLag {
-  state: "Waiting" | "Held" | "Superseded";
-  message: string;
+export interface Observation<T> {
+  progress: Progress<T>;
+  /** The Releases that read values. Omitted if no other Release can have changed the result during the observation. */
+  readers?: readonly Release[] | undefined;
 }
 
-/**
- * Checks the suppliers on the target cluster. The controller itself waits for those in the hub. Read the Release
- * afterward, so that it reflects what they have applied.
- */
-export async function listSupplierLags(
+/** A result counts only if it is observed after the values have arrived, because they can cause a failure or end one. */
+export async function observeWithValues<T extends { warnings: string[] }>(
   client: KubeClient,
-  release: Release,
-  { states }: Sources,
-  revision: string,
-  signal: AbortSignal,
-): Promise<SupplierLag[]> {
-  const lags: SupplierLag[] = [];
-  for (const key of listTargetSuppliers(release).flatMap((text) => parseReleaseKey(text) ?? [])) {
-    const stored = await ifReadable(client.get<Release>(RELEASES, key, { signal }));
-    if (!stored) continue;
-    const sources = await readSources(client, stored, signal);
-    const carried = await addUnrecordedCommits(client, stored, sources, { signal });
-    const supplier = await addEarlierCommits(client, carried, sources, { signal });
-    for (const input of listFileInputs(supplier).filter(({ use }) => use.spec.source.git)) {
-      const source = sources.states.get(input.label);
-      const lag = source && findLag(supplier, input, source, [...states.values()], revision);
-      if (lag) lags.push(lag);
-    }
+  observe: () => Promise<Observation<T>>,
+  query: SupplyQuery,
+): Promise<Progress<T>> {
+  const { progress: first, readers } = await observe();
+  if (!readers || ("pending" in first && !first.failsIfLasting)) return first;
+  const lags: SupplyLag[] = [];
+  for (const group of Map.groupBy(readers, ({ metadata }) => metadata.namespace).values()) {
+    lags.push(...await listLags(client, group, query));
   }
-  return lags;
+  const find = (state: SupplyLag["state"]): string | undefined => lags.find((lag) => lag.state === state)?.message;
+  const waiting = find("Waiting");
+  if (waiting) return { pending: "failed" in first ? `${waiting}; until then, ${first.failed}` : waiting };
+  const { progress } = await observe();
+  if (!("done" in progress)) return progress;
+  const failure = find("Failed") ?? find("Superseded");
+  if (failure) return { pending: failure, failsIfLasting: failure };
+  progress.done.warnings.push(...lags.map(({ message }) => message));
+  return progress;
 }
 
-/** @param own the sources of the Release that reads the values */
-function findLag(
-  supplier: Release,
-  input: Input,
-  source: SourceState,
-  own: readonly SourceState[],
-  revision: string,
-): SupplierLag | undefined {
-  const describe = (state: SupplierLag["state"], text: string): SupplierLag => ({
-    state,
-    message: `Release ${keyOf(supplier)} supplies values and ${text}`,
-  });
-  const isFetched = [...listFetchedRevisions(source.object), source.equivalentRevision].some((one) =>
-    matchesRevision(one, revision)
-  );
-  const shared = isFetched ? source : own.find((one) => areTwins(one, source));
-  if (!shared) {
-    const isPromoted = getFollowedName(source) !== source.ref.name &&
-      own.some((one) => getFollowedName(one) === getFollowedName(source));
-    return isPromoted ? describe("Held", `its ReleaseSet may not have given it those of ${revision}`) : undefined;
-  }
-  const { history = [] } = supplier.status ?? {};
-  const rollout = findRollout(history, input.read, revision);
-  const superseded = describe("Superseded", `has changed since ${revision}, so their result is unknown`);
-  if (rollout && rollout !== history.at(-1)) return superseded;
-  const state = readReleaseState(supplier);
-  const applied = state.conditions.Applied.current;
-  if (applied?.status === "True" && parseCommit(input.applied) === parseCommit(shared.revision)) {
-    const isNewest = [source.revision, source.equivalentRevision].some((one) => matchesRevision(one, revision));
-    return isFetched && !isNewest && !rollout ? superseded : undefined;
-  }
-  const cause = applied && applied.status !== "True" ? ` (${applied.reason})` : "";
-  const isHeld = !followsSource(state) || source.object.spec.suspend;
-  return describe(isHeld ? "Held" : "Waiting", `has not applied ${shared.revision}${cause}`);
+/** Returns the Releases that read values. One of them stands for the set, which reads those in the hub. */
+export function selectReaders(releases: readonly Release[], set?: ReleaseSet): Release[] {
+  const readers = releases.filter(({ status }) => status?.references);
+  return readers.length === 0 && set?.status?.references ? releases.slice(0, 1) : readers;
 }
 
-/** The Release of a set reads a copy of the GitRepository. */
-function getFollowedName({ object, ref }: SourceState): string {
-  return object.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? ref.name;
+/** The API server decides, because the user may be unable to read suppliers and Renders. A kube-apiserver cannot. */
+async function listLags(client: KubeClient, readers: readonly Release[], query: SupplyQuery): Promise<SupplyLag[]> {
+  const { namespace, name, labels } = readers[0]!.metadata;
+  const { revision, signal } = query;
+  const set = labels?.[RELEASE_SET];
+  const isOneSet = set && readers.every(({ metadata }) => metadata.labels?.[RELEASE_SET] === set);
+  const parameters = new URLSearchParams({ part: "supply", ...revision && { revision } });
+  if (readers.length > 1) parameters.set("releases", isOneSet ? `${RELEASE_SET}=${set}` : "");
+  const path = `/apis/${API_VERSION}/namespaces/${namespace}/releases/${name}/source?${parameters}`;
+  const response = await ifReadable(client.raw<{ lags?: SupplyLag[] }>({ method: "GET", path, signal }));
+  const names = new Set(readers.map(({ metadata }) => metadata.name));
+  try {
+    return response?.lags?.filter(({ reader }) => names.has(reader)) ?? await readSupplyLags(client, readers, query);
+  } catch (error) {
+    if (!hasReason(error, "Forbidden")) throw error;
+    const message = `Cannot check the suppliers of the values of release "${name}": ${
+      (error as Error).message
+    }. Ask for the role view`;
+    // The controller itself waits for the suppliers in the hub.
+    const isNeeded = revision !== undefined && readers.some((reader) => listTargetSuppliers(reader).length > 0);
+    return [{ reader: name, state: isNeeded ? "Failed" : "Held", message }];
+  }
+}
+
+/** Values on the clusters repair the Releases without a new revision, and the failed step takes a while to confirm that. */
+export function isRecovering(set: ReleaseSet, members: readonly Release[]): boolean {
+  return getRolloutCondition(set)?.reason === "Failed" &&
+    members.some((member) => listTargetSuppliers(member).length > 0) &&
+    members.every((member) =>
+      readSelectedProgress(member).state === "RollingOut" || hasSucceeded(readReleaseState(member))
+    );
 }

@@ -1,12 +1,14 @@
 /** Finds evidence that a Release has run a commit, where its conditions do not name that commit. @module */
+import { getPullRequestRef, parseCommit, type Release, RELEASE_SET, type ReleaseSet } from "../../shared/api/mod.ts";
 import {
-  getPullRequestRef,
-  type GitRepository,
-  parseCommit,
-  type Release,
-  RELEASE_SET,
-  type ReleaseSet,
-} from "../../shared/api/mod.ts";
+  type BranchCommit,
+  type BranchInput,
+  type BranchLookup,
+  deploysCommits,
+  groupBranchInputs,
+  hasItemsInBranch,
+  listBranchSuppliers,
+} from "../../shared/release/supply/mod.ts";
 import { hasReadInputs } from "../../shared/releaseset/order/mod.ts";
 import {
   activePin,
@@ -32,51 +34,45 @@ import {
   hasRecordedCommits,
   NO_REGISTRIES,
 } from "../../shared/hub/unaffected/mod.ts";
-import {
-  type BranchInput,
-  type BranchLookup,
-  deploysCommits,
-  groupBranchInputs,
-  hasItemsInBranch,
-  listBranchSuppliers,
-} from "./branch_inputs.ts";
-
-export interface BranchCommit {
-  repository: GitRepository;
-  sha: string;
-}
 
 export interface FamilyLookup extends BranchLookup {
   /** Returns the Releases that a parent applies in any namespace, and those of its sets. */
   listChildren(parent: Release): Release[];
 }
 
-/**
- * Says which other Releases keep the commit from succeeding. It names none, because they can belong to other teams.
- * @param releases those that the status counts
- * @param parents those that read the commit, and can add or change such Releases
- */
-export function describeUnfinishedRelatives(
-  hub: FamilyLookup,
-  releases: readonly Release[],
-  parents: readonly Release[],
-  commit: BranchCommit,
-): string | undefined {
+/** Returns the Releases below these, without themselves. */
+export function listDescendants(hub: FamilyLookup, releases: readonly Release[]): Release[] {
   const family = new Map(releases.map((release) => [keyOf(release), release]));
-  if (!parents.every((parent) => family.has(keyOf(parent)) || hasObjects(hub, parent, commit))) {
-    return "Waiting for a parent Release, which may add or change Releases";
-  }
   for (const parent of family.values().filter(({ spec }) => spec.hub)) {
     for (const child of hub.listChildren(parent).filter((one) => deploysCommits(one) && !getPullRequestRef(one))) {
       family.getOrInsertComputed(keyOf(child), () => carryRevisions(hub, child));
     }
   }
+  return [...family.values()].slice(releases.length);
+}
+
+/**
+ * Says which other Releases keep the commit from succeeding. It names none, because they can belong to other teams.
+ * @param releases those that the status counts
+ * @param children their descendants
+ * @param parents those that read the commit, and can add or change such Releases
+ */
+export function describeUnfinishedRelatives(
+  hub: FamilyLookup,
+  releases: readonly Release[],
+  children: readonly Release[],
+  parents: readonly Release[],
+  commit: BranchCommit,
+): string | undefined {
+  const counted = new Set(releases.map(keyOf));
+  if (!parents.every((parent) => counted.has(keyOf(parent)) || hasObjects(hub, parent, commit))) {
+    return "Waiting for a parent Release, which may add or change Releases";
+  }
   const isUndeployed = releases.some(({ status }) => status?.healthSummary?.undeployed);
-  if (isUndeployed || family.values().drop(releases.length).some((child) => awaitsChild(hub, child, commit))) {
+  if (isUndeployed || children.some((child) => awaitsChild(hub, child, commit))) {
     return "Waiting for the children of a parent Release";
   }
-  const isSupplied = family.values().every((release) => hasValues(hub, release, commit));
-  return isSupplied ? undefined : "Waiting for a Release that applies the values of others";
+  return undefined;
 }
 
 /** Whether a commit that is no longer the newest has succeeded in the Release, as `convoy wait` decides that. */
@@ -84,12 +80,11 @@ export function hasSucceededWith(
   hub: BranchLookup,
   release: Release,
   commit: BranchCommit,
-  isSupplier = false,
 ): boolean {
   if (readReleaseState(release).holds.includes("Stopped")) return false;
   const set = hub.findSet(release);
   if (release.metadata.labels?.[RELEASE_SET] !== undefined && !isSetDone(release, set)) return false;
-  if (!set || set.spec.strategy.commits === "Follow") return hasRunCommit(hub, release, commit, isSupplier);
+  if (!set || set.spec.strategy.commits === "Follow") return hasRunCommit(hub, release, commit);
   return listRead(hub, release, commit).flat().every(({ kind }) => kind !== "Generator") &&
     hasSetCommit(hub, release, commit) &&
     readSelectedProgress(release).state === "Succeeded";
@@ -115,25 +110,12 @@ function awaitsChild(hub: BranchLookup, child: Release, commit: BranchCommit): b
     undefined;
 }
 
-/** Whether the Releases that apply the values of this one have the objects of the commit. */
-export function hasValues(hub: BranchLookup, release: Release, commit: BranchCommit): boolean {
-  return listBranchSuppliers(hub, release, commit.repository).every((supplier) => hasObjects(hub, supplier, commit));
-}
-
-/** Whether a supplier is going to apply the commit without a user's action. */
-export function awaitsValues(hub: BranchLookup, release: Release, commit: BranchCommit): boolean {
-  return listBranchSuppliers(hub, release, commit.repository).some((supplier) =>
-    followsSource(readReleaseState(supplier)) && readSelectedProgress(supplier).state !== "Failed" &&
-    !hasObjects(hub, supplier, commit)
-  );
-}
-
-/** Whether a parent or a supplier has applied the commit's objects, and still has them. */
+/** Whether a parent has applied the commit's objects, and still has them. */
 function hasObjects(hub: BranchLookup, stored: Release, commit: BranchCommit): boolean {
   const manager = carryRevisions(hub, stored);
   const isApplied = readReleaseState(manager).conditions.Applied.current?.status === "True" &&
     listRead(hub, manager, commit).every((group) => group.some(({ applied }) => parseCommit(applied) === commit.sha));
-  return isApplied || hasSucceededWith(hub, manager, commit, true);
+  return isApplied || hasSucceededWith(hub, manager, commit);
 }
 
 /** Whether the set has rolled its newest revision out to every Release, including this one. */
@@ -171,7 +153,7 @@ function listRead(hub: BranchLookup, release: Release, { repository, sha }: Bran
   return groupBranchInputs(hub, release, repository, sha);
 }
 
-function hasRunCommit(hub: BranchLookup, stored: Release, commit: BranchCommit, isSupplier = false): boolean {
+function hasRunCommit(hub: BranchLookup, stored: Release, commit: BranchCommit): boolean {
   const { sha } = commit;
   const groups = listRead(hub, stored, commit);
   // The commit reaches such a Release through others, which must still have its objects.
@@ -190,5 +172,5 @@ function hasRunCommit(hub: BranchLookup, stored: Release, commit: BranchCommit, 
     return parseCommit(revision) !== sha &&
       Date.parse(results[index]!.rollout?.finishedAt ?? "") > Date.parse(lastUpdateTime);
   });
-  return hasSucceededOnce(release, results, isSupplier) && !(release.spec.hub && isLate);
+  return hasSucceededOnce(release, results) && !(release.spec.hub && isLate);
 }

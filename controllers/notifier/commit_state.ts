@@ -15,6 +15,16 @@ import {
   SET_ITEM,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
+import { mapLimit } from "../../shared/base/runtime/mod.ts";
+import {
+  type BranchCommit,
+  type BranchInput,
+  deploysCommits,
+  groupBranchInputs,
+  hasItemsInBranch,
+  listBranchSuppliers,
+  type SupplyLag,
+} from "../../shared/release/supply/mod.ts";
 import {
   activePin,
   describeStep,
@@ -35,22 +45,13 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { releaseName, sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import {
-  type BranchInput,
-  deploysCommits,
-  groupBranchInputs,
-  hasItemsInBranch,
-  listBranchSuppliers,
-} from "./branch_inputs.ts";
-import {
-  awaitsValues,
-  type BranchCommit,
   describeUnfinishedRelatives,
   type FamilyLookup,
   hasSetCommit,
   hasSucceededWith,
-  hasValues,
   isSetDone,
   keepsUnmatched,
+  listDescendants,
 } from "./commit_evidence.ts";
 import { NotificationFailure } from "./failure.ts";
 import { SET_GRACE_MINUTES } from "./missing_sets.ts";
@@ -81,6 +82,8 @@ export interface CommitSummary {
 export interface CommitInputs extends FamilyLookup {
   /** Returns the Releases with `spec.hub` that are in the namespace, or that apply one of its Releases or ReleaseSets. */
   listParents(namespace: string): Release[];
+  /** Captures the caches as they are now. The function that it returns schedules another check while values are on their way. */
+  checkSupply(notification: Notification, commit: BranchCommit): (release: Release) => Promise<SupplyLag[]>;
   listGrants: GrantLister;
   heartbeats: Staleness;
 }
@@ -136,18 +139,30 @@ export async function planCommitStatus(
     if (last?.state !== "Pending" || absence || !hasReaders) return undefined;
     return { ...supersede(last), description: "No ReleaseSet deploys this commit to the remaining Releases" };
   }
+  const children = listDescendants(inputs, releases);
+  const readers = [...selected, ...children].filter((one) =>
+    one.status?.references || inputs.findSet(one)?.status?.references
+  );
+  const listLags = readers.length > 0 ? inputs.checkSupply(notification, { repository, sha: reported }) : undefined;
   const findUnfinished = async (sha: string): Promise<CommitSummary | undefined> => {
     if (absence) return { state: "Pending", description: absence.description };
     const parents = inputs.listParents(notification.metadata.namespace!).filter((one) =>
       deploysCommits(one) && isUser(one)
     );
-    const description = describeUnfinishedRelatives(inputs, releases, parents, { repository, sha });
+    const description = describeUnfinishedRelatives(inputs, releases, children, parents, { repository, sha });
     if (description) return { state: "Pending", description };
     const existing = all.flatMap((one) =>
       listMemberNames(one, inputs.findSet(one)).map((name) => [name, isUser(one)] as const)
     );
     const sets = await findIncompleteSets(repository, new Map(existing));
-    return sets.length > 0 ? summarizeIncomplete(sets) : undefined;
+    if (sets.length > 0) return summarizeIncomplete(sets);
+    for (const reader of readers) {
+      const lags = await listLags!(reader);
+      if (lags.length > 0) {
+        return { state: "Pending", description: "Waiting for a Release that applies the values of others" };
+      }
+    }
+    return undefined;
   };
   if (last?.state === "Pending" && last.sha !== sha) {
     const closed = closeCommit(inputs, last, releases, repository);
@@ -162,15 +177,20 @@ export async function planCommitStatus(
     const results = listRead(release).map((group) => readGroupProgress(inputs, release, group, sha));
     const progress = WORST_FIRST.find((progress) => results.includes(progress)) ??
       readIndirectProgress(inputs, release, { repository, sha });
-    // The failure can come from the previous values.
-    const mayRecover = isOpen && (progress === "Failed" || progress === "Degraded") &&
-      awaitsValues(inputs, release, { repository, sha });
-    if (mayRecover) return "RollingOut";
     const verdict = set && readSetProgress(release, set, sha);
     if (verdict === "Waiting") return progress === "Succeeded" ? verdict : progress;
     return verdict && progress !== "Failed" ? verdict : progress;
   });
   let summary = summarizeProgress(byProgress, known?.state);
+  if (isOpen && summary.state === "Failure" && listLags) {
+    const failed = [...byProgress.get("Failed") ?? [], ...byProgress.get("Degraded") ?? []];
+    // A failure can come from the previous values. A Release of another source has had nothing else from the commit.
+    const hasOldValues = async (release: Release): Promise<boolean> =>
+      (await listLags(release)).some(({ state }) => state === "Waiting" || !isUser(release));
+    if (failed.length > 0 && (await mapLimit(failed, hasOldValues)).every(Boolean)) {
+      summary = summarizeProgress(new Map([["RollingOut", releases]]), undefined);
+    }
+  }
   if (summary.state === "Success" && known?.state !== "Success") {
     const unfinished = await findUnfinished(sha);
     if (unfinished && known?.state === "Pending" && !absence) return undefined;
@@ -325,7 +345,7 @@ function readGroupProgress(inputs: CommitInputs, release: Release, group: Branch
 function readIndirectProgress(inputs: CommitInputs, release: Release, commit: BranchCommit): Progress {
   const set = inputs.findSet(release);
   if (activePin(release) || release.spec.suspend) return "Waiting";
-  if (!hasValues(inputs, release, commit) || (set && !hasSetCommit(inputs, release, commit))) return "RollingOut";
+  if (set && !hasSetCommit(inputs, release, commit)) return "RollingOut";
   const input = listFileInputs(release)[0]!;
   const own = readCommitProgress(inputs, release, input, input.selected ?? "");
   if (!set || isSetDone(release, set)) return own;

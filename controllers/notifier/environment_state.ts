@@ -8,6 +8,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
+import { deploysCommits } from "../../shared/release/supply/mod.ts";
 import { activePin, isCurrent, listInputs, readSelectedProgress } from "../../shared/api/state/mod.ts";
 import {
   type Commit,
@@ -18,7 +19,6 @@ import {
   summarizeIncomplete,
   summarizeProgress,
 } from "./commit_state.ts";
-import { deploysCommits } from "./branch_inputs.ts";
 import { maySelect, type MemberInputs, outlineSet } from "./set_outline.ts";
 import { readSignals } from "./signals.ts";
 import { ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";

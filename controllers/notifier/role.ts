@@ -12,19 +12,18 @@ import {
   type Plan,
   PLANS,
   type Release,
-  RELEASE_SET,
   RELEASE_SETS,
   RELEASES,
   type ReleaseSet,
   watchGrants,
 } from "../../shared/api/mod.ts";
-import { listSuppliers } from "../../shared/api/state/mod.ts";
+import { NO_REGISTRIES } from "../../shared/hub/unaffected/mod.ts";
+import { getMemberSetKey, getSetKey, SupplyCheck } from "../../shared/release/supply/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Enqueue } from "../../shared/kube/controller/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { exportConditions, getAllowedHosts, runRoleController } from "../common/mod.ts";
-import { setLabel } from "../../shared/hub/mod.ts";
 import { viewHub } from "../../shared/releaseset/resolve/mod.ts";
 import { NotificationReconciler } from "./reconcile.ts";
 import { listPlannedSources } from "../../shared/api/plan/mod.ts";
@@ -32,10 +31,11 @@ import { listPlannedSources } from "../../shared/api/plan/mod.ts";
 const BY_NAMESPACE = "notifier-by-namespace";
 const BY_SOURCE = "notifier-by-source";
 const BY_OWNER = "notifier-by-owner";
-const BY_SUPPLIER = "notifier-by-supplier";
 const BY_LABEL = "notifier-by-label";
 /** A reconcile reads every Release of the namespace, so changes are collected for this long. */
 const COALESCE_MS = 1_000;
+const SUPPLY_POLL_MS = 2_000;
+const HELD_SUPPLY_POLL_MS = 15_000;
 
 export const notifierRole: Role = { name: "notifier", group: "controller-manager", run };
 
@@ -54,15 +54,10 @@ async function run(ctx: RoleContext): Promise<void> {
   }
   for (const informer of [releases, sets]) {
     informer.addIndex(BY_OWNER, (child: KubeObject) => [getOwner(child)?.release ?? []].flat());
-    informer.addIndex(BY_SUPPLIER, (reader: Release | ReleaseSet) => listSuppliers(reader));
   }
-  const getSetKey = ({ metadata }: ReleaseSet): string => `${metadata.namespace}/${setLabel(metadata.name)}`;
-  const listSetKeys = ({ metadata: { namespace, labels } }: KubeObject): string[] =>
-    labels?.[RELEASE_SET] ? [`${namespace}/${labels[RELEASE_SET]}`] : [];
-  const findSet = (member: KubeObject): ReleaseSet | undefined =>
-    listSetKeys(member).flatMap((key) => sets.byIndex(BY_LABEL, key))[0];
+  const findSet = (member: KubeObject): ReleaseSet | undefined => sets.byIndex(BY_LABEL, getMemberSetKey(member))[0];
   sets.addIndex(BY_LABEL, (set) => [getSetKey(set)]);
-  releases.addIndex(BY_LABEL, listSetKeys);
+  releases.addIndex(BY_LABEL, (release) => [getMemberSetKey(release)]);
   plans.addIndex(BY_SOURCE, listPlannedSources);
   notifications.addIndex(BY_SOURCE, ({ metadata, spec }) => {
     const source = spec.commitStatus?.source;
@@ -86,6 +81,23 @@ async function run(ctx: RoleContext): Promise<void> {
       const owners = new Set([...near, ...sets.byIndex(BY_NAMESPACE, namespace)].map((one) => getOwner(one)?.release));
       return [...near, ...[...owners].flatMap((key) => releases.get(key ?? "") ?? [])].filter(({ spec }) => spec.hub);
     },
+    checkSupply(notification, commit) {
+      const hub = { client: ctx.client, repositories, registries: NO_REGISTRIES, clusters };
+      const snapshot = { releases: [...releases.list()], sets: [...sets.list()], now: ctx.clock.now() };
+      let check: SupplyCheck | undefined;
+      return async (release) => {
+        check ??= new SupplyCheck(hub, snapshot, commit);
+        const lags = await check.listLags(release);
+        // A supplier can be in any namespace, and need not be recorded yet.
+        if (lags.length > 0) {
+          queue?.addAfter(
+            keyOf(notification),
+            lags.some(({ state }) => state === "Waiting") ? SUPPLY_POLL_MS : HELD_SUPPLY_POLL_MS,
+          );
+        }
+        return lags;
+      };
+    },
     heartbeats,
     hosts: getAllowedHosts(ctx.options),
     listGrants,
@@ -102,12 +114,11 @@ async function run(ctx: RoleContext): Promise<void> {
     const onChange = (object: T): void => enqueueAll(find(object));
     return informer.addHandler({ onAdd: onChange, onDelete: onChange, onUpdate: (_, object) => onChange(object) });
   };
-  /** Returns the Notifications in the namespaces of the object, of its ancestors and of the readers of its values. */
+  /** Returns the Notifications in the namespaces of the object and of its ancestors. */
   const listConcerned = (object: KubeObject): Notification[] => {
     const lineage = new Set([object]);
     for (const child of lineage) lineage.add(releases.get(getOwner(findSet(child) ?? child)?.release ?? "") ?? child);
-    const readers = [...releases.byIndex(BY_SUPPLIER, keyOf(object)), ...sets.byIndex(BY_SUPPLIER, keyOf(object))];
-    const namespaces = new Set([...lineage, ...readers].map(({ metadata }) => metadata.namespace ?? ""));
+    const namespaces = new Set([...lineage].map(({ metadata }) => metadata.namespace ?? ""));
     return [...namespaces].flatMap((namespace) => notifications.byIndex(BY_NAMESPACE, namespace));
   };
   const listCommitReporters = (): Notification[] => [...notifications.list()].filter(({ spec }) => spec.commitStatus);

@@ -146,6 +146,9 @@ export function parseSelector(
     if (r.op === "=") hints.push(JSON.stringify(r.values[0]));
   }
   for (const r of fields) if (r.op === "=" && r.values[0] !== "") hints.push(JSON.stringify(r.values[0]).slice(1, -1));
+  for (const r of fields) {
+    if (r.op === "!=" && r.values[0] === "" && kind.custom) hints.push(`"${r.key.split(".").at(-1)}":`);
+  }
   const name = fields.find((r) => r.key === "metadata.name" && r.op === "=")?.values[0];
   return { labels, fields, hints, filter, ...(name ? { name } : {}) };
 }

@@ -28,13 +28,11 @@ export type UnsuccessfulAttempt = Pick<RevisionProgress, "rollout" | "renderErro
  * Returns undefined if the held Release is excused.
  * @param child must have the equal revisions of its last rollout if the commit is replaced
  * @param inputs those that get the commit, each with its source
- * @param isSupplier whether it applies the values of others. Like a parent, it must then still have the objects
  */
 export function findUnsuccessfulAttempt(
   child: Release,
   inputs: readonly (Input & { followed: GitRepository | undefined })[],
   commit: AwaitedCommit,
-  isSupplier = false,
 ): UnsuccessfulAttempt | undefined {
   const { history = [], failedRevisions = [], source, observedSince } = child.status ?? {};
   const direct = inputs.filter(({ kind }) => kind !== "Generator");
@@ -46,7 +44,7 @@ export function findUnsuccessfulAttempt(
   if (renderError) return { renderError };
   for (const { read, followed } of direct) {
     const rollout = findRollout(history, read, commit.revision);
-    const hasChangedOthers = (child.spec.hub || isSupplier) && rollout !== history.at(-1);
+    const hasChangedOthers = child.spec.hub && rollout !== history.at(-1);
     if (rollout && (!isSuccess(rollout) || hasChangedOthers)) return { rollout };
     if (rollout || !commit.isReplaced || observedSince) continue;
     // The records are limited, and a reconcile can skip a commit. Their silence counts only if the hold came first.

@@ -41,14 +41,14 @@ export function readProgress(release: Release, input: Input, revision: string): 
 }
 
 /**
- * Whether a revision has succeeded, even if a later one has replaced it since. A parent or a supplier of values must
+ * Whether a revision has succeeded, even if a later one has replaced it since. A parent must
  * still have its objects, because the later revision can have removed or changed the Releases that show its result.
  * @param results the progress in each input that gets the revision. One rollout must have had it in all of them
  */
-export function hasSucceededOnce({ spec }: Release, results: readonly RevisionProgress[], isSupplier = false): boolean {
+export function hasSucceededOnce({ spec }: Release, results: readonly RevisionProgress[]): boolean {
   const rollout = results[0]?.rollout;
   return results.every(({ state }) => state === "Succeeded") ||
-    (!spec.hub && !isSupplier && rollout?.result === "Succeeded" &&
+    (!spec.hub && rollout?.result === "Succeeded" &&
       results.every((result) => result.rollout === rollout));
 }
 

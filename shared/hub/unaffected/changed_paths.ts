@@ -1,5 +1,5 @@
 /** Writes and reads `status.changes` of a GitRepository. A path includes everything below it, and "." is the root. @module */
-import type { GitRepository, SourceStatus } from "../../api/mod.ts";
+import type { GitRepository, Release, SourceStatus } from "../../api/mod.ts";
 import { isCurrent } from "../../api/state/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 
@@ -95,6 +95,15 @@ export function listUnchangedRevisions(
   while (includesLater && isHarmless(changes[newest - 1])) newest--;
   while (isHarmless(changes[oldest])) oldest++;
   return artifacts.slice(newest, oldest + 1).map(({ revision }) => revision);
+}
+
+/** Whether one commit may have changed what the Release has read. @param position 0 for the newest commit */
+export function mayChangeFiles({ spec, status }: GitRepository, position: number, release: Release): boolean {
+  const entry = status?.changes?.[position];
+  if (!entry || spec.include || spec.exclude) return true;
+  const { reads } = release.status?.source ?? {};
+  const paths = reads ? [...reads.paths ?? [], ...reads.valuesPaths ?? []] : ["."];
+  return hasChanged(indexes.getOrInsertComputed(entry, () => indexChanges([entry])), paths, 0);
 }
 
 function isSame({ revision, digest }: Artifact, known: Artifact): boolean {

@@ -1,6 +1,15 @@
 /** Runs commits and commands below a root Release, and checks the wait and the statuses of one commit. @module */
 import assert from "node:assert/strict";
-import { API_VERSION, GIT_REPOSITORIES, NOTIFICATIONS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  GIT_REPOSITORIES,
+  NOTIFICATIONS,
+  type Release,
+  RELEASES,
+  SECRETS,
+} from "../../../shared/api/mod.ts";
+import { waitForRollout } from "../../../cli/wait/rollout.ts";
+import { createKubeClient, failure } from "../../../shared/kube/client/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 
@@ -59,6 +68,10 @@ export interface Case {
   other?: Files;
   /** Whether the commit gets a successful status, both for all Releases and for the root alone. */
   isGreen?: boolean;
+  /** The Releases of the only status. */
+  selected?: string[];
+  /** Runs before the root is installed. */
+  prepare?(fleet: SimulatedFleet): Promise<unknown>;
   /** The versions of ConfigMaps on the clusters when the wait has ended. */
   deployed?: Record<string, string>;
 }
@@ -76,9 +89,9 @@ export async function installRoot(fleet: SimulatedFleet): Promise<void> {
 
 const SELECTIONS = { all: undefined, root: { names: ["root"] } };
 
-async function reportStatuses(fleet: SimulatedFleet): Promise<void> {
+async function reportStatuses(fleet: SimulatedFleet, selections: object): Promise<void> {
   await fleet.apply(SECRETS, "github", { stringData: { token: "dummy" } });
-  for (const [name, releases] of Object.entries(SELECTIONS)) {
+  for (const [name, releases] of Object.entries(selections)) {
     const commitStatus = { source: { name: "apps" }, repository: `team/${name}`, apiURL: fleet.platform.receiver.url };
     await fleet.apply(NOTIFICATIONS, name, {
       spec: { type: "GitHub", commitStatus, secretRef: { name: "github" }, releases },
@@ -106,8 +119,10 @@ export function testCommitCases(cases: Record<string, Case>): void {
           spec: { ...sources.specs.git, url: "https://git.invalid/other.git", ref: { commit } },
         });
       }
+      await mode.prepare?.(fleet);
       await installRoot(fleet);
-      if (mode.isGreen !== undefined) await reportStatuses(fleet);
+      const selections = mode.selected ? { own: { names: mode.selected } } : SELECTIONS;
+      if (mode.isGreen !== undefined) await reportStatuses(fleet, selections);
       if (mode.isUnobserved) convoy.killProcess("observer");
       let awaited = "";
       let wait: (() => Promise<string>) | undefined;
@@ -129,7 +144,7 @@ export function testCommitCases(cases: Record<string, Case>): void {
       }
       if (mode.isGreen === undefined) return;
       await fleet.run(30);
-      for (const name of Object.keys(SELECTIONS)) {
+      for (const name of Object.keys(selections)) {
         const statuses = fleet.platform.receiver.requests.filter(({ path }) =>
           path.endsWith(`/${name}/statuses/${awaited}`)
         )
@@ -139,4 +154,23 @@ export function testCommitCases(cases: Record<string, Case>): void {
       }
     });
   }
+}
+
+export async function waitWithout(
+  fleet: SimulatedFleet,
+  denied: RegExp,
+  revision: string,
+  name = "root",
+): Promise<string> {
+  const { viewer } = fleet.convoy;
+  const client = createKubeClient({
+    ...viewer,
+    request: (request) =>
+      denied.test(request.path) ? Promise.reject(failure(403, "Forbidden", "denied")) : viewer.request(request),
+  });
+  const release = await client.get<Release>(RELEASES, { namespace: "default", name });
+  const options = { clock: fleet.platform.clock, timeoutMs: 60_000, timeoutMessage: name, revision };
+  const waiting = waitForRollout(client, release, options).then(() => "passed", ({ message }) => message);
+  await fleet.run(61);
+  return await waiting;
 }

@@ -1,9 +1,7 @@
 /** A wait for a parent covers every Release and set below it. A hold excuses one only from commits that it has not tried. */
 import assert from "node:assert/strict";
-import { waitForRollout } from "../../../cli/wait/rollout.ts";
-import { GIT_REPOSITORIES, type Release, RELEASES } from "../../../shared/api/mod.ts";
-import { createKubeClient, failure } from "../../../shared/kube/client/mod.ts";
-import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import { GIT_REPOSITORIES } from "../../../shared/api/mod.ts";
+import { inGit, testFleet } from "../../harness/simulated_fleet.ts";
 import {
   app,
   BROKEN,
@@ -19,6 +17,7 @@ import {
   set,
   settings,
   testCommitCases,
+  waitWithout,
 } from "./commit_cases.ts";
 
 const manyNotes = (count: number) => Array.from({ length: count }, (_, i) => notes(String(i)));
@@ -267,20 +266,6 @@ testCommitCases({
 });
 
 /** Waits for the root as a user whose requests for some paths are denied. Returns the error, or "passed". */
-async function waitWithout(fleet: SimulatedFleet, denied: RegExp, revision: string): Promise<string> {
-  const { viewer } = fleet.convoy;
-  const client = createKubeClient({
-    ...viewer,
-    request: (request) =>
-      denied.test(request.path) ? Promise.reject(failure(403, "Forbidden", "denied")) : viewer.request(request),
-  });
-  const root = await client.get<Release>(RELEASES, { namespace: "default", name: "root" });
-  const options = { clock: fleet.platform.clock, timeoutMs: 60_000, timeoutMessage: "root", revision };
-  const waiting = waitForRollout(client, root, options).then(() => "passed", ({ message }) => message);
-  await fleet.run(61);
-  return await waiting;
-}
-
 testFleet("a wait for a parent needs to read the children, and only those", { ...FILES, ...TENANT }, async (fleet) => {
   await installRoot(fleet);
   const revision = await fleet.commit(app("web", "2"));

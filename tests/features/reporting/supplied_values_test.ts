@@ -1,6 +1,7 @@
 /** A commit that changes a ConfigMap has the result of the Releases and sets that read their values from it. */
 import assert from "node:assert/strict";
 import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { CHART, IN_HUB, onCluster, reading, set, sibling, SLOW } from "./values_fixtures.ts";
 import {
   app,
   type Case,
@@ -13,20 +14,6 @@ import {
   testCommitCases,
 } from "./commit_cases.ts";
 
-const CHART = {
-  "chart/Chart.yaml": "{apiVersion: v2, name: chart, version: 1.0.0}",
-  "chart/values.yaml": "version: default",
-  "chart/templates/map.yaml": versioned("chart", "{{ .Values.version }}"),
-  "chart/templates/check.yaml": '{{ if eq .Values.version "bad" }}{{ fail "not supported" }}{{ end }}',
-};
-const reading = (source: object, reference: object = {}) => ({
-  ...source,
-  render: { helm: { valuesFrom: [{ kind: "ConfigMap", name: "values", key: "c1", optional: true, ...reference }] } },
-});
-const set = (spec: object, fields: object = {}) =>
-  manifest("ReleaseSet", "chart", { clusters: { names: ["c1"] }, template: { spec }, ...fields });
-const sibling = (spec: object) => ({ ...child("config", spec), "config/marker.yaml": versioned("marker", "1") });
-const IN_HUB = sibling({ hub: {}, cluster: { name: "convoy-hub" } });
 const overrides = [{ configMap: { name: "values", as: "HelmValues", optional: true } }];
 
 /** The files, and the folder that has the ConfigMap. */
@@ -99,9 +86,6 @@ for (const [reader, [setup, folder]] of Object.entries(READERS)) {
   testCommitCases(Object.fromEntries(Object.entries(cases).map(([title, one]) => [`${title} of ${reader}`, one])));
 }
 
-const onCluster = (version: string): Files => ({
-  "config/values.yaml": JSON.stringify({ ...JSON.parse(versioned("values", "")), data: { c1: `version: ${version}` } }),
-});
 const SINGLE = {
   files: {
     ...CHART,
@@ -123,7 +107,6 @@ const FROM_SET = {
   ...manifest("ReleaseSet", "config", { clusters: { names: ["c1"] }, template: { spec: inGit("config") } }),
   ...child("chart", reading(inOther("chart"), { clusterNamespace: "default" })),
 };
-const SLOW = app("db", "2-start-20s");
 
 testCommitCases({
   "fails for one Release if a slower supplier breaks its values": {
@@ -162,7 +145,7 @@ testCommitCases({
     other: CHART,
     pause: 20,
     commits: [onCluster("bad"), onCluster("two")],
-    expected: /error: .*ReleaseSet default\/config/,
+    expected: /error: Release default\/config-c1 .* has changed since/,
     isGreen: false,
   },
   "passes if a set supplies the values, and has no change for them": {

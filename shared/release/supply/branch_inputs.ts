@@ -5,18 +5,25 @@ import {
   type GitRepository,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
+  RELEASE_SET,
   type ReleaseLookup,
   type ReleaseSet,
-} from "../../shared/api/mod.ts";
-import { getItemsSource } from "../../shared/releaseset/order/mod.ts";
-import { type Input, listInputs, listSuppliers } from "../../shared/api/state/mod.ts";
-import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
+} from "../../api/mod.ts";
+import { setLabel } from "../../hub/mod.ts";
+import { getItemsSource } from "../../releaseset/order/mod.ts";
+import { type Input, listInputs, listSuppliers } from "../../api/state/mod.ts";
+import { type Informer, keyOf, type KubeObject } from "../../kube/client/mod.ts";
 
 export interface BranchLookup {
   repositories: Pick<Informer<GitRepository>, "get">;
   releases: ReleaseLookup;
   /** Returns the ReleaseSet that a Release belongs to. */
   findSet(release: Release): ReleaseSet | undefined;
+}
+
+export interface BranchCommit {
+  repository: GitRepository;
+  sha: string;
 }
 
 export interface BranchInput extends Input {
@@ -69,4 +76,13 @@ export function hasItemsInBranch(
 
 export function deploysCommits({ metadata, spec }: Release): boolean {
   return spec.desiredState !== "Retired" && !metadata.deletionTimestamp && !spec.observeOnly;
+}
+
+export function getSetKey({ metadata }: ReleaseSet): string {
+  return `${metadata.namespace}/${setLabel(metadata.name)}`;
+}
+
+/** Returns the {@link getSetKey} of a Release's set. That of a Release without one matches no set. */
+export function getMemberSetKey({ metadata }: KubeObject): string {
+  return `${metadata.namespace}/${metadata.labels?.[RELEASE_SET] ?? ""}`;
 }

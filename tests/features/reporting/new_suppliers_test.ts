@@ -1,0 +1,250 @@
+/** The wait and the status for one Release or set cover the Releases that apply its values, and no others. */
+import assert from "node:assert/strict";
+import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import {
+  app,
+  BROKEN,
+  canary,
+  type Case,
+  child,
+  FILES,
+  type Files,
+  inOther,
+  installRoot,
+  manifest,
+  notes,
+  testCommitCases,
+  waitWithout,
+} from "./commit_cases.ts";
+import { CHART, onCluster, reading, set, sibling, SLOW } from "./values_fixtures.ts";
+
+const AFTER_DB = { dependsOn: [{ name: "db" }] };
+const ON_CLUSTER = { clusterNamespace: "default" };
+const MARKER = { "config/marker.yaml": versioned("marker", "1") };
+const SLOW_CONFIG = app("config", "2-start-5s");
+const WITHOUT_WARNING = /^(?!.*warning).*rolled out/s;
+
+/** The reader's cluster is in the last step. */
+const configSet = (last: object = {}): Files => ({
+  ...MARKER,
+  ...manifest("ReleaseSet", "config", {
+    clusters: { names: ["c1", "c2"] },
+    template: { spec: inGit("config") },
+    strategy: canary({ clusters: { names: ["c2"] } }, { clusters: { names: ["c1"] }, ...last }),
+  }),
+});
+
+function inSecondWave(files: Files): Files {
+  const object = JSON.parse(files["hub/config.yaml"]!);
+  object.metadata.annotations = { "convoy.kumodo.io/wave": "1" };
+  const first = { ...child("first"), ...app("first", "1-start-20s") };
+  return { ...files, ...first, "hub/config.yaml": JSON.stringify(object) };
+}
+
+const createValues = (fleet: SimulatedFleet) =>
+  fleet.platform.clusters["c1"]!.client.create(CONFIG_MAPS, JSON.parse(onCluster("one")["config/values.yaml"]!));
+
+interface Supplier extends Partial<Case> {
+  /** Returns the awaited commit. */
+  supply(version: string): Files;
+  reference?: object;
+}
+
+const adding = (files: Files) => (version: string): Files => ({ ...files, ...onCluster(version) });
+const substituting = (substitute: object) => sibling({ ...inOther("config"), render: { substitute } });
+
+const SUPPLIERS: Record<string, Supplier> = {
+  "a sibling": { files: sibling(AFTER_DB), supply: adding(SLOW) },
+  "a sibling in the hub": {
+    files: sibling({ ...AFTER_DB, hub: {}, cluster: { name: "convoy-hub" } }),
+    supply: adding(SLOW),
+    reference: {},
+  },
+  "a sibling that adopts them": { files: sibling(AFTER_DB), prepare: createValues, supply: adding(SLOW) },
+  "a new sibling": { supply: adding({ ...SLOW, ...sibling(AFTER_DB) }) },
+  "a new sibling in a later wave": { supply: adding(inSecondWave(sibling({}))) },
+  "a set": { files: configSet(), supply: adding(SLOW_CONFIG) },
+  "a new set": { supply: adding({ ...configSet(), ...SLOW_CONFIG }) },
+  "the set that has them": { files: { ...configSet(), ...onCluster("one") }, supply: adding(SLOW_CONFIG) },
+  "the spec of a sibling": {
+    files: substituting({ variables: { V: "one" } }),
+    other: onCluster("${V}"),
+    supply: (V) => inSecondWave(substituting({ variables: { V } })),
+  },
+  "the variables of a sibling": {
+    files: {
+      ...substituting({ variablesFrom: [{ kind: "ConfigMap", name: "vars", ...ON_CLUSTER }] }),
+      ...child("vars", AFTER_DB),
+      "vars/map.yaml": versioned("vars", "one"),
+    },
+    other: onCluster("${version}"),
+    supply: (version) => ({ ...SLOW, "vars/map.yaml": versioned("vars", version) }),
+  },
+};
+
+const READERS = {
+  "one Release": { build: (spec: object) => child("chart", spec), target: "chart", selected: ["chart"] },
+  "one set": { build: set, target: "releaseset/chart", selected: ["chart-c1"] },
+  "a set that follows commits": {
+    build: (spec: object) => set(spec, { strategy: { commits: "Follow" } }),
+    target: "releaseset/chart",
+    selected: ["chart-c1"],
+  },
+};
+
+for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
+  const withFiles = (files: Files = {}, reference: object = ON_CLUSTER) => ({
+    ...selection,
+    files: { ...CHART, ...files, ...build(reading(inGit("chart"), reference)) },
+    isLive: true,
+    pause: 0,
+  });
+  for (const [supplier, { files, supply, reference, ...rest }] of Object.entries(SUPPLIERS)) {
+    const base = { ...withFiles(files, reference), ...rest };
+    testCommitCases({
+      [`fails for ${reader} with bad values from ${supplier}`]: {
+        ...base,
+        commits: [supply("bad")],
+        expected: /error: .*not supported/,
+        isGreen: false,
+      },
+      [`passes for ${reader} once it has the values from ${supplier}`]: {
+        ...base,
+        commits: [supply("two")],
+        expected: WITHOUT_WARNING,
+        deployed: { chart: "two -" },
+        isGreen: true,
+      },
+    });
+  }
+
+  const stuck = (name: string) => app(name, "2-start-500s");
+  const supplied = withFiles({ ...sibling(AFTER_DB), ...onCluster("one") });
+  const marker = (version: string) => ({ "config/marker.yaml": versioned("marker", version) });
+  const harmless: Record<string, Omit<Case, "expected">> = {
+    "a neighbor is slow": { ...withFiles(), commits: [stuck("web")] },
+    "a neighbor cannot render": { ...withFiles(), commits: [app("web", BROKEN)] },
+    "a neighbor is paused": { ...withFiles(), before: ["pause web"], commits: [app("web", "2")] },
+    "a neighbor has no source": { ...withFiles(), commits: [child("new", inOther("new"))] },
+    "a neighbor waits for its dependency": {
+      ...withFiles(sibling(AFTER_DB)),
+      commits: [{ ...stuck("db"), ...marker("2") }],
+    },
+    "a set awaits approval": { ...withFiles(configSet({ approval: "Required" })), commits: [marker("2")] },
+    "a set is slow with an earlier commit": {
+      ...withFiles(configSet()),
+      pause: 10,
+      before: [stuck("config")],
+      commits: [notes("1")],
+    },
+    "a set is slow, and no Release applies the values": {
+      ...withFiles(configSet()),
+      prepare: createValues,
+      commits: [stuck("config")],
+    },
+    "its supplier waits with other objects": { ...supplied, commits: [{ ...stuck("db"), ...marker("2") }] },
+    "its supplier is paused with other objects": { ...supplied, before: ["pause config"], commits: [marker("2")] },
+    "its supplier has changed other objects since": {
+      ...supplied,
+      isLive: false,
+      pause: 10,
+      commits: [marker("2"), marker("3")],
+    },
+    "it repairs the values": {
+      ...supplied,
+      pause: 10,
+      before: [onCluster("bad")],
+      commits: [{ ...SLOW, ...onCluster("two") }],
+    },
+  };
+  for (const [title, one] of Object.entries(harmless)) {
+    testCommitCases({ [`passes for ${reader} if ${title}`]: { ...one, expected: WITHOUT_WARNING, isGreen: true } });
+  }
+  testCommitCases({
+    [`passes for ${reader} with a warning if it adds a set that has no source`]: {
+      ...withFiles(),
+      commits: [manifest("ReleaseSet", "new", { clusters: { names: ["c1"] }, template: { spec: inOther("new") } })],
+      expected: /rolled out.*warning: ReleaseSet default\/new .*WaitingForSource/s,
+    },
+    [`fails for ${reader} if a user rolls back the set that supplies its values`]: {
+      ...withFiles({ ...configSet(), ...onCluster("one") }),
+      isLive: false,
+      pause: 40,
+      commits: [onCluster("bad"), "rollback releaseset/config"],
+      expected: /error: /,
+      isGreen: false,
+    },
+    [`fails for ${reader} if its supplier cannot render the values`]: {
+      ...supplied,
+      commits: [{ "config/values.yaml": BROKEN }],
+      expected: /error: Release default\/config .*RenderFailed/,
+      isGreen: false,
+    },
+    [`passes for ${reader} only after its values are pruned`]: {
+      ...supplied,
+      commits: [{ ...SLOW_CONFIG, "config/values.yaml": undefined }],
+      expected: WITHOUT_WARNING,
+      deployed: { chart: "default -" },
+    },
+    [`fails for ${reader} if a later commit removes the bad values that it has added`]: {
+      ...withFiles(sibling({})),
+      isLive: false,
+      pause: 20,
+      commits: [onCluster("bad"), { "config/values.yaml": undefined }],
+      expected: /error: /,
+      isGreen: false,
+    },
+  });
+}
+
+for (const [version, expected] of Object.entries({ bad: /error: .*not supported/, two: WITHOUT_WARNING })) {
+  testCommitCases({
+    [`has the result of the value ${version} that a child gets from outside its family`]: {
+      files: { ...CHART, ...MARKER, ...child("chart", reading(inGit("chart"), ON_CLUSTER)), ...app("outer", "1") },
+      async prepare(fleet) {
+        await fleet.applyRelease("outer", "c1", inGit("outer"));
+        await fleet.applyRelease("config", "c1", { ...inGit("config"), dependsOn: [{ name: "outer" }] });
+      },
+      isLive: true,
+      commits: [{ ...app("outer", "2-start-20s"), ...onCluster(version) }],
+      expected,
+      isGreen: version === "two",
+    },
+  });
+}
+
+const SUPPLIED = {
+  ...FILES,
+  ...CHART,
+  ...sibling(AFTER_DB),
+  ...onCluster("one"),
+  ...child("chart", reading(inGit("chart"), ON_CLUSTER)),
+};
+
+testFleet("a wait covers a supplier that the user may not read", SUPPLIED, async (fleet) => {
+  await installRoot(fleet);
+  let count = 0;
+  const wait = async (denied: RegExp, version: string) =>
+    waitWithout(
+      fleet,
+      denied,
+      await fleet.commit({ ...app("db", `${++count}-start-20s`), ...onCluster(version) }),
+      "chart",
+    );
+  const others = /releases(\/config|\?|$)|renders/;
+  assert.match(await wait(others, "bad"), /not supported/);
+  assert.equal(await wait(others, "two"), "passed");
+  // A kube-apiserver with Convoy's CRDs has no such subresource.
+  const withoutServer = /\/source|renders|v1alpha1\/releases/;
+  assert.match(await wait(withoutServer, "bad"), /not supported/);
+  assert.equal(await wait(withoutServer, "three"), "passed");
+  assert.match(await wait(/\/source|releases(\/config|\?|$)/, "four"), /Cannot check the suppliers .* role view/);
+});
+
+testFleet("a wait without a revision covers the values of the fetched commit", SUPPLIED, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit({ ...SLOW, ...onCluster("bad") });
+  await fleet.run(5);
+  assert.match(await fleet.output("wait chart --timeout 60"), /error: .*not supported/);
+});

@@ -1,0 +1,22 @@
+/** A chart that reads its version from a ConfigMap, and the Releases that apply that ConfigMap. @module */
+import { versioned } from "../../harness/simulated_fleet.ts";
+import { app, child, type Files, manifest } from "./commit_cases.ts";
+
+export const CHART = {
+  "chart/Chart.yaml": "{apiVersion: v2, name: chart, version: 1.0.0}",
+  "chart/values.yaml": "version: default",
+  "chart/templates/map.yaml": versioned("chart", "{{ .Values.version }}"),
+  "chart/templates/check.yaml": '{{ if eq .Values.version "bad" }}{{ fail "not supported" }}{{ end }}',
+};
+export const reading = (source: object, reference: object = {}) => ({
+  ...source,
+  render: { helm: { valuesFrom: [{ kind: "ConfigMap", name: "values", key: "c1", optional: true, ...reference }] } },
+});
+export const set = (spec: object, fields: object = {}) =>
+  manifest("ReleaseSet", "chart", { clusters: { names: ["c1"] }, template: { spec }, ...fields });
+export const sibling = (spec: object) => ({ ...child("config", spec), "config/marker.yaml": versioned("marker", "1") });
+export const IN_HUB = sibling({ hub: {}, cluster: { name: "convoy-hub" } });
+export const onCluster = (version: string): Files => ({
+  "config/values.yaml": JSON.stringify({ ...JSON.parse(versioned("values", "")), data: { c1: `version: ${version}` } }),
+});
+export const SLOW = app("db", "2-start-20s");
