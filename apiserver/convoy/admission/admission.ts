@@ -1,5 +1,6 @@
 /** Admits writes to Convoy's objects, and returns warnings when they are created, updated or deleted. @module */
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { warnAboutUnpinnedValues } from "./sets/unpinned_values.ts";
 import { GROUP, type Release } from "../../../shared/api/mod.ts";
 import { kindDefinitions } from "../kinds.ts";
 import { type Logger, rfc3339 } from "../../../shared/base/runtime/mod.ts";
@@ -78,6 +79,7 @@ export async function openAdmission(
         );
       }
     }
+    if (kind === "ReleaseSet") warnAboutUnpinnedValues(object, old).forEach((warning) => warnOnSuccess?.(warning));
     if (kind !== "Release") return;
     for (const warning of await warnAboutGrants(storage, namespace, object)) warnOnSuccess?.(warning);
     const entry = toIndexedRelease(object, namespace);
