@@ -91,7 +91,11 @@ export async function waitForRollout(
     const progress = await evaluate(signal);
     const readers = needsValues && !release.status?.pin ? listReaders(release, descendants) : [];
     // A child may have been read before a sibling changed its source.
-    return { progress, readers: descendants || readers.length > 0 ? readers : undefined };
+    return {
+      progress,
+      readers: descendants || readers.length > 0 ? readers : undefined,
+      isParent: descendants !== undefined,
+    };
   };
   const { warnings } = await poll(
     (signal) => observeWithValues(client, () => observe(signal), { revision, now: clock.now(), signal }),

@@ -15,6 +15,8 @@ export interface Observation<T> {
   progress: Progress<T>;
   /** The Releases that read values. Omitted if no other Release can have changed the result during the observation. */
   readers?: readonly Release[] | undefined;
+  /** Waiting as designed does not delay a parent. */
+  isParent?: boolean;
 }
 
 /** A result counts only if it is observed after the values have arrived, because they can cause a failure or end one. */
@@ -23,7 +25,7 @@ export async function observeWithValues<T extends { warnings: string[] }>(
   observe: () => Promise<Observation<T>>,
   query: SupplyQuery,
 ): Promise<Progress<T>> {
-  const { progress: first, readers } = await observe();
+  const { progress: first, readers, isParent } = await observe();
   if (!readers || ("pending" in first && !first.failsIfLasting)) return first;
   const lags: SupplyLag[] = [];
   for (const group of Map.groupBy(readers, ({ metadata }) => metadata.namespace).values()) {
@@ -36,6 +38,8 @@ export async function observeWithValues<T extends { warnings: string[] }>(
   if (!("done" in progress)) return progress;
   const failure = find("Failed") ?? find("Superseded");
   if (failure) return { pending: failure, failsIfLasting: failure };
+  const hold = isParent ? undefined : find("Held");
+  if (hold) return { pending: hold };
   progress.done.warnings.push(...lags.map(({ message }) => message));
   return progress;
 }
@@ -66,7 +70,7 @@ async function listLags(client: KubeClient, readers: readonly Release[], query: 
     }. Ask for the role view`;
     // The controller itself waits for the suppliers in the hub.
     const isNeeded = revision !== undefined && readers.some((reader) => listTargetSuppliers(reader).length > 0);
-    return [{ reader: name, state: isNeeded ? "Failed" : "Held", message }];
+    return [{ reader: name, state: isNeeded ? "Failed" : "Behind", message }];
   }
 }
 

@@ -9,6 +9,7 @@ import {
   type ReleaseInventory,
   RELEASES,
 } from "../../../shared/api/mod.ts";
+import { awaitReadersOfRemoval, type ReaderContext } from "../status/value_readers.ts";
 import { getDisposableNamespace } from "../../../shared/cluster/apply/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { hasReason, ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
@@ -46,7 +47,11 @@ import { formatCount } from "../../../shared/base/format/mod.ts";
 import { DELETION_GATES, findFirstHold } from "../../../shared/release/gates/gates.ts";
 import { isRetired } from "../../../shared/release/changes/delete_hooks.ts";
 
-type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries" | "status">;
+type FinalizeContext =
+  & Omit<UninstallContext, "target">
+  & TargetDeps
+  & ReaderContext
+  & Uses<"repositories" | "registries">;
 
 export const deleteMode: Mode<Release> = {
   select(ctx) {
@@ -158,7 +163,8 @@ async function removeObjects(
   return await useTarget(
     formatCount(work.entries.length, "object"),
     ctx,
-    (target) => uninstall({ ...ctx, target }, work.entries, hooks),
+    async (target) =>
+      await uninstall({ ...ctx, target }, work.entries, hooks) ?? await awaitReadersOfRemoval({ ...ctx, target }),
   );
 }
 

@@ -1,5 +1,6 @@
 /** Mode Retire: deletes the objects, but keeps the Release, its Renders and its history. @module */
 import { activeRender } from "../../../shared/api/mod.ts";
+import { awaitReadersOfRemoval, type ReaderContext } from "../status/value_readers.ts";
 import {
   managedEntries,
   membershipWriter,
@@ -7,7 +8,6 @@ import {
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
 import { Blocked, catchTargetErrors, type ConnectedCluster } from "../../../shared/release/common/mod.ts";
-import type { Uses } from "../context.ts";
 import { checkRetirement } from "../restore/restore.ts";
 import { writeRecords } from "../hooks/context.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
@@ -29,7 +29,7 @@ export const retireMode: Mode<ConnectedCluster> = {
 
 /** Continues the retirement. The inventory is emptied last, so that a crash leaves no untracked objects. */
 async function retire(
-  ctx: UninstallContext & Uses<"status">,
+  ctx: UninstallContext & ReaderContext,
 ): Promise<{ blocked: Blocked; retirement: "InProgress" | "Done"; action: ActionProgress }> {
   const { release, status, inventory, writer } = ctx;
   const { name } = release.spec.cluster;
@@ -39,7 +39,9 @@ async function retire(
       ? own
       : { failed: "the Release is retired (spec.desiredState: Retired); resume it first" };
   const hooks = entries.length > 0 ? await loadDeleteHooks(ctx) : undefined;
-  const remaining = hooks instanceof Blocked ? hooks : await uninstall(ctx, entries, hooks);
+  const remaining = hooks instanceof Blocked
+    ? hooks
+    : await uninstall(ctx, entries, hooks) ?? (entries.length > 0 ? await awaitReadersOfRemoval(ctx) : undefined);
   if (remaining) {
     const { message: pending, requeueAfter } = remaining;
     const blocked = new Blocked("Retired", `Removing objects from Cluster ${name}. ${pending}`, requeueAfter);

@@ -28,7 +28,9 @@ const POLL_MS = 1_000;
 const MAX_EXCLUDED_SETS = 100;
 
 type Reader = Release | ReleaseSet;
-type Context = Uses<"release" | "status" | "inventory" | "releases" | "sets" | "shard" | "client" | "signal">;
+export type ReaderContext = Uses<
+  "release" | "status" | "inventory" | "releases" | "sets" | "shard" | "client" | "signal"
+>;
 
 /** Indexes the readers by each object that they have read, and by its supplier, which may have pruned it. */
 export function indexValueReaders<T extends Reader>(informer: Informer<T>): void {
@@ -41,7 +43,7 @@ export function indexValueReaders<T extends Reader>(informer: Informer<T>): void
 }
 
 /** Returns the outcome, or one that is still progressing if it is about to report a complete apply or a success too early. */
-export async function awaitValueReaders(ctx: Context, target: Target, outcome: Outcome): Promise<Outcome> {
+export async function awaitValueReaders(ctx: ReaderContext, target: Target, outcome: Outcome): Promise<Outcome> {
   const { rollout, action: _, ...rest } = outcome;
   if (!rollout?.completed || rollout.verdict.status === "False") return outcome;
   if (isRolloutSucceeded(outcome.started ?? ctx.status)) return outcome;
@@ -65,7 +67,13 @@ export async function awaitValueReaders(ctx: Context, target: Target, outcome: O
   };
 }
 
-async function describeOutdatedReader(ctx: Context, target: Target): Promise<string | undefined> {
+/** Delays the end of an uninstall in the same way. */
+export async function awaitReadersOfRemoval(ctx: ReaderContext & Uses<"target">): Promise<Blocked | undefined> {
+  const message = await describeOutdatedReader(ctx, ctx.target);
+  return message ? new Blocked("Deleting", message, POLL_MS) : undefined;
+}
+
+async function describeOutdatedReader(ctx: ReaderContext, target: Target): Promise<string | undefined> {
   const { release } = ctx;
   const entries = managedEntries(ctx.inventory()).filter(({ group, kind }) =>
     !group && Object.hasOwn(DATA_RESOURCES, kind)
@@ -102,7 +110,7 @@ async function describeOutdatedReader(ctx: Context, target: Target): Promise<str
 
 /** Returns undefined if the Release may not read the object, and so cannot have changed it. */
 function readLiveVersion(
-  { release, client, signal }: Context,
+  { release, client, signal }: ReaderContext,
   target: Target,
   { kind, name, clusterNamespace }: Reference,
   namespace: string,
@@ -115,7 +123,7 @@ function readLiveVersion(
 
 /** A shard caches the readers on its own Clusters, but those of objects in the hub can be in any shard. */
 async function listReaders(
-  { release, releases, sets, shard, client, signal }: Context,
+  { release, releases, sets, shard, client, signal }: ReaderContext,
   keys: ReadonlySet<string>,
   namespaces: readonly string[],
 ): Promise<Set<Reader>> {

@@ -82,6 +82,18 @@ async function loadFinder({ client }: ParentDeps, parent: Release, renderRef: st
   return objects && finders.get(objects);
 }
 
+/** Whether the parent's newest Render lacks a child that it is going to prune. */
+export async function isRemovedBy(
+  deps: ParentDeps,
+  parent: Release,
+  { metadata: { namespace = "", name } }: Release,
+): Promise<boolean> {
+  const { sourceRender } = parent.status ?? {};
+  const find = parent.spec.prune && sourceRender && await loadFinder(deps, parent, sourceRender.renderRef);
+  const key = { group: GROUP, kind: RELEASES.kind, namespace, name };
+  return !!find && !find(key) && await isListed(deps, parent, key) === true;
+}
+
 /** Whether the parent's inventory has the entry. Returns undefined if there is no inventory. */
 export async function isListed(
   { client, signal }: ParentDeps,

@@ -7,7 +7,7 @@ import { findCondition } from "../../kube/controller/mod.ts";
 import { getRelease } from "../get_release.ts";
 import { getSourceArtifact, isSameRevision, sharesRevisions, sourceOverlap } from "../source_use/mod.ts";
 import type { Child, ParentDeps } from "./types.ts";
-import { describeUnapplied, isListed } from "./unapplied.ts";
+import { describeUnapplied, isListed, isRemovedBy } from "./unapplied.ts";
 import { findGeneratedObject, listGeneratedReferences, ValuesPendingError } from "../../render/inputs/mod.ts";
 import { withCarriedRevisions } from "../unaffected/mod.ts";
 
@@ -25,7 +25,7 @@ export interface ParentWait {
 export async function findParentWait(deps: ParentDeps, child: Child): Promise<ParentWait | undefined> {
   const parent = await findParent(deps, child);
   const wait = parent && await describeWait(deps, child, parent);
-  return wait && !await hasCopiedOwner(deps, child, wait.parent) ? wait : undefined;
+  return wait && !await hasLeftObject(deps, child, wait.parent) ? wait : undefined;
 }
 
 /** Like {@link findParentWait}, for a parent that is already known. */
@@ -59,15 +59,23 @@ export async function describeWait(deps: ParentDeps, child: Child, stored: Relea
   };
 }
 
-/** An operator can copy the owner label of its custom object to a ConfigMap or Secret, which no Release then applies. */
-async function hasCopiedOwner(deps: ParentDeps, { kind, object, isMissing }: Child, parent: Release): Promise<boolean> {
+/**
+ * Whether the owner of a ConfigMap or Secret is not going to apply it. An operator can copy the owner label of its custom object
+ * to one. A Release that its own parent no longer renders reads no further commit, and is pruned only after its readers are healthy.
+ */
+async function hasLeftObject(deps: ParentDeps, { kind, object, isMissing }: Child, parent: Release): Promise<boolean> {
   if (isMissing || (kind !== "ConfigMap" && kind !== "Secret")) return false;
   const { namespace = "", name } = object.metadata;
-  return await isListed(deps, parent, { group: "", kind, namespace, name }) === false;
+  if (await isListed(deps, parent, { group: "", kind, namespace, name }) === false) return true;
+  const manager = await findParent(deps, { object: parent, readerUid: parent.metadata.uid });
+  return manager !== undefined && await isRemovedBy(deps, manager, parent);
 }
 
 /** Returns the Release that applies the object. There is none if the reader manages it, even through others. */
-async function findParent(deps: ParentDeps, { object, readerUid }: Child): Promise<Release | undefined> {
+async function findParent(
+  deps: ParentDeps,
+  { object, readerUid }: Pick<Child, "object" | "readerUid">,
+): Promise<Release | undefined> {
   const ancestors: Release[] = [];
   for (let child = object; ancestors.length < MAX_DEPTH;) {
     const owner = getOwner(child as KubeObject);

@@ -1,4 +1,5 @@
 /** Writes and reads `status.changes` of a GitRepository. A path includes everything below it, and "." is the root. @module */
+import { posix } from "node:path";
 import type { GitRepository, Release, SourceStatus } from "../../api/mod.ts";
 import { isCurrent } from "../../api/state/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -98,11 +99,15 @@ export function listUnchangedRevisions(
 }
 
 /** Whether one commit may have changed what the Release has read. @param position 0 for the newest commit */
-export function mayChangeFiles({ spec, status }: GitRepository, position: number, release: Release): boolean {
+export function mayChangeFiles({ status }: GitRepository, position: number, release: Release): boolean {
   const entry = status?.changes?.[position];
-  if (!entry || spec.include || spec.exclude) return true;
+  if (!entry) return true;
   const { reads } = release.status?.source ?? {};
-  const paths = reads ? [...reads.paths ?? [], ...reads.valuesPaths ?? []] : ["."];
+  // A pinned Render has no record of its files.
+  const assumed = release.spec.pin && release.spec.source.git
+    ? posix.join(".", release.spec.source.git.path, ".")
+    : ".";
+  const paths = reads ? [...reads.paths ?? [], ...reads.valuesPaths ?? []] : [assumed];
   return hasChanged(indexes.getOrInsertComputed(entry, () => indexChanges([entry])), paths, 0);
 }
 

@@ -10,6 +10,7 @@ import {
   SET_REVISION,
   SET_ROLLOUT,
 } from "../../api/mod.ts";
+import { readAwaitedRevision } from "../../api/preview/mod.ts";
 import { readChanges } from "../../api/history/mod.ts";
 import { selectsCluster } from "../../api/releaseset/mod.ts";
 import {
@@ -37,13 +38,14 @@ import {
 import { getOwner } from "../../cluster/target/mod.ts";
 import { getSourceArtifact, type SourceDeps } from "../../hub/source_use/mod.ts";
 import { addEqualRevisions, carryRevisions, mayChangeFiles } from "../../hub/unaffected/mod.ts";
-import { ignoreForbidden, type KubeClient } from "../../kube/client/mod.ts";
+import { ignoreForbidden, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { hasReadInputs } from "../../releaseset/order/mod.ts";
 import { loadRevision, type PinnedRelease, type SetRevision } from "../../releaseset/resolve/mod.ts";
 import {
   type BranchCommit,
   type BranchInput,
   type BranchLookup,
+  deploysCommits,
   groupBranchInputs,
   hasItemsInBranch,
 } from "./branch_inputs.ts";
@@ -89,7 +91,8 @@ export class Deliveries {
   find(release: Release): Promise<Delivery> {
     return this.#known.getOrInsertComputed(
       release,
-      async () => await this.#findInSet(release) ?? this.#findOwn(release),
+      async () =>
+        deploysCommits(release) ? await this.#findInSet(release) ?? this.#findOwn(release) : describeUninstall(release),
     );
   }
 
@@ -125,12 +128,18 @@ export class Deliveries {
     const { position, time: fetchedAt } = this.#fetch;
     const release = "template" in object.spec ? undefined : object as Release;
     const managed = (release && this.hub.findSet(release)) ?? object;
-    const editedAt = Date.parse(readChanges(managed).at(-1)?.at ?? managed.metadata.creationTimestamp!);
+    const editedAt = Date.parse(
+      managed.metadata.deletionTimestamp ?? readChanges(managed).at(-1)?.at ?? managed.metadata.creationTimestamp!,
+    );
     if (getOwner(managed) && editedAt >= fetchedAt) return editedAt;
-    const isChanged = release
-      ? this.listBranchInputs(release).length > 0 && mayChangeFiles(repository, position, release)
-      : hasItemsInBranch(this.hub, object as ReleaseSet, repository);
-    return isChanged ? fetchedAt : undefined;
+    if (!release) return hasItemsInBranch(this.hub, object as ReleaseSet, repository) ? fetchedAt : undefined;
+    // The changes of a partial repository say nothing about the files of another.
+    const isUnlisted = ({ followed }: BranchInput): boolean =>
+      keyOf(followed) !== keyOf(repository) && Boolean(repository.spec.include || repository.spec.exclude);
+    const inputs = this.listBranchInputs(release);
+    const hasNewRender = Date.parse(release.status?.next?.time ?? "") >= fetchedAt;
+    const isChanged = hasNewRender || inputs.some(isUnlisted) || mayChangeFiles(repository, position, release);
+    return inputs.length > 0 && isChanged ? fetchedAt : undefined;
   }
 
   #findOwn(stored: Release): Delivery {
@@ -218,7 +227,11 @@ export class Deliveries {
     if (isUndone || (wanted && isNewerRevision(set, given, wanted))) {
       return { state: "Superseded", renderRef: rollout?.renderRef };
     }
-    return isReachedBySet(member) ? this.#describeSet(set) : { state: "Held", reason: "its ReleaseSet skips it" };
+    const { preview } = readAwaitedRevision(member) ?? {};
+    const renderRef = preview?.setRevision === wanted && preview?.complete ? preview.renderRef : undefined;
+    return isReachedBySet(member)
+      ? { ...this.#describeSet(set), renderRef }
+      : { state: "Held", reason: "its ReleaseSet skips it", renderRef };
   }
 
   #describeSet(set: ReleaseSet): Delivery {
@@ -251,4 +264,10 @@ export class Deliveries {
     const create = (namespace: string) => new DesignedWaits(() => this.listNeighbors(namespace));
     return isAtRest(this.#waits.getOrInsertComputed(object.metadata.namespace!, create).find(object));
   }
+}
+
+function describeUninstall(release: Release): Delivery {
+  const { status, reason } = readReleaseState(release).conditions.Applied.current ?? {};
+  if (status === "False") return { state: "Failed", reason };
+  return { state: reasonHas(reason, "holdsRender") ? "Held" : "Waiting", reason };
 }

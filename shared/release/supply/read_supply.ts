@@ -67,7 +67,7 @@ export async function readSupplyLags(
     );
     for (const lag of await check.listLags(reader)) {
       // Another Release's problem with a commit that the user has not named is only worth a warning.
-      lags.push(named || lag.state === "Waiting" ? lag : { ...lag, state: "Held" });
+      lags.push(named || lag.state === "Waiting" ? lag : { ...lag, state: "Behind" });
     }
   }
   return lags;

@@ -5,7 +5,7 @@
  * @module
  */
 import { clusterKey, GROUP, isHubOnly, type Release, type ReleaseSet } from "../../api/mod.ts";
-import { listFileInputs, listReferences, readReleaseState } from "../../api/state/mod.ts";
+import { listFileInputs, listReferences, readReleaseState, selectMode } from "../../api/state/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
@@ -23,7 +23,8 @@ const STALL_MS = 30_000;
 export interface SupplyLag {
   /** The name of the Release that lacks the values. */
   reader: string;
-  state: "Waiting" | "Held" | "Failed" | "Superseded";
+  /** `Behind` is a problem that the commit is not known to have a part in. It does not stop a wait. */
+  state: "Waiting" | "Held" | "Failed" | "Superseded" | "Behind";
   message: string;
 }
 
@@ -74,7 +75,7 @@ export class SupplyCheck {
     commit: BranchCommit | undefined,
   ) {
     const active = snapshot.releases.filter(deploysCommits);
-    this.#releases = new Map(active.map((one) => [keyOf(one), one]));
+    this.#releases = new Map([...active, ...snapshot.releases.filter(isUninstalling)].map((one) => [keyOf(one), one]));
     const sets = new Map(snapshot.sets.map((set) => [getSetKey(set), set]));
     const hub = this.hub = {
       ...sources,
@@ -110,7 +111,8 @@ export class SupplyCheck {
   #listValues(reader: Release): Need[] {
     const references = [reader, this.hub.findSet(reader)].flatMap((one) => listReferences(one?.status));
     return references.map(({ kind, name, clusterNamespace, version, supplier = "" }) => {
-      const owner = this.#releases.get(supplier);
+      const recorded = this.#releases.get(supplier);
+      const owner = recorded && version === "Missing" && isUninstalling(recorded) ? undefined : recorded;
       const isOrdered = owner !== undefined && !clusterNamespace && sharesRevisions(reader, owner, this.hub) &&
         listHubReferences(reader.spec).some((one) => one.kind === kind && one.name === name);
       const key = { group: "", kind, namespace: clusterNamespace ?? reader.metadata.namespace!, name };
@@ -119,9 +121,8 @@ export class SupplyCheck {
     });
   }
 
-  /** A supplier of another source gets the commit through its own manifest, or through that of its source. */
+  /** A commit can also change a supplier through its own manifest, or through that of its source. */
   #listSpecs(reader: Release): Need[] {
-    if (this.#deliveries.listBranchInputs(reader).length > 0) return [];
     const sources = listFileInputs(reader).flatMap(({ use }) => getSourceObject(this.hub, use) ?? []);
     return [this.hub.findSet(reader) ?? reader, ...sources].map((object) => ({
       reader,
@@ -162,12 +163,14 @@ export class SupplyCheck {
     }
   }
 
-  /** A hold or a failure that the commit has not reached says nothing about the commit. */
   *#judgeSupplier(object: Release, { state, reason }: Delivery): Generator<Lag> {
-    const isReached = this.#deliveries.listBranchInputs(object).length > 0 ||
-      this.#deliveries.findChangeTime(object) !== undefined;
-    if (state === "Reading" || state === "Waiting") yield { object, reason, isSupplier: true, state: "Waiting" };
-    else if (isReached) yield { object, reason, isSupplier: true, state: state === "Stalled" ? "Waiting" : state };
+    const lag = { object, reason, isSupplier: true };
+    const readsBranch = this.#deliveries.listBranchInputs(object).length > 0;
+    const isChanged = this.#deliveries.findChangeTime(object) !== undefined;
+    if (state === "Reading" || state === "Waiting") yield { ...lag, state: "Waiting" };
+    else if (isChanged || (readsBranch && state === "Superseded")) {
+      yield { ...lag, state: state === "Stalled" ? "Waiting" : state };
+    } else if (readsBranch) yield { ...lag, state: "Behind" };
   }
 
   /** Without a Render, only what the commit changes counts, and only a missing object is worth more than a reconcile. */
@@ -183,7 +186,7 @@ export class SupplyCheck {
     if (changedAt === undefined && !sharesArtifact) return;
     if (state === "Reading" || (state === "Waiting" && isMissing)) yield { ...lag, state: "Waiting" };
     if (state === "Stalled" && isMissing) {
-      yield { ...lag, state: this.snapshot.now < (changedAt ?? 0) + STALL_MS ? "Waiting" : "Held" };
+      yield { ...lag, state: this.snapshot.now < (changedAt ?? 0) + STALL_MS ? "Waiting" : "Behind" };
     }
   }
 
@@ -232,6 +235,11 @@ export class SupplyCheck {
       return objects && { objects, find: createManifestFinder(objects, release) };
     });
   }
+}
+
+function isUninstalling(release: Release): boolean {
+  const mode = selectMode(release);
+  return mode === "Delete" || (mode === "Retire" && release.status?.renderRef !== undefined);
 }
 
 /** Returns the other Renders whose objects can be on the cluster. The empty name stands for the time before the first. */

@@ -63,6 +63,7 @@ export interface Case {
   isUnobserved?: boolean;
   /** Unaffected Releases record commits late, and each of these managers is a shard. */
   shards?: (number | undefined)[];
+  timeout?: number;
   target?: string;
   /** The files of the GitRepository `other`, which gets none of the commits. */
   other?: Files;
@@ -130,7 +131,7 @@ export function testCommitCases(cases: Record<string, Case>): void {
         const sha = typeof changes === "string" ? await fleet.cli(...changes.split(" ")) : await fleet.commit(changes);
         if (changes === commits[0]) {
           awaited = sha!;
-          const line = `wait ${target} --revision ${sha} --timeout 60`;
+          const line = `wait ${target} --revision ${sha} --timeout ${mode.timeout ?? 60}`;
           wait = mode.isLive ? fleet.start(line) : () => fleet.output(line);
         }
         await fleet.run(pause);

@@ -21,6 +21,7 @@ import { CHART, onCluster, reading, set, sibling, SLOW } from "./values_fixtures
 
 const AFTER_DB = { dependsOn: [{ name: "db" }] };
 const ON_CLUSTER = { clusterNamespace: "default" };
+const IN_HUB_SPEC = { hub: {}, cluster: { name: "convoy-hub" } };
 const MARKER = { "config/marker.yaml": versioned("marker", "1") };
 const SLOW_CONFIG = app("config", "2-start-5s");
 const WITHOUT_WARNING = /^(?!.*warning).*rolled out/s;
@@ -57,7 +58,7 @@ const substituting = (substitute: object) => sibling({ ...inOther("config"), ren
 const SUPPLIERS: Record<string, Supplier> = {
   "a sibling": { files: sibling(AFTER_DB), supply: adding(SLOW) },
   "a sibling in the hub": {
-    files: sibling({ ...AFTER_DB, hub: {}, cluster: { name: "convoy-hub" } }),
+    files: sibling({ ...AFTER_DB, ...IN_HUB_SPEC }),
     supply: adding(SLOW),
     reference: {},
   },
@@ -197,6 +198,57 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
     },
   });
 }
+
+const REMOVALS = { deleted: { "hub/config.yaml": undefined }, retired: sibling({ desiredState: "Retired" }) };
+
+/** Uses up the watches of a cluster, so that a reader notices a change only with its next poll. */
+async function exhaustWatches(fleet: SimulatedFleet): Promise<void> {
+  for (const name of "abcde") {
+    const variablesFrom = Array.from(
+      { length: 10 },
+      (_, i) => ({ kind: "ConfigMap", name: name + i, optional: true, ...ON_CLUSTER }),
+    );
+    await fleet.applyRelease(name, "c1", {
+      ...inGit("filler"),
+      render: { substitute: { variablesFrom, variables: { name } } },
+    });
+  }
+  await fleet.run(10);
+}
+
+for (const [title, removal] of Object.entries(REMOVALS)) {
+  for (const target of ["root", "chart"]) {
+    testCommitCases({
+      [`passes for the ${target} only after the values of a ${title} supplier are gone`]: {
+        files: {
+          ...sibling({}),
+          ...CHART,
+          ...onCluster("one"),
+          ...child("chart", reading(inGit("chart"), ON_CLUSTER)),
+          "filler/map.yaml": versioned("filler-${name}", "1"),
+        },
+        prepare: exhaustWatches,
+        target,
+        isLive: true,
+        pause: 0,
+        timeout: 120,
+        commits: [removal],
+        expected: WITHOUT_WARNING,
+        deployed: { chart: "default -" },
+      },
+    });
+  }
+}
+
+testCommitCases({
+  "passes if it removes the Release that has applied values to the hub": {
+    files: { ...CHART, ...sibling(IN_HUB_SPEC), ...onCluster("one"), ...child("chart", reading(inGit("chart"))) },
+    commits: [REMOVALS.deleted],
+    expected: WITHOUT_WARNING,
+    deployed: { chart: "one -" },
+    isGreen: true,
+  },
+});
 
 for (const [version, expected] of Object.entries({ bad: /error: .*not supported/, two: WITHOUT_WARNING })) {
   testCommitCases({

@@ -1,9 +1,12 @@
 /** A commit that changes a ConfigMap has the result of the Releases and sets that read their values from it. */
 import assert from "node:assert/strict";
 import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { RELEASE_SETS } from "../../../shared/api/mod.ts";
 import { CHART, IN_HUB, onCluster, reading, set, sibling, SLOW } from "./values_fixtures.ts";
 import {
   app,
+  BROKEN,
+  canary,
   type Case,
   child,
   type Files,
@@ -193,12 +196,12 @@ testCommitCases({
     commits: [notes("1"), app("web", "2")],
     expected: /rolled out/,
   },
-  "passes for one Release with a warning if a set has yet to promote its values": {
+  "does not end for one Release if a set has yet to promote its values": {
     ...SINGLE,
     files: { ...FROM_SET, ...CHART, ...child("chart", reading(inGit("chart"), { clusterNamespace: "default" })) },
     before: ["pause releaseset/config"],
     commits: [onCluster("two")],
-    expected: /rolled out.*warning: Release default\/config-c1/s,
+    expected: /error: .*within 60 s: Release default\/config-c1 supplies/,
   },
   "passes for one Release whose supplier is unaffected": {
     ...SINGLE,
@@ -206,10 +209,31 @@ testCommitCases({
     shards: [undefined],
     expected: PASSED,
   },
-  "passes for one Release with a warning if its supplier is paused": {
+  "does not end for one Release if a paused supplier has its values": {
     ...SINGLE,
     before: ["pause config"],
     commits: [onCluster("two")],
+    expected: /error: .*within 60 s: Release default\/config supplies/,
+  },
+  "passes for the root with a warning if a paused supplier has its values": {
+    ...SINGLE,
+    target: "root",
+    before: ["pause config"],
+    commits: [onCluster("two")],
+    expected: /rolled out.*warning: Release default\/config supplies/s,
+  },
+  "passes for one Release with a warning if an earlier commit has broken its supplier": {
+    ...SINGLE,
+    pause: 10,
+    before: [{ "config/values.yaml": BROKEN }],
+    commits: [{ "chart/templates/fix.yaml": versioned("fix", "1") }],
+    expected: /rolled out.*warning: Release default\/config .*RenderFailed/s,
+  },
+  "passes for one Release with a warning if its supplier was rolled back earlier": {
+    ...SINGLE,
+    pause: 10,
+    before: [onCluster("bad"), "rollback config"],
+    commits: [{ "chart/templates/fix.yaml": versioned("fix", "1") }],
     expected: /rolled out.*warning: Release default\/config/s,
   },
 });
@@ -235,3 +259,71 @@ testFleet(
     await fleet.expect({ chart: "two -" });
   },
 );
+
+const APPROVED = canary({}, { approval: "Required" });
+const FROM_CLUSTER = reading(inGit("chart"), { clusterNamespace: "default" });
+
+testFleet(
+  "values on a cluster wait for the approval of the set that applies them",
+  { ...CHART, ...onCluster("one") },
+  async (fleet) => {
+    const fields = { clusters: { names: ["c1", "c2"] }, strategy: APPROVED };
+    for (const [name, spec] of Object.entries({ config: inGit("config"), chart: FROM_CLUSTER })) {
+      await fleet.applySet(name, spec, fields);
+      await fleet.approve(name);
+    }
+    await fleet.expect({ chart: "one one" }, 10);
+    const revision = await fleet.commit(onCluster("two"));
+    await fleet.expect({ chart: "two one" }, 90);
+    const wait = (flags = "") => fleet.output(`wait releaseset/chart --revision ${revision} --timeout 30${flags}`);
+    assert.match(await wait(" --step 1"), /^(?!.*warning).*passed step 1/s);
+    assert.match(await wait(), /error: .*config-c2 .*WaitingForApproval/);
+    await fleet.approve("config");
+    assert.match(await wait(), /^(?!.*(warning|error)).*rolled out/s);
+    assert.equal(await fleet.read("chart"), "two two");
+    const unrelated = await fleet.commit({ "config/marker.yaml": versioned("marker", "1") });
+    assert.match(
+      await fleet.output(`wait releaseset/chart --revision ${unrelated}`),
+      /^(?!.*(warning|error)).*rolled out/s,
+    );
+  },
+);
+
+const inSecret = (version: string): Files => ({
+  "config/values.yaml": JSON.stringify({
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name: "values", namespace: "default" },
+    stringData: { c1: `version: ${version}` },
+  }),
+});
+
+testFleet(
+  "a plan says that a Secret on the cluster bypasses the steps",
+  { ...CHART, ...inSecret("first") },
+  async (fleet) => {
+    await fleet.applyRelease("config", "c1", inGit("config"));
+    await fleet.applySet("chart", reading(inGit("chart"), { kind: "Secret", clusterNamespace: "default" }), {
+      clusters: { names: ["c1"] },
+    });
+    await fleet.expect({ chart: "first -" }, 10);
+    assert.match(JSON.stringify(await fleet.plan(inSecret("second"))), /Secret default\/values bypasses the steps/);
+  },
+);
+
+testFleet("a set gets one warning when it combines steps with values on its clusters", CHART, async (fleet) => {
+  const apply = async (spec: object, strategy: object): Promise<boolean> => {
+    const warnings: string[] = [];
+    const object = JSON.parse(set(spec, { strategy })["hub/chart.yaml"]!);
+    object.metadata.namespace = "default";
+    await fleet.convoy.client.apply(RELEASE_SETS, object, {
+      fieldManager: "test",
+      onWarning: (text) => warnings.push(text),
+    });
+    return warnings.some((text) => text.includes("without this set's steps"));
+  };
+  assert.equal(await apply(reading(inGit("chart")), { steps: [{}] }), false);
+  assert.equal(await apply(FROM_CLUSTER, {}), false);
+  assert.equal(await apply(FROM_CLUSTER, { steps: [{}] }), true);
+  assert.equal(await apply(FROM_CLUSTER, { steps: [{ soak: "1m" }] }), false);
+});

@@ -8,6 +8,7 @@ import type { World } from "../world.ts";
 import { type Action, onApp } from "./action.ts";
 import { publishDraft } from "./changes.ts";
 
+const WAITS = "waits for relays";
 const STATUSES = "successful statuses of relays";
 
 export async function installRelay(world: World, { name }: App): Promise<void> {
@@ -40,8 +41,18 @@ export const RELAY: Record<string, Action> = {
         false,
       );
       const commit = world.headCommit;
-      const { code, err } = await world.run(["wait", `relay-${name}`, "--revision", commit, "--timeout", "25"]);
-      if (code === 0 && !err.includes(" still waits: ")) await checkRelayed(world, app, "wait");
+      // The waits alternate, because only the first after a commit can end too early.
+      const suffix = (world.counts[WAITS] ?? 0) % 2 === 0 ? "-reader" : "";
+      world.count(WAITS);
+      const { code, err } = await world.run([
+        "wait",
+        `relay-${name}${suffix}`,
+        "--revision",
+        commit,
+        "--timeout",
+        "25",
+      ]);
+      if (code === 0 && !err.includes(" still waits: ")) await checkRelayed(world, app, "wait", suffix);
       if (!due) return;
       const isGreen = await world.runUntil(() => (world.counts[STATUSES] ?? 0) > statuses, 90_000);
       if (code !== 0 || !isGreen) {
@@ -56,13 +67,13 @@ export async function checkRelayStatus(world: World, { path, text }: { path: str
   const app = world.apps.find(({ name }) => path === `/relay/repos/shop/${name}/statuses/${world.headCommit}`);
   if (!app || JSON.parse(text).state !== "success") return;
   world.count(STATUSES);
-  await checkRelayed(world, app, "commit status");
+  for (const suffix of ["", "-reader"]) await checkRelayed(world, app, "commit status", suffix);
 }
 
-async function checkRelayed(world: World, app: App, reporter: string): Promise<void> {
+async function checkRelayed(world: World, app: App, reporter: string, suffix: string): Promise<void> {
   // A set does not wait for a cluster that is held or unreachable.
   if (Math.max(world.listReleases(app)[0]!.lastHeldStep, world.lastFaultStep) >= app.head.step) return;
-  const key = { namespace: "default", name: `relay-${app.name}` };
+  const key = { namespace: "default", name: `relay-${app.name}${suffix}` };
   const live = await ignoreNotFound(world.platform.clusters[app.clusters[0]!]!.client.get<ConfigMap>(CONFIG_MAPS, key));
   const { relayed = "none" } = app.head.value;
   const value = live?.data?.["relayed"];

@@ -1,4 +1,4 @@
-/** The files of a relay: a parent of a fixed commit, whose set reads a value that a sibling applies from the branch. @module */
+/** The files of a relay: a parent of a fixed commit, whose children read a value that siblings apply from the branch. @module */
 import { API_VERSION } from "../../../../shared/api/mod.ts";
 import type { App, Content } from "./app.ts";
 
@@ -20,7 +20,9 @@ export function buildRelay({ name, clusters }: App, { relayed }: Content, branch
     metadata: { name, namespace: "default" },
     data,
   });
-  const render = { substitute: { variablesFrom: [{ kind: "ConfigMap", name: `${id}-input`, optional: true }] } };
+  const input = { kind: "ConfigMap", name: `${id}-input`, optional: true };
+  const render = { substitute: { variablesFrom: [input] } };
+  const cluster = { name: clusters[0] };
   const objects = {
     "top/team": own("Release", "team", { ...RELAY_PARENT, source: source(RELAY_SOURCE, "team") }),
     "team/values": own("Release", "values", { ...RELAY_PARENT, source: source(branch, "values") }),
@@ -28,6 +30,20 @@ export function buildRelay({ name, clusters }: App, { relayed }: Content, branch
       clusters: { names: clusters.slice(0, 1) },
       template: { spec: { source: source(RELAY_SOURCE, "app"), render } },
     }),
+    // The dependency makes the supplier on the cluster slower than its reader.
+    "team/supplier": own("Release", "supplier", {
+      cluster,
+      source: source(branch, "supplier"),
+      dependsOn: [{ name: `${id}-values` }],
+    }),
+    "team/reader": own("Release", "reader", {
+      cluster,
+      source: source(branch, "reader"),
+      render: { substitute: { variablesFrom: [{ ...input, clusterNamespace: "default" }] } },
+    }),
+    "supplier/marker": map(`${id}-marker`),
+    ...relayed && { "supplier/input": map(`${id}-input`, { relayed }) },
+    "reader/map": map(`${id}-reader`, { relayed: "${relayed:=none}" }),
     "values/marker": map(`${id}-marker`),
     ...relayed && { "values/input": map(`${id}-input`, { relayed }) },
     "app/map": map(id, { relayed: "${relayed:=none}" }),
