@@ -1,9 +1,17 @@
 /** Finds the ways in which a change departs from the order that a reviewer would assume. @module */
-import { listValueReferences, type Release, RELEASE_SET, type ReleaseLookup } from "../../../shared/api/mod.ts";
+import {
+  listGeneratorNames,
+  listValueReferences,
+  type Release,
+  RELEASE_SET,
+  type ReleaseLookup,
+} from "../../../shared/api/mod.ts";
+import { checkCycle } from "../../../shared/release/gates/dependencies.ts";
+import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findEdited } from "../predict/placeholders/references.ts";
 import type { Consequence } from "../../../shared/api/plan/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { dependencyKey } from "../../../shared/release/common/mod.ts";
+import { dependencyKey, isPassive } from "../../../shared/release/common/mod.ts";
 import type { ReleaseChange } from "../predict/types.ts";
 
 /** A set does not pin the ConfigMaps and Secrets on a target cluster, so its Releases get their changes at once. */
@@ -29,4 +37,15 @@ export function listOrderNotes(change: ReleaseChange, releases: ReleaseLookup): 
     ),
     ...missing.map((name) => `spec.dependsOn names Release ${name}, which does not exist, so the next rollout waits`),
   ].map((message) => ({ type: "Note", message }));
+}
+
+/** A cycle is a failure that no wait ends. @param releases as they are after the merge */
+export function listNewCycles({ before, after }: ReleaseChange, releases: Informer<Release>): Consequence[] {
+  const release = after && releases.get(keyOf(after.release));
+  const getOrder = (
+    one: Release,
+  ): unknown => [one.spec.dependsOn ?? [], one.spec.clusterWave, listGeneratorNames(one), isPassive(one)];
+  if (!release || isPassive(release) || (before && equalJson(getOrder(before.release), getOrder(release)))) return [];
+  const cycle = checkCycle(releases, release);
+  return cycle ? [{ type: "Reject", message: cycle.message }] : [];
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
-import { listOrderNotes, listUnpinnedEdits } from "./order_notes.ts";
+import { listNewCycles, listOrderNotes, listUnpinnedEdits } from "./order_notes.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
@@ -264,7 +264,11 @@ export class Planner {
       ...prediction,
       // New Secret data shows in no diff, but a reviewer must learn that it needs no approval.
       isChanged: prediction.isChanged || (prediction.notChecked.length > 0 && listUnpinnedEdits(change!).length > 0),
-      consequences: [...prediction.consequences, ...listOrderNotes(change!, this.#fleet!.releases)],
+      consequences: [
+        ...prediction.consequences,
+        ...listOrderNotes(change!, this.#fleet!.releases),
+        ...listNewCycles(change!, this.#fleet!.releases),
+      ],
       holds: [...new Set([...holds, ...prediction.holds])],
       notChecked: [...prediction.notChecked, ...unfollowed, ...notChecked],
     });

@@ -1,6 +1,6 @@
 /** A wait for a parent covers every Release and set below it. A hold excuses one only from commits that it has not tried. */
 import assert from "node:assert/strict";
-import { GIT_REPOSITORIES } from "../../../shared/api/mod.ts";
+import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { inGit, testFleet } from "../../harness/simulated_fleet.ts";
 import {
   app,
@@ -8,6 +8,7 @@ import {
   canary,
   child,
   FILES,
+  type Files,
   inOther,
   installRoot,
   manifest,
@@ -282,6 +283,23 @@ const TWIN_READERS = {
   Release: child("api", TWIN),
   ReleaseSet: manifest("ReleaseSet", "api", { clusters: { names: ["c1"] }, template: { spec: TWIN } }),
 };
+
+testFleet("a plan rejects a new dependency cycle, but not an existing one or a reversed order", {
+  ...FILES,
+  ...child("web", { dependsOn: [{ name: "db" }] }),
+}, async (fleet) => {
+  await installRoot(fleet);
+  const plan = async (files: Files): Promise<string> =>
+    (await fleet.plan(files)).releases.flatMap(({ consequences }) => consequences).filter(({ type }) =>
+      type === "Reject"
+    ).map(({ message }) => message).join();
+  const back = child("db", { dependsOn: [{ name: "web" }] });
+  assert.match(await plan(back), /wait for each other: db -> web -> db/);
+  assert.equal(await plan({ ...back, ...child("web") }), "");
+  await fleet.commit(back);
+  await fleet.until(() => fleet.describe(RELEASES, "db", "Applied"), /^DependencyCycle/);
+  assert.equal(await plan(app("db", "2")), "");
+});
 
 for (const [kind, files] of Object.entries(TWIN_READERS)) {
   testFleet(`a wait follows a ${kind} on a second GitRepository that the user may not read`, {
