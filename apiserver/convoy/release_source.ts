@@ -69,7 +69,7 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
         return respond({
           lags: await readSupplyLags(client, readers, {
             revision: query.get("revision") ?? undefined,
-            now: clock.now(),
+            clock,
             signal,
           }),
         });

@@ -11,7 +11,7 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { isRecovering, type Observation, observeWithValues, selectReaders } from "../wait/suppliers.ts";
+import { isRecovering, type Observation, pollWithValues, selectReaders } from "../wait/suppliers.ts";
 import {
   checkStatus,
   describeOtherRevisions,
@@ -165,10 +165,10 @@ function waitForPass(
     const readers = selectReaders(selectUpTo(set, members, step).filter(isReachedBySet), set);
     return { progress, readers: readers.length > 0 ? readers : undefined };
   };
-  return poll(
-    (signal) => observeWithValues(client, () => observe(signal), { revision, now: options.clock.now(), signal }),
-    { ...options, timeoutMessage: `${formatSet(set)} ${step ? `did not pass step ${step}` : "was not rolled out"}` },
-  );
+  return pollWithValues(client, observe, {
+    ...options,
+    timeoutMessage: `${formatSet(set)} ${step ? `did not pass step ${step}` : "was not rolled out"}`,
+  });
 }
 
 /** Returns the newest revision with this ID, commit or version. */

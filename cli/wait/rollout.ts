@@ -6,9 +6,9 @@ import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { checkChildren } from "./children.ts";
 import { evaluateRolloutWait, type Expectation } from "./evaluate.ts";
-import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
+import { type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { addEarlierCommits, addUnrecordedCommits, readSources, type Sources } from "./sources.ts";
-import { type Observation, observeWithValues, selectReaders } from "./suppliers.ts";
+import { type Observation, pollWithValues, selectReaders } from "./suppliers.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
 
@@ -97,10 +97,7 @@ export async function waitForRollout(
       isParent: descendants !== undefined,
     };
   };
-  const { warnings } = await poll(
-    (signal) => observeWithValues(client, () => observe(signal), { revision, now: clock.now(), signal }),
-    options,
-  );
+  const { warnings } = await pollWithValues(client, observe, options);
   const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
   for (const text of new Set(warnings)) options.report?.(`warning: ${subject}${text}`);
   return release;

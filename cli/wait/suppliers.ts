@@ -9,7 +9,7 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { hasReason, ifReadable, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { readSupplyLags, type SupplyLag, type SupplyQuery } from "../../shared/release/supply/mod.ts";
-import type { Progress } from "./poll.ts";
+import { poll, type PollOptions, type Progress } from "./poll.ts";
 
 export interface Observation<T> {
   progress: Progress<T>;
@@ -20,28 +20,38 @@ export interface Observation<T> {
 }
 
 /** A result counts only if it is observed after the values have arrived, because they can cause a failure or end one. */
-export async function observeWithValues<T extends { warnings: string[] }>(
+export function pollWithValues<T extends { warnings: string[] }>(
   client: KubeClient,
-  observe: () => Promise<Observation<T>>,
-  query: SupplyQuery,
-): Promise<Progress<T>> {
-  const { progress: first, readers, isParent } = await observe();
-  if (!readers || ("pending" in first && !first.failsIfLasting)) return first;
-  const lags: SupplyLag[] = [];
-  for (const group of Map.groupBy(readers, ({ metadata }) => metadata.namespace).values()) {
-    lags.push(...await listLags(client, group, query));
-  }
-  const find = (state: SupplyLag["state"]): string | undefined => lags.find((lag) => lag.state === state)?.message;
-  const waiting = find("Waiting");
-  if (waiting) return { pending: "failed" in first ? `${waiting}; until then, ${first.failed}` : waiting };
-  const { progress } = await observe();
-  if (!("done" in progress)) return progress;
-  const failure = find("Failed") ?? find("Superseded");
-  if (failure) return { pending: failure, failsIfLasting: failure };
-  const hold = isParent ? undefined : find("Held");
-  if (hold) return { pending: hold };
-  progress.done.warnings.push(...lags.map(({ message }) => message));
-  return progress;
+  observe: (signal: AbortSignal) => Promise<Observation<T>>,
+  options: PollOptions & { revision?: string | undefined },
+): Promise<T> {
+  const { revision, clock } = options;
+  /** Checking a fleet is expensive, so only this reader is checked while it has to wait. */
+  let slowest: Release | undefined;
+  return poll<T>(async (signal) => {
+    const { progress: first, readers, isParent } = await observe(signal);
+    if (!readers || ("pending" in first && !first.failsIfLasting)) return first;
+    const delays = ({ state }: SupplyLag): boolean =>
+      state === "Waiting" || (state === "Held" && !isParent && "done" in first);
+    const groups = [...Map.groupBy(readers, ({ metadata }) => metadata.namespace).values()];
+    const lags: SupplyLag[] = [];
+    for (const group of slowest ? [[slowest], ...groups] : groups) {
+      const found = await listLags(client, group, { revision, clock, signal });
+      const delay = found.findLast(delays);
+      slowest = delay && group.find(({ metadata }) => metadata.name === delay.reader);
+      if (delay) {
+        return { pending: "failed" in first ? `${delay.message}; until then, ${first.failed}` : delay.message };
+      }
+      lags.push(...found);
+    }
+    const { progress } = await observe(signal);
+    if (!("done" in progress)) return progress;
+    if (!("done" in first)) return { pending: "the result has just changed" };
+    const failure = lags.find(({ state }) => state === "Failed" || state === "Superseded")?.message;
+    if (failure) return { pending: failure, failsIfLasting: failure };
+    progress.done.warnings.push(...lags.map(({ message }) => message));
+    return progress;
+  }, options);
 }
 
 /** Returns the Releases that read values. One of them stands for the set, which reads those in the hub. */

@@ -15,6 +15,7 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../../api/mod.ts";
+import type { Clock } from "../../base/runtime/mod.ts";
 import { listFetchedRevisions, listFileInputs, listReferences, listSuppliers } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { parseReleaseKey } from "../../hub/mod.ts";
@@ -39,7 +40,7 @@ const MAX_SELECTED_CLUSTERS = 10;
 export interface SupplyQuery {
   /** By default, or if it is no commit, the last commit that the reader's source has fetched. */
   revision: string | undefined;
-  now: number;
+  clock: Clock;
   signal: AbortSignal;
 }
 
@@ -51,14 +52,15 @@ export interface SupplyQuery {
 export async function readSupplyLags(
   client: KubeClient,
   readers: readonly Release[],
-  { revision, now, signal }: SupplyQuery,
+  { revision, clock, signal }: SupplyQuery,
 ): Promise<SupplyLag[]> {
   const hub = new StoredHub(client, readers[0]!.metadata.namespace!, signal);
   await hub.load(readers);
-  const snapshot = { releases: [...hub.releases.values()], sets: [...hub.sets.values()], now };
+  const snapshot = { releases: [...hub.releases.values()], sets: [...hub.sets.values()], now: clock.now() };
   const checks = new Map<string | undefined, SupplyCheck>();
   const lags: SupplyLag[] = [];
   for (const reader of readers.map((one) => hub.releases.get(keyOf(one)) ?? one)) {
+    await clock.awaitTimeSlice?.();
     const named = revision === undefined ? undefined : findCommit(hub, reader, revision);
     const commit = named ?? findCommit(hub, reader);
     const check = checks.getOrInsertComputed(
