@@ -114,6 +114,11 @@ export class Deliveries {
     return desired?.every(({ item }) => created.includes(item)) ? undefined : this.#describeSet(set);
   }
 
+  /** Whether the repository still lists what the commit has changed. */
+  get knowsChanges(): boolean {
+    return this.#fetch !== undefined;
+  }
+
   listBranchInputs(release: Release): BranchInput[] {
     const groups = this.commit && !getPullRequestRef(release)
       ? groupBranchInputs(this.hub, release, this.commit.repository)
@@ -143,49 +148,63 @@ export class Deliveries {
   }
 
   #findOwn(stored: Release): Delivery {
-    const { hub, commit } = this;
-    const release = addEqualRevisions(hub, carryRevisions(hub, stored));
-    const { history = [], source, renderRef, next, sourceRender, pin } = release.status ?? {};
-    const applied = readReleaseState(release).conditions.Applied.current;
-    if (!applied) return { state: "Reading" };
-    const state = this.#readState(release);
-    const reason = pin ? "Pinned" : readSelectedProgress(release).cause?.reason;
-    const set = hub.findSet(release);
-    const named = set && set.spec.strategy.commits !== "Follow" ? [] : this.listBranchInputs(release);
-    const inputs = listFileInputs(release);
-    const getWanted = ({ label, use, selected }: Input): string =>
-      named.some((one) => one.label === label) ? commit!.sha : getSourceArtifact(use, hub)?.revision ?? selected ?? "";
-    const isWanted = (record: Revisions): boolean =>
-      inputs.every((input) => matchesRevision(input.read(record) ?? input.selected, getWanted(input)));
+    const release = addEqualRevisions(this.hub, carryRevisions(this.hub, stored));
+    const { history = [], pin } = release.status ?? {};
+    if (!readReleaseState(release).conditions.Applied.current) return { state: "Reading" };
+    const own = {
+      state: this.#readState(release),
+      reason: pin ? "Pinned" : readSelectedProgress(release).cause?.reason,
+    };
+    const newest = findNewestRender(release);
+    const isOfCommit = newest &&
+      listFileInputs(release).every((input) => this.#isWanted(release, input, input.read(newest) ?? input.selected));
+    if (isOfCommit) {
+      const { renderRef } = newest;
+      const wasStarted = history.some((entry) =>
+        entry.renderRef === renderRef && Date.parse(entry.startedAt) >= (this.#fetch?.time ?? 0)
+      );
+      return pin && wasStarted ? { state: "Superseded", renderRef } : { ...own, renderRef };
+    }
+    const [input] = this.#listFollowingInputs(release);
+    const rollout = input && findRollout(history, input.read, this.commit!.sha);
+    if (!rollout) return this.#describeUnrendered(release, own);
+    return { ...own, ...rollout !== history.at(-1) && { state: "Superseded" }, renderRef: rollout.renderRef };
+  }
 
-    const isWithheld = pin !== undefined || reasonHas(applied.reason, "holdsRender");
-    const active = applied.status === "True" ? source && { ...source, renderRef } : history.at(-1);
-    const record = isWithheld ? next ?? sourceRender : active;
-    if (record && isWanted(record)) {
-      const isUndone = pin &&
-        history.some((entry) =>
-          entry.renderRef === record.renderRef && Date.parse(entry.startedAt) >= (this.#fetch?.time ?? Infinity)
-        );
-      return { state: isUndone ? "Superseded" : state, reason, renderRef: record.renderRef };
+  #describeUnrendered(release: Release, own: Delivery): Delivery {
+    const inputs = this.#listFollowingInputs(release);
+    if (own.state === "Held") return own;
+    if (inputs.some(({ followed }) => followed.spec.suspend)) {
+      return { state: "Held", reason: "its GitRepository is paused" };
     }
-    const rollout = named[0] && findRollout(history, named[0].read, commit!.sha);
-    if (rollout) {
-      return { state: rollout === history.at(-1) ? state : "Superseded", reason, renderRef: rollout.renderRef };
-    }
-    if (state === "Held" || named.some(({ followed }) => followed.spec.suspend)) return { state: "Held", reason };
-    if (named.some(({ selected }) => this.#isLater(selected))) return { state: "Superseded" };
-    if (
-      named.some(({ followed }) => !listFetchedRevisions(followed).some((one) => matchesRevision(one, commit!.sha)))
-    ) {
-      const hasFailed = named.some((input) => readFetch(input, input.followed).hasFailed);
+    if (inputs.some(({ selected }) => this.#isLater(selected))) return { state: "Superseded" };
+    const unfetched = inputs.find(({ followed }) =>
+      !listFetchedRevisions(followed).some((one) => matchesRevision(one, this.commit!.sha))
+    );
+    if (unfetched) {
+      const { hasFailed } = readFetch(unfetched, unfetched.followed);
       return { state: hasFailed ? "Failed" : "Waiting", reason: "its GitRepository has not fetched the commit" };
     }
-    const isUnread = inputs.some((input) =>
-      getSourceArtifact(input.use, hub) && !matchesRevision(input.selected, getWanted(input))
-    );
-    const isUnable = applied.reason === "SourceFailed" || reasonHas(applied.reason, "targetUnavailable");
-    if (isUnread && !isUnable && !isWithheld) return { state: "Reading" };
-    return { state: state === "Failed" || applied.reason === "Progressing" ? state : "Stalled", reason };
+    const { reason } = readReleaseState(release).conditions.Applied.current!;
+    const canRead = reason !== "SourceFailed" && !reasonHas(reason, "targetUnavailable") &&
+      !reasonHas(reason, "holdsRender");
+    if (canRead && !listFileInputs(release).every((input) => this.#isWanted(release, input, input.selected))) {
+      return { state: "Reading" };
+    }
+    return own.state === "Failed" || reason === "Progressing" ? own : { ...own, state: "Stalled" };
+  }
+
+  /** Returns the inputs that get each commit of the branch. A set selects the commits of its Releases. */
+  #listFollowingInputs(release: Release): BranchInput[] {
+    const set = this.hub.findSet(release);
+    return set && set.spec.strategy.commits !== "Follow" ? [] : this.listBranchInputs(release);
+  }
+
+  #isWanted(release: Release, { label, use, selected }: Input, revision: string | undefined): boolean {
+    if (this.#listFollowingInputs(release).some((one) => one.label === label)) {
+      return matchesRevision(revision, this.commit!.sha);
+    }
+    return revision === (getSourceArtifact(use, this.hub)?.revision ?? selected);
   }
 
   #readState(release: Release): "Waiting" | "Held" | "Failed" {
@@ -227,7 +246,8 @@ export class Deliveries {
     if (isUndone || (wanted && isNewerRevision(set, given, wanted))) {
       return { state: "Superseded", renderRef: rollout?.renderRef };
     }
-    const { preview } = readAwaitedRevision(member) ?? {};
+    const { preview, revision: announced } = readAwaitedRevision(member) ?? {};
+    if (wanted && announced === wanted && !preview) return { state: "Waiting", reason: "its preview is not ready" };
     const renderRef = preview?.setRevision === wanted && preview?.complete ? preview.renderRef : undefined;
     return isReachedBySet(member)
       ? { ...this.#describeSet(set), renderRef }
@@ -264,6 +284,17 @@ export class Deliveries {
     const create = (namespace: string) => new DesignedWaits(() => this.listNeighbors(namespace));
     return isAtRest(this.#waits.getOrInsertComputed(object.metadata.namespace!, create).find(object));
   }
+}
+
+/** Returns undefined if the last attempt has produced no Render. */
+function findNewestRender(release: Release): Revisions & { renderRef: string } | undefined {
+  const { history, source, renderRef, next, sourceRender, pin } = release.status!;
+  const { status, reason } = readReleaseState(release).conditions.Applied.current!;
+  if (reasonHas(reason, "waitsForReleases")) return next;
+  if (pin || reasonHas(reason, "holdsRender")) return next ?? sourceRender;
+  if (status === "True") return source && { ...source, renderRef: renderRef! };
+  const last = history?.at(-1);
+  return last?.result === "Succeeded" ? undefined : last;
 }
 
 function describeUninstall(release: Release): Delivery {

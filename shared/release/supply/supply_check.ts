@@ -166,7 +166,8 @@ export class SupplyCheck {
   *#judgeSupplier(object: Release, { state, reason }: Delivery): Generator<Lag> {
     const lag = { object, reason, isSupplier: true };
     const readsBranch = this.#deliveries.listBranchInputs(object).length > 0;
-    const isChanged = this.#deliveries.findChangeTime(object) !== undefined;
+    const isChanged = this.#deliveries.findChangeTime(object) !== undefined ||
+      (readsBranch && !this.#deliveries.knowsChanges);
     if (state === "Reading" || state === "Waiting") yield { ...lag, state: "Waiting" };
     else if (isChanged || (readsBranch && state === "Superseded")) {
       yield { ...lag, state: state === "Stalled" ? "Waiting" : state };
@@ -184,10 +185,10 @@ export class SupplyCheck {
     const sharesArtifact = reader.spec.source.oci && object.kind === "Release" &&
       sharesRevisions(reader, object as Release, this.hub);
     if (changedAt === undefined && !sharesArtifact) return;
-    if (state === "Reading" || (state === "Waiting" && isMissing)) yield { ...lag, state: "Waiting" };
-    if (state === "Stalled" && isMissing) {
-      yield { ...lag, state: this.snapshot.now < (changedAt ?? 0) + STALL_MS ? "Waiting" : "Behind" };
-    }
+    if (state !== "Reading" && !isMissing) return;
+    const isBrief = state === "Stalled" && this.snapshot.now < (changedAt ?? 0) + STALL_MS;
+    if (state === "Reading" || state === "Waiting" || isBrief) yield { ...lag, state: "Waiting" };
+    else if (state === "Stalled" || state === "Held") yield { ...lag, state: "Behind" };
   }
 
   /** Whether the object is as the commit's Render has it, or undefined if that is unknown. */

@@ -176,6 +176,21 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
       expected: /error: /,
       isGreen: false,
     },
+    [`fails for ${reader} if it breaks the spec of a supplier of another source`]: {
+      ...withFiles(substituting({ variables: { V: "one" } })),
+      other: onCluster("${V}"),
+      commits: [substituting({ variables: { W: "two" } })],
+      expected: /error: Release default\/config .*RenderFailed/,
+      isGreen: false,
+    },
+    [`does not end for ${reader} while its first values await approval`]: {
+      ...withFiles(configSet({ approval: "Required" })),
+      pause: 30,
+      before: ["approve releaseset/config"],
+      commits: [onCluster("two")],
+      expected: /error: .*config-c1 supplies .*WaitingForApproval/,
+      isGreen: false,
+    },
     [`fails for ${reader} if its supplier cannot render the values`]: {
       ...supplied,
       commits: [{ "config/values.yaml": BROKEN }],
