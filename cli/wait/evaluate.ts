@@ -15,6 +15,7 @@ import {
   isWithheld,
   listFailedPolls,
   listInputs,
+  listSuppliers,
   readLastRollout,
   readProgress,
   readReleaseState,
@@ -140,8 +141,12 @@ function checkExpected(
     return { failed: `Revision ${revision} of release "${name}" was superseded by ${successor}${result}` };
   }
   const why = source?.object.spec.suspend ? `${source.title} is suspended` : describe(applied);
+  const isIndirect = !use.spec.source.git && listSuppliers(release).length > 0;
+  const hint = isIndirect ? ". For a commit of its values, wait for their supplier, and then omit --revision" : "";
   return {
-    pending: `revision ${revision} has not reached the Release, which is at ${selected ?? "no revision"}; ${why}`,
+    pending: `revision ${revision} has not reached the Release, which is at ${
+      selected ?? "no revision"
+    }; ${why}${hint}`,
   };
 }
 

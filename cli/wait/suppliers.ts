@@ -31,8 +31,9 @@ export function pollWithValues<T extends { warnings: string[] }>(
   return poll<T>(async (signal) => {
     const { progress: first, readers, isParent } = await observe(signal);
     if (!readers || ("pending" in first && !first.failsIfLasting)) return first;
-    const delays = ({ state }: SupplyLag): boolean =>
-      state === "Waiting" || (state === "Held" && !isParent && "done" in first);
+    // A soak period does not delay the success of a parent, and a hold does not delay the report of a failure.
+    const designed = "done" in first ? isParent ? [] : ["Verifying", "Held"] : ["Verifying"];
+    const delays = ({ state }: SupplyLag): boolean => state === "Waiting" || designed.includes(state);
     const groups = [...Map.groupBy(readers, ({ metadata }) => metadata.namespace).values()];
     const lags: SupplyLag[] = [];
     for (const group of slowest ? [[slowest], ...groups] : groups) {

@@ -51,28 +51,15 @@ export function listDescendants(hub: FamilyLookup, releases: readonly Release[])
   return [...family.values()].slice(releases.length);
 }
 
-/**
- * Says which other Releases keep the commit from succeeding. It names none, because they can belong to other teams.
- * @param releases those that the status counts
- * @param children their descendants
- * @param parents those that read the commit, and can add or change such Releases
- */
-export function describeUnfinishedRelatives(
-  hub: FamilyLookup,
+/** Whether the descendants of the Releases keep the commit from succeeding. */
+export function awaitsChildren(
+  hub: BranchLookup,
   releases: readonly Release[],
-  children: readonly Release[],
-  parents: readonly Release[],
+  descendants: readonly Release[],
   commit: BranchCommit,
-): string | undefined {
-  const counted = new Set(releases.map(keyOf));
-  if (!parents.every((parent) => counted.has(keyOf(parent)) || hasObjects(hub, parent, commit))) {
-    return "Waiting for a parent Release, which may add or change Releases";
-  }
-  const isUndeployed = releases.some(({ status }) => status?.healthSummary?.undeployed);
-  if (isUndeployed || children.some((child) => awaitsChild(hub, child, commit))) {
-    return "Waiting for the children of a parent Release";
-  }
-  return undefined;
+): boolean {
+  return releases.some(({ status }) => status?.healthSummary?.undeployed) ||
+    descendants.some((child) => awaitsChild(hub, child, commit));
 }
 
 /** Whether a commit that is no longer the newest has succeeded in the Release, as `convoy wait` decides that. */
@@ -111,7 +98,7 @@ function awaitsChild(hub: BranchLookup, child: Release, commit: BranchCommit): b
 }
 
 /** Whether a parent has applied the commit's objects, and still has them. */
-function hasObjects(hub: BranchLookup, stored: Release, commit: BranchCommit): boolean {
+export function hasObjects(hub: BranchLookup, stored: Release, commit: BranchCommit): boolean {
   const manager = carryRevisions(hub, stored);
   const isApplied = readReleaseState(manager).conditions.Applied.current?.status === "True" &&
     listRead(hub, manager, commit).every((group) => group.some(({ applied }) => parseCommit(applied) === commit.sha));

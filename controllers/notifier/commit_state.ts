@@ -23,7 +23,7 @@ import {
   groupBranchInputs,
   hasItemsInBranch,
   listBranchSuppliers,
-  type SupplyLag,
+  type SupplyCheck,
 } from "../../shared/release/supply/mod.ts";
 import {
   activePin,
@@ -45,8 +45,9 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { releaseName, sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import {
-  describeUnfinishedRelatives,
+  awaitsChildren,
   type FamilyLookup,
+  hasObjects,
   hasSetCommit,
   hasSucceededWith,
   isSetDone,
@@ -82,8 +83,8 @@ export interface CommitSummary {
 export interface CommitInputs extends FamilyLookup {
   /** Returns the Releases with `spec.hub` that are in the namespace, or that apply one of its Releases or ReleaseSets. */
   listParents(namespace: string): Release[];
-  /** Captures the caches as they are now. The function that it returns schedules another check while values are on their way. */
-  checkSupply(notification: Notification, commit: BranchCommit): (release: Release) => Promise<SupplyLag[]>;
+  /** Captures the caches as they are now. A lag enqueues the Notification for another check. */
+  checkSupply(notification: Notification, commit: BranchCommit): Pick<SupplyCheck, "listLags" | "mayChangeChildren">;
   listGrants: GrantLister;
   heartbeats: Staleness;
 }
@@ -143,21 +144,32 @@ export async function planCommitStatus(
   const readers = [...selected, ...children].filter((one) =>
     one.status?.references || inputs.findSet(one)?.status?.references
   );
-  const listLags = readers.length > 0 ? inputs.checkSupply(notification, { repository, sha: reported }) : undefined;
+  const counted = new Set(releases.map(keyOf));
+  const parents = inputs.listParents(notification.metadata.namespace!).filter((one) =>
+    !counted.has(keyOf(one)) && deploysCommits(one) && isUser(one) &&
+    !hasObjects(inputs, one, { repository, sha: reported })
+  );
+  const supply = readers.length + parents.length > 0
+    ? inputs.checkSupply(notification, { repository, sha: reported })
+    : undefined;
+  // These descriptions name no Release, because it can belong to another team.
   const findUnfinished = async (sha: string): Promise<CommitSummary | undefined> => {
     if (absence) return { state: "Pending", description: absence.description };
-    const parents = inputs.listParents(notification.metadata.namespace!).filter((one) =>
-      deploysCommits(one) && isUser(one)
-    );
-    const description = describeUnfinishedRelatives(inputs, releases, children, parents, { repository, sha });
-    if (description) return { state: "Pending", description };
+    if (awaitsChildren(inputs, releases, children, { repository, sha })) {
+      return { state: "Pending", description: "Waiting for the children of a parent Release" };
+    }
+    for (const parent of parents) {
+      if (await supply!.mayChangeChildren(parent)) {
+        return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
+      }
+    }
     const existing = all.flatMap((one) =>
       listMemberNames(one, inputs.findSet(one)).map((name) => [name, isUser(one)] as const)
     );
     const sets = await findIncompleteSets(repository, new Map(existing));
     if (sets.length > 0) return summarizeIncomplete(sets);
     for (const reader of readers) {
-      const lags = await listLags!(reader);
+      const lags = await supply!.listLags(reader);
       if (lags.length > 0) {
         return { state: "Pending", description: "Waiting for a Release that applies the values of others" };
       }
@@ -182,11 +194,13 @@ export async function planCommitStatus(
     return verdict && progress !== "Failed" ? verdict : progress;
   });
   let summary = summarizeProgress(byProgress, known?.state);
-  if (isOpen && summary.state === "Failure" && listLags) {
+  if (isOpen && summary.state === "Failure" && supply) {
     const failed = [...byProgress.get("Failed") ?? [], ...byProgress.get("Degraded") ?? []];
     // A failure can come from the previous values. A Release of another source has had nothing else from the commit.
     const hasOldValues = async (release: Release): Promise<boolean> =>
-      (await listLags(release)).some(({ state }) => state === "Waiting" || !isUser(release));
+      (await supply.listLags(release)).some(({ state }) =>
+        state === "Waiting" || state === "Verifying" || !isUser(release)
+      );
     if (failed.length > 0 && (await mapLimit(failed, hasOldValues)).every(Boolean)) {
       summary = summarizeProgress(new Map([["RollingOut", releases]]), undefined);
     }

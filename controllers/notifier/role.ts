@@ -85,17 +85,16 @@ async function run(ctx: RoleContext): Promise<void> {
       const hub = { client: ctx.client, repositories, registries: NO_REGISTRIES, clusters };
       const snapshot = { releases: [...releases.list()], sets: [...sets.list()], now: ctx.clock.now() };
       let check: SupplyCheck | undefined;
-      return async (release) => {
-        check ??= new SupplyCheck(hub, snapshot, commit);
-        const lags = await check.listLags(release);
-        // A supplier can be in any namespace, and need not be recorded yet.
-        if (lags.length > 0) {
-          queue?.addAfter(
-            keyOf(notification),
-            lags.some(({ state }) => state === "Waiting") ? SUPPLY_POLL_MS : HELD_SUPPLY_POLL_MS,
-          );
-        }
-        return lags;
+      const getCheck = (): SupplyCheck => check ??= new SupplyCheck(hub, snapshot, commit);
+      return {
+        mayChangeChildren: (parent) => getCheck().mayChangeChildren(parent),
+        async listLags(release) {
+          const lags = await getCheck().listLags(release);
+          const delay = lags.some(({ state }) => state === "Waiting") ? SUPPLY_POLL_MS : HELD_SUPPLY_POLL_MS;
+          // A supplier can be in any namespace, and need not be recorded yet.
+          if (lags.length > 0) queue?.addAfter(keyOf(notification), delay);
+          return lags;
+        },
       };
     },
     heartbeats,

@@ -68,3 +68,12 @@ export function warnIfUnfinished({ metadata: { name }, status }: Release, { prin
       `wave keep running. To stop them now, also run "convoy rollback ${name}"`,
   );
 }
+
+/** Releases of the same branch never combine its files with the specs or values of a pinned Render. */
+export function warnIfManager({ metadata: { name }, spec }: Release, { printError }: CommandIo): void {
+  if (!spec.hub) return;
+  printError(
+    `warning: Releases and sets that read the same branch as "${name}" do not deploy earlier specs and values from it. ` +
+      "Roll them back too, or revert the commit",
+  );
+}

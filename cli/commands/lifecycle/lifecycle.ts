@@ -22,7 +22,7 @@ import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from 
 import { addOverrideOption } from "../common/freeze.ts";
 import { listRestarted, printRequestPreview, printRestartPreview } from "../common/preview/preview_request.ts";
 import { formatUninstallPlan, planUninstall } from "../common/preview/uninstall_plan.ts";
-import { warnIfInactive, warnIfMutated, warnIfRestored, warnIfUnfinished } from "../common/requests.ts";
+import { warnIfInactive, warnIfManager, warnIfMutated, warnIfRestored, warnIfUnfinished } from "../common/requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "../common/shared.ts";
 
 const ACTIONS = {
@@ -186,7 +186,10 @@ async function runAction(action: Action, args: string[], options: Options, io: C
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         } else if (action === "Rollback") warnIfInactive(requested, io);
         else if (!warnIfRestored(requested, io) && action === "Suspend") warnIfUnfinished(requested, io);
-        if (action === "Rollback") warnIfMutated(requested, io);
+        if (action === "Rollback") {
+          warnIfMutated(requested, io);
+          warnIfManager(requested, io);
+        }
         const gap = action === "Rollback" && describeRollbackGap(requested, requested.spec.pin?.renderRef);
         if (gap) io.printError(`warning: release "${name}": ${gap}`);
         const set = action === "Rollback" && requested.metadata.labels?.[RELEASE_SET];

@@ -17,7 +17,7 @@ import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from 
 import { addOverrideOption } from "../common/freeze.ts";
 import { printRequestPreview } from "../common/preview/preview_request.ts";
 import { addMutate } from "./mutate/mutate.ts";
-import { parseExpiry, warnIfInactive, warnIfMutated } from "../common/requests.ts";
+import { parseExpiry, warnIfInactive, warnIfManager, warnIfMutated } from "../common/requests.ts";
 
 interface Options extends ChangeOptions, SelectOptions, StepOptions {
   output: string;
@@ -145,7 +145,10 @@ async function updateReleases(
       async request({ namespace, name }) {
         const release = await send(api.client, releasePath(namespace, name));
         warnIfInactive(release, io);
-        if (release.spec.pin) warnIfMutated(release, io);
+        if (release.spec.pin) {
+          warnIfMutated(release, io);
+          warnIfManager(release, io);
+        }
         const { expiresAt } = release.spec.pin ?? {};
         if (expiresAt) {
           io.printError(`The pin expires at ${expiresAt}. Release "${name}" then follows its source again`);

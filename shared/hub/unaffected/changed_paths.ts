@@ -103,8 +103,8 @@ export function mayChangeFiles({ status }: GitRepository, position: number, rele
   const entry = status?.changes?.[position];
   if (!entry) return true;
   const { reads } = release.status?.source ?? {};
-  // A pinned Render has no record of its files.
-  const assumed = release.spec.pin && release.spec.source.git
+  // A pinned Release, and one that has never rendered, has no record of its files.
+  const assumed = (release.spec.pin || !release.status?.source) && release.spec.source.git
     ? posix.join(".", release.spec.source.git.path, ".")
     : ".";
   const paths = reads ? [...reads.paths ?? [], ...reads.valuesPaths ?? []] : [assumed];

@@ -10,8 +10,9 @@ import {
   SET_REVISION,
   SET_ROLLOUT,
 } from "../../api/mod.ts";
+import { canonicalJson } from "../../base/json/mod.ts";
 import { readAwaitedRevision } from "../../api/preview/mod.ts";
-import { readChanges } from "../../api/history/mod.ts";
+import { type HistoryEntry, readChanges } from "../../api/history/mod.ts";
 import { selectsCluster } from "../../api/releaseset/mod.ts";
 import {
   DesignedWaits,
@@ -21,7 +22,6 @@ import {
   getRolloutCondition,
   hasUnrecordedInputs,
   type Input,
-  isAtRest,
   isCurrent,
   isNewerRevision,
   isReachedBySet,
@@ -60,12 +60,14 @@ export interface Delivery {
    * - `Reading`: only a reconcile is missing.
    * - `Waiting`: it proceeds without a user.
    * - `Stalled`: it cannot render yet, and the status does not show whether that ends without a user.
-   * - `Held`: it waits as designed.
+   * - `Verifying` and `Held`: it waits as designed.
    */
-  state: "Reading" | "Waiting" | "Stalled" | "Held" | "Failed" | "Superseded";
+  state: "Reading" | "Waiting" | "Stalled" | "Verifying" | "Held" | "Failed" | "Superseded";
   reason?: string | undefined;
   /** The Render of the commit, if it is known. */
   renderRef?: string | undefined;
+  /** Releases on other clusters that have already rendered what a set has yet to deploy here. */
+  examples?: Release[] | undefined;
 }
 
 export class Deliveries {
@@ -73,6 +75,7 @@ export class Deliveries {
   readonly #fetch: { position: number; time: number } | undefined;
   readonly #known = new Map<Release, Promise<Delivery>>();
   readonly #revisions = new Map<ReleaseSet, Promise<SetRevision | undefined>>();
+  readonly #examples = new Map<ReleaseSet, Map<string, Release>>();
   readonly #waits = new Map<string, DesignedWaits>();
 
   /** @param commit inputs of other branches, or all without a commit, must have what their sources fetched last */
@@ -111,7 +114,10 @@ export class Deliveries {
     );
     if (items?.pullRequests || (!items && created.length > 0) || this.#isRolledOut(set)) return undefined;
     const desired = await this.#resolve(set, cluster);
-    return desired?.every(({ item }) => created.includes(item)) ? undefined : this.#describeSet(set);
+    const missing = desired?.filter(({ item }) => !created.includes(item));
+    return missing?.length === 0
+      ? undefined
+      : { ...this.#describeSet(set), examples: missing && this.#findExamples(set, missing) };
   }
 
   /** Whether the repository still lists what the commit has changed. */
@@ -160,9 +166,7 @@ export class Deliveries {
       listFileInputs(release).every((input) => this.#isWanted(release, input, input.read(newest) ?? input.selected));
     if (isOfCommit) {
       const { renderRef } = newest;
-      const wasStarted = history.some((entry) =>
-        entry.renderRef === renderRef && Date.parse(entry.startedAt) >= (this.#fetch?.time ?? 0)
-      );
+      const wasStarted = history.some((entry) => entry.renderRef === renderRef && this.#isSinceFetch(entry));
       return pin && wasStarted ? { state: "Superseded", renderRef } : { ...own, renderRef };
     }
     const [input] = this.#listFollowingInputs(release);
@@ -207,9 +211,14 @@ export class Deliveries {
     return revision === (getSourceArtifact(use, this.hub)?.revision ?? selected);
   }
 
-  #readState(release: Release): "Waiting" | "Held" | "Failed" {
-    if (release.status?.pin || this.#isAtRest(release)) return "Held";
+  #readState(release: Release): Delivery["state"] {
+    const rest = release.status?.pin ? "Held" : this.#findRest(release);
+    if (rest) return rest;
     return readSelectedProgress(release).state === "Failed" ? "Failed" : "Waiting";
+  }
+
+  #isSinceFetch({ startedAt }: HistoryEntry): boolean {
+    return Date.parse(startedAt) >= (this.#fetch?.time ?? 0);
   }
 
   /** Whether the revision was fetched after the commit. */
@@ -242,7 +251,7 @@ export class Deliveries {
     const rollout = member.status?.history?.findLast((entry) =>
       own.some(({ revision = "" }) => matchesRevision(inputs[0]?.read(entry), revision))
     );
-    const isUndone = rollout !== undefined && rollout !== member.status!.history!.at(-1);
+    const isUndone = rollout !== undefined && rollout !== member.status!.history!.at(-1) && this.#isSinceFetch(rollout);
     if (isUndone || (wanted && isNewerRevision(set, given, wanted))) {
       return { state: "Superseded", renderRef: rollout?.renderRef };
     }
@@ -250,18 +259,33 @@ export class Deliveries {
     if (wanted && announced === wanted && !preview) return { state: "Waiting", reason: "its preview is not ready" };
     const renderRef = preview?.setRevision === wanted && preview?.complete ? preview.renderRef : undefined;
     return isReachedBySet(member)
-      ? { ...this.#describeSet(set), renderRef }
+      ? { ...this.#describeSet(set), renderRef, examples: content && this.#findExamples(set, [{ content }]) }
       : { state: "Held", reason: "its ReleaseSet skips it", renderRef };
+  }
+
+  /** Returns undefined unless each of the desired Releases has one with the same inputs. */
+  #findExamples(set: ReleaseSet, desired: readonly Pick<PinnedRelease, "content">[]): Release[] | undefined {
+    const identify = ({ source, render, pinnedInputs }: Partial<Release["spec"]>): string =>
+      canonicalJson([source, render, pinnedInputs ?? null]);
+    const members = this.#examples.getOrInsertComputed(set, () => {
+      const own = this.listNeighbors(set.metadata.namespace!).releases.filter((one) =>
+        this.hub.findSet(one) === set && !one.status?.references
+      );
+      return new Map(own.toReversed().map((one) => [identify(one.spec), one]));
+    });
+    const found = desired.flatMap(({ content }) =>
+      "spec" in content && members.get(identify(content.spec as Release["spec"])) || []
+    );
+    return found.length === desired.length ? found : undefined;
   }
 
   #describeSet(set: ReleaseSet): Delivery {
     const condition = getRolloutCondition(set);
-    const reason = `its ReleaseSet reports ${condition?.reason ?? "nothing yet"}`;
+    const reason = `the set reports ${condition?.reason ?? "nothing yet"}`;
     if (set.spec.suspend) return { state: "Held", reason };
     if (hasUnrecordedInputs(set)) return { state: "Stalled", reason };
     if (!hasReadInputs(this.hub, set)) return { state: "Reading" };
-    if (this.#isAtRest(set)) return { state: "Held", reason };
-    return { state: condition?.status === "False" ? "Failed" : "Waiting", reason };
+    return { state: this.#findRest(set) ?? (condition?.status === "False" ? "Failed" : "Waiting"), reason };
   }
 
   /** Returns the ID of the revision that has the commit, or else of the newest one, once the set has recorded it. */
@@ -280,9 +304,10 @@ export class Deliveries {
     return (await this.#revisions.getOrInsertComputed(set, load))?.resolveCluster(cluster);
   }
 
-  #isAtRest(object: Release | ReleaseSet): boolean {
+  #findRest(object: Release | ReleaseSet): "Verifying" | "Held" | undefined {
     const create = (namespace: string) => new DesignedWaits(() => this.listNeighbors(namespace));
-    return isAtRest(this.#waits.getOrInsertComputed(object.metadata.namespace!, create).find(object));
+    const wait = this.#waits.getOrInsertComputed(object.metadata.namespace!, create).find(object);
+    return wait === "RollingOut" ? undefined : wait;
   }
 }
 

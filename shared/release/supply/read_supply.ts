@@ -16,7 +16,13 @@ import {
   type ReleaseSet,
 } from "../../api/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
-import { listFetchedRevisions, listFileInputs, listReferences, listSuppliers } from "../../api/state/mod.ts";
+import {
+  getRolloutCondition,
+  listFetchedRevisions,
+  listFileInputs,
+  listReferences,
+  listSuppliers,
+} from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { parseReleaseKey } from "../../hub/mod.ts";
 import {
@@ -131,12 +137,28 @@ class StoredHub implements SupplyHub {
         if (supplier) chain.set(keyOf(supplier), this.releases.getOrInsert(keyOf(supplier), supplier));
       }
     }
+    const isAwaited = chain.values().some(({ status }) =>
+      listReferences(status).some(({ version }) => version === "Missing")
+    );
+    if (isAwaited) await this.#loadExamples();
     const suppliers = new Set(listSuppliers(...[...chain.values()].flatMap((one) => [one, this.findSet(one)])));
     for (const use of [...this.releases.values()].flatMap(listSourceUses)) {
       await this.#loadSource(use, suppliers.has(keyOf(use)));
     }
     for (const items of [...this.sets.values()].flatMap((set) => getItemsSource(set) ?? [])) {
       await this.#get(GIT_REPOSITORIES, items, this.repositories);
+    }
+  }
+
+  /** The Releases that an unfinished set has updated show what it is going to deploy. */
+  async #loadExamples(): Promise<void> {
+    const unfinished = this.sets.values().filter((set) => getRolloutCondition(set)?.status !== "True");
+    for (const { status } of unfinished) {
+      // A step updates its clusters in name order.
+      const [cluster] = (status?.records ?? []).filter(({ step }) => step === 1).flatMap(({ clusters }) =>
+        Object.keys(clusters)
+      ).sort();
+      if (cluster) await this.#listReleases(`spec.cluster.name=${cluster}`);
     }
   }
 

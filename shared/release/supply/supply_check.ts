@@ -5,13 +5,11 @@
  * @module
  */
 import { clusterKey, GROUP, isHubOnly, type Release, type ReleaseSet } from "../../api/mod.ts";
-import { listFileInputs, listReferences, readReleaseState, selectMode } from "../../api/state/mod.ts";
-import { equalJson } from "../../base/json/mod.ts";
-import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
+import { CommitRenders } from "./commit_renders.ts";
+import { listFileInputs, listReferences, listSuppliers, selectMode } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { createManifestFinder, getWave, loadStoredObjects } from "../../hub/mod.ts";
 import { getSourceObject, sharesRevisions } from "../../hub/source_use/mod.ts";
-import { ignoreForbidden, keyOf, type KubeObject, type Unstructured } from "../../kube/client/mod.ts";
+import { keyOf, type KubeObject, type Unstructured } from "../../kube/client/mod.ts";
 import { listHubReferences } from "../../render/inputs/mod.ts";
 import type { EntryKey } from "../../status/inventory/mod.ts";
 import { type BranchCommit, deploysCommits, getMemberSetKey, getSetKey } from "./branch_inputs.ts";
@@ -24,7 +22,7 @@ export interface SupplyLag {
   /** The name of the Release that lacks the values. */
   reader: string;
   /** `Behind` is a problem that the commit is not known to have a part in. It does not stop a wait. */
-  state: "Waiting" | "Held" | "Failed" | "Superseded" | "Behind";
+  state: "Waiting" | "Verifying" | "Held" | "Failed" | "Superseded" | "Behind";
   message: string;
 }
 
@@ -55,19 +53,14 @@ interface Lag extends Pick<Delivery, "reason"> {
   isSupplier: boolean;
 }
 
-interface Manifests {
-  objects: readonly Unstructured[];
-  find(key: EntryKey): Unstructured | undefined;
-}
-
 export class SupplyCheck {
-  private readonly hub: SupplyHub;
+  readonly #hub: SupplyHub;
   readonly #deliveries: Deliveries;
+  readonly #renders: CommitRenders;
   readonly #releases: Map<string, Release>;
   readonly #byCluster: Map<string, Release[]>;
   readonly #inHub: Release[];
   readonly #parents: Release[];
-  readonly #renders = new Map<string, Promise<Manifests | undefined>>();
 
   constructor(
     sources: Omit<SupplyHub, "releases" | "findSet">,
@@ -77,7 +70,7 @@ export class SupplyCheck {
     const active = snapshot.releases.filter(deploysCommits);
     this.#releases = new Map([...active, ...snapshot.releases.filter(isUninstalling)].map((one) => [keyOf(one), one]));
     const sets = new Map(snapshot.sets.map((set) => [getSetKey(set), set]));
-    const hub = this.hub = {
+    const hub = this.#hub = {
       ...sources,
       releases: this.#releases,
       findSet: (member: Release) => sets.get(getMemberSetKey(member)),
@@ -89,6 +82,7 @@ export class SupplyCheck {
       releases: snapshot.releases.filter(({ metadata }) => metadata.namespace === namespace),
       sets: snapshot.sets.filter(({ metadata }) => metadata.namespace === namespace),
     }), commit);
+    this.#renders = new CommitRenders(hub.client, this.#deliveries);
   }
 
   /** Returns nothing once the status of the Release and of its set reflects the values of the commit. */
@@ -108,12 +102,19 @@ export class SupplyCheck {
     return lags;
   }
 
+  /** Whether a parent that has not applied the commit may still add or change Releases with it. */
+  async mayChangeChildren(parent: Release): Promise<boolean> {
+    const stored = this.#releases.get(keyOf(parent)) ?? parent;
+    return listSuppliers(...this.#parents).includes(keyOf(parent)) ||
+      !await this.#renders.hasAppliedChildren(stored, await this.#deliveries.find(stored), () => true);
+  }
+
   #listValues(reader: Release): Need[] {
-    const references = [reader, this.hub.findSet(reader)].flatMap((one) => listReferences(one?.status));
+    const references = [reader, this.#hub.findSet(reader)].flatMap((one) => listReferences(one?.status));
     return references.map(({ kind, name, clusterNamespace, version, supplier = "" }) => {
       const recorded = this.#releases.get(supplier);
       const owner = recorded && version === "Missing" && isUninstalling(recorded) ? undefined : recorded;
-      const isOrdered = owner !== undefined && !clusterNamespace && sharesRevisions(reader, owner, this.hub) &&
+      const isOrdered = owner !== undefined && !clusterNamespace && sharesRevisions(reader, owner, this.#hub) &&
         listHubReferences(reader.spec).some((one) => one.kind === kind && one.name === name);
       const key = { group: "", kind, namespace: clusterNamespace ?? reader.metadata.namespace!, name };
       const others = clusterNamespace ? this.#byCluster.get(clusterKey(reader)) ?? [] : this.#inHub;
@@ -123,8 +124,8 @@ export class SupplyCheck {
 
   /** A commit can also change a supplier through its own manifest, or through that of its source. */
   #listSpecs(reader: Release): Need[] {
-    const sources = listFileInputs(reader).flatMap(({ use }) => getSourceObject(this.hub, use) ?? []);
-    return [this.hub.findSet(reader) ?? reader, ...sources].map((object) => ({
+    const sources = listFileInputs(reader).flatMap(({ use }) => getSourceObject(this.#hub, use) ?? []);
+    return [this.#hub.findSet(reader) ?? reader, ...sources].map((object) => ({
       reader,
       key: { group: GROUP, kind: object.kind, namespace: object.metadata.namespace!, name: object.metadata.name },
       owner: this.#releases.get(getOwner(object)?.release ?? ""),
@@ -138,8 +139,10 @@ export class SupplyCheck {
     for (const object of new Set([owner ?? [], others].flat())) {
       if (keyOf(object) === keyOf(reader)) continue;
       const delivery = await this.#deliveries.find(object);
-      const isApplied = await this.#hasApplied(object, delivery, key, object === owner && need.isOrdered);
-      if (isApplied) continue;
+      const isApplied = await this.#renders.hasApplied(object, delivery, key, object === owner && need.isOrdered);
+      if (isApplied && !(object === owner && !isMissing && await this.#renders.failsToPrune(object, delivery, key))) {
+        continue;
+      }
       yield* object === owner || isApplied === false
         ? this.#judgeSupplier(object, delivery)
         : this.#judgeCandidate(object, delivery, need);
@@ -152,11 +155,11 @@ export class SupplyCheck {
     const { reader, others } = need;
     for (const parent of this.#parents.filter((one) => keyOf(one) !== keyOf(reader))) {
       const delivery = await this.#deliveries.find(parent);
-      if (!await this.#hasAppliedChildren(parent, delivery, reader)) {
+      if (!await this.#renders.hasAppliedChildren(parent, delivery, (one) => mayReach(one, reader))) {
         yield* this.#judgeCandidate(parent, delivery, need);
       }
     }
-    const cluster = others === this.#inHub ? undefined : this.hub.clusters.get(clusterKey(reader));
+    const cluster = others === this.#inHub ? undefined : this.#hub.clusters.get(clusterKey(reader));
     for (const set of cluster ? this.snapshot.sets : []) {
       const delivery = await this.#deliveries.findInstallation(set, cluster!, others);
       if (delivery) yield* this.#judgeCandidate(set, delivery, need);
@@ -175,66 +178,23 @@ export class SupplyCheck {
   }
 
   /** Without a Render, only what the commit changes counts, and only a missing object is worth more than a reconcile. */
-  *#judgeCandidate(
+  async *#judgeCandidate(
     object: Release | ReleaseSet,
-    { state, reason }: Delivery,
-    { reader, isMissing }: Need,
-  ): Generator<Lag> {
+    { state, reason, examples }: Delivery,
+    { reader, key, isMissing }: Need,
+  ): AsyncGenerator<Lag> {
     const lag = { object, reason, isSupplier: false };
     const changedAt = this.#deliveries.findChangeTime(object);
     const sharesArtifact = reader.spec.source.oci && object.kind === "Release" &&
-      sharesRevisions(reader, object as Release, this.hub);
+      sharesRevisions(reader, object as Release, this.#hub);
     if (changedAt === undefined && !sharesArtifact) return;
     if (state !== "Reading" && !isMissing) return;
+    const isRendered = examples && await this.#renders.rendersObject(examples, key);
+    if (isRendered === false) return;
     const isBrief = state === "Stalled" && this.snapshot.now < (changedAt ?? 0) + STALL_MS;
     if (state === "Reading" || state === "Waiting" || isBrief) yield { ...lag, state: "Waiting" };
-    else if (state === "Stalled" || state === "Held") yield { ...lag, state: "Behind" };
-  }
-
-  /** Whether the object is as the commit's Render has it, or undefined if that is unknown. */
-  async #hasApplied(
-    release: Release,
-    { renderRef }: Delivery,
-    key: EntryKey,
-    isOrdered: boolean,
-  ): Promise<boolean | undefined> {
-    if (!renderRef) return undefined;
-    const earlier = listOtherRenders(release, renderRef);
-    if (earlier.length === 0) return true;
-    const renders = await Promise.all([renderRef, ...earlier].map((one) => this.#load(release, one)));
-    if (!renders[0]) return undefined;
-    const desired = renders[0].find(key);
-    const { history, waves } = release.status!;
-    if (desired && history?.at(-1)?.renderRef === renderRef) {
-      // `Applied` becomes True only after the readers have read the change. A removal needs the end of the rollout.
-      if (readReleaseState(release).conditions.Applied.current?.status === "True") return true;
-      if (isOrdered && waves?.some(({ wave, applied, objects }) => wave === getWave(desired) && applied === objects)) {
-        return true;
-      }
-    }
-    if (renders.some((one) => one && !equalJson(one.find(key) ?? null, desired ?? null))) return false;
-    return renders.includes(undefined) ? undefined : true;
-  }
-
-  async #hasAppliedChildren(parent: Release, delivery: Delivery, reader: Release): Promise<boolean> {
-    const { renderRef } = delivery;
-    if (!renderRef) return false;
-    if (renderRef === parent.status!.renderRef) return true;
-    const render = await this.#load(parent, renderRef);
-    for (const object of render?.objects.filter((one) => mayReach(one, reader)) ?? []) {
-      const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
-      const key = { group: GROUP, kind: object.kind, namespace, name: object.metadata.name };
-      if (!await this.#hasApplied(parent, delivery, key, true)) return false;
-    }
-    return render !== undefined;
-  }
-
-  /** Returns undefined if the Render is not retained, or if the user may not read it. */
-  #load(release: Release, renderRef: string): Promise<Manifests | undefined> {
-    return this.#renders.getOrInsertComputed(`${keyOf(release)} ${renderRef}`, async () => {
-      const objects = renderRef ? await ignoreForbidden(loadStoredObjects(renderRef, release, this.hub.client)) : [];
-      return objects && { objects, find: createManifestFinder(objects, release) };
-    });
+    else if (state === "Verifying" || (isRendered && state !== "Stalled")) yield { ...lag, state };
+    else if (state !== "Superseded") yield { ...lag, state: "Behind" };
   }
 }
 
@@ -243,18 +203,8 @@ function isUninstalling(release: Release): boolean {
   return mode === "Delete" || (mode === "Retire" && release.status?.renderRef !== undefined);
 }
 
-/** Returns the other Renders whose objects can be on the cluster. The empty name stands for the time before the first. */
-function listOtherRenders({ status }: Release, renderRef: string): string[] {
-  const { history = [], renderRef: applied = "" } = status!;
-  const start = history.findLastIndex(({ result }) => result === "Succeeded");
-  const started = history.slice(Math.max(0, start)).map((entry) => entry.renderRef);
-  const before = start < 0 && history.length > 0 ? "" : applied;
-  return [...new Set([before, ...started])].filter((one) => one !== renderRef);
-}
-
 /** Whether the manifest is that of a child that can apply objects next to the reader. */
-function mayReach({ apiVersion, kind, spec }: Unstructured, reader: Release): boolean {
-  if (!apiVersion.startsWith(`${GROUP}/`)) return false;
+function mayReach({ kind, spec }: Unstructured, reader: Release): boolean {
   const { hub, cluster } = (spec ?? {}) as Partial<Release["spec"]>;
   return kind === "ReleaseSet" ||
     (kind === "Release" && (hub !== undefined || cluster?.name === reader.spec.cluster.name));
@@ -269,7 +219,7 @@ function describe({ state, object, reason, isSupplier }: Lag, { key, owner, read
   const cause = reason ? ` (${reason})` : "";
   if (!isSupplier) return `${title} has not applied the commit, which may add ${values}${cause}`;
   if (state === "Superseded") {
-    return `${title} supplies values through ${values} and has changed since the commit, so their result is unknown`;
+    return `${title} supplies values through ${values} and was rolled back or has changed since the commit, so the result of those values is unknown`;
   }
   return `${title} supplies values through ${values} and has not applied the commit${cause}`;
 }

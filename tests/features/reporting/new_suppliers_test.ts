@@ -27,12 +27,12 @@ const SLOW_CONFIG = app("config", "2-start-5s");
 const WITHOUT_WARNING = /^(?!.*warning).*rolled out/s;
 
 /** The reader's cluster is in the last step. */
-const configSet = (last: object = {}): Files => ({
+const configSet = (last: object = {}, first: object = {}): Files => ({
   ...MARKER,
   ...manifest("ReleaseSet", "config", {
     clusters: { names: ["c1", "c2"] },
     template: { spec: inGit("config") },
-    strategy: canary({ clusters: { names: ["c2"] } }, { clusters: { names: ["c1"] }, ...last }),
+    strategy: canary({ clusters: { names: ["c2"] }, ...first }, { clusters: { names: ["c1"] }, ...last }),
   }),
 });
 
@@ -67,6 +67,7 @@ const SUPPLIERS: Record<string, Supplier> = {
   "a new sibling in a later wave": { supply: adding(inSecondWave(sibling({}))) },
   "a set": { files: configSet(), supply: adding(SLOW_CONFIG) },
   "a new set": { supply: adding({ ...configSet(), ...SLOW_CONFIG }) },
+  "a new set that soaks": { supply: adding(configSet({}, { soak: "15s" })) },
   "the set that has them": { files: { ...configSet(), ...onCluster("one") }, supply: adding(SLOW_CONFIG) },
   "the spec of a sibling": {
     files: substituting({ variables: { V: "one" } }),
@@ -125,9 +126,27 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
   const marker = (version: string) => ({ "config/marker.yaml": versioned("marker", version) });
   const harmless: Record<string, Omit<Case, "expected">> = {
     "a neighbor is slow": { ...withFiles(), commits: [stuck("web")] },
-    "a neighbor cannot render": { ...withFiles(), commits: [app("web", BROKEN)] },
+    "an earlier commit has broken its neighbors": {
+      ...withFiles(),
+      pause: 10,
+      before: [{ ...app("web", BROKEN), ...child("new"), ...app("new", BROKEN) }],
+      commits: [notes("1")],
+    },
+    "a set is slow with other objects": { ...withFiles(configSet()), commits: [stuck("config")] },
+    "a new set with other objects awaits approval": { ...withFiles(), commits: [configSet({ approval: "Required" })] },
+    "a paused Release in the hub has other objects": {
+      ...withFiles(sibling(IN_HUB_SPEC)),
+      before: ["pause config"],
+      commits: [marker("2")],
+    },
+    "it repairs the values through a set that soaks": {
+      ...withFiles({ ...configSet({}, { soak: "15s" }), ...onCluster("one") }),
+      pause: 50,
+      timeout: 120,
+      before: [onCluster("bad")],
+      commits: [onCluster("two")],
+    },
     "a neighbor is paused": { ...withFiles(), before: ["pause web"], commits: [app("web", "2")] },
-    "a neighbor has no source": { ...withFiles(), commits: [child("new", inOther("new"))] },
     "a neighbor waits for its dependency": {
       ...withFiles(sibling(AFTER_DB)),
       commits: [{ ...stuck("db"), ...marker("2") }],
@@ -190,6 +209,24 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
       commits: [onCluster("two")],
       expected: /error: .*config-c1 supplies .*WaitingForApproval/,
       isGreen: false,
+    },
+    [`passes for ${reader} with a warning if a neighbor, which may add its values, cannot render`]: {
+      ...withFiles(),
+      commits: [app("web", BROKEN)],
+      expected: /rolled out.*warning: Release default\/web .*RenderFailed/s,
+      isGreen: false,
+    },
+    [`passes for ${reader} with a warning after an earlier rollback of the set that supplies its values`]: {
+      ...withFiles({ ...configSet(), ...onCluster("one") }),
+      pause: 40,
+      before: [onCluster("two"), "rollback releaseset/config"],
+      commits: [{ "chart/templates/fix.yaml": versioned("fix", "1") }],
+      expected: /rolled out.*warning: Release default\/config-c1/s,
+    },
+    [`fails for ${reader} if the removal of its supplier is blocked`]: {
+      ...supplied,
+      commits: [{ "hub/config.yaml": undefined, "hub/web.yaml": undefined }],
+      expected: /error: Release default\/root .*PruneBlocked/,
     },
     [`fails for ${reader} if its supplier cannot render the values`]: {
       ...supplied,

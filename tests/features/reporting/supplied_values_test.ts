@@ -1,7 +1,7 @@
 /** A commit that changes a ConfigMap has the result of the Releases and sets that read their values from it. */
 import assert from "node:assert/strict";
 import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { RELEASE_SETS } from "../../../shared/api/mod.ts";
+import { RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import { CHART, IN_HUB, onCluster, reading, set, sibling, SLOW } from "./values_fixtures.ts";
 import {
   app,
@@ -9,8 +9,10 @@ import {
   canary,
   type Case,
   child,
+  FILES,
   type Files,
   inOther,
+  installRoot,
   manifest,
   notes,
   PASSED,
@@ -326,4 +328,20 @@ testFleet("a set gets one warning when it combines steps with values on its clus
   assert.equal(await apply(FROM_CLUSTER, {}), false);
   assert.equal(await apply(FROM_CLUSTER, { steps: [{}] }), true);
   assert.equal(await apply(FROM_CLUSTER, { steps: [{ soak: "1m" }] }), false);
+});
+
+testFleet("a rollback of values in the hub says that their readers need one too", {
+  ...FILES,
+  ...CHART,
+  ...IN_HUB,
+  ...onCluster("one"),
+  ...child("chart", reading(inGit("chart"))),
+}, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit(onCluster("two"));
+  await fleet.expect({ chart: "two -" }, 10);
+  assert.match(await fleet.output("rollback config --wait"), /warning: .*Roll them back too/);
+  await fleet.until(() => fleet.describe(RELEASES, "chart", "Applied"), /It is pinned: revert/);
+  assert.doesNotMatch(await fleet.output("rollback chart --wait"), /warning|error/);
+  assert.equal(await fleet.read("chart"), "one -");
 });

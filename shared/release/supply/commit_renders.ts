@@ -1,0 +1,97 @@
+/** Compares the Renders that a commit gives Releases with what they have applied. @module */
+import { GROUP, type Release } from "../../api/mod.ts";
+import { readReleaseState } from "../../api/state/mod.ts";
+import { equalJson } from "../../base/json/mod.ts";
+import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
+import { createManifestFinder, getWave, loadStoredObjects } from "../../hub/mod.ts";
+import { ignoreForbidden, keyOf, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
+import type { EntryKey } from "../../status/inventory/mod.ts";
+import type { Deliveries, Delivery } from "./deliveries.ts";
+
+interface Manifests {
+  objects: readonly Unstructured[];
+  find(key: EntryKey): Unstructured | undefined;
+}
+
+export class CommitRenders {
+  readonly #renders = new Map<string, Promise<Manifests | undefined>>();
+
+  constructor(private readonly client: KubeClient, private readonly deliveries: Deliveries) {}
+
+  /** Whether one of the Releases has the object in its Render of the commit, or undefined if that is unknown. */
+  async rendersObject(releases: readonly Release[], key: EntryKey): Promise<boolean | undefined> {
+    for (const release of releases) {
+      const { renderRef } = await this.deliveries.find(release);
+      const render = renderRef ? await this.#load(release, renderRef) : undefined;
+      if (!render) return undefined;
+      if (render.find(key)) return true;
+    }
+    return false;
+  }
+
+  /** A rollout can succeed although its pruning is blocked. */
+  async failsToPrune(owner: Release, { reason }: Delivery, key: EntryKey): Promise<boolean> {
+    return reason === "PruneBlocked" && !await this.rendersObject([owner], key);
+  }
+
+  /** Whether the object is as the commit's Render has it, or undefined if that is unknown. */
+  async hasApplied(
+    release: Release,
+    { renderRef }: Delivery,
+    key: EntryKey,
+    isOrdered: boolean,
+  ): Promise<boolean | undefined> {
+    if (!renderRef) return undefined;
+    const earlier = listOtherRenders(release, renderRef);
+    if (earlier.length === 0) return true;
+    const renders = await Promise.all([renderRef, ...earlier].map((one) => this.#load(release, one)));
+    if (!renders[0]) return undefined;
+    const desired = renders[0].find(key);
+    const { history, waves } = release.status!;
+    if (desired && history?.at(-1)?.renderRef === renderRef) {
+      // `Applied` becomes True only after the readers have read the change. A removal needs the end of the rollout.
+      if (readReleaseState(release).conditions.Applied.current?.status === "True") return true;
+      if (isOrdered && waves?.some(({ wave, applied, objects }) => wave === getWave(desired) && applied === objects)) {
+        return true;
+      }
+    }
+    if (renders.some((one) => one && !equalJson(one.find(key) ?? null, desired ?? null))) return false;
+    return renders.includes(undefined) ? undefined : true;
+  }
+
+  async hasAppliedChildren(
+    parent: Release,
+    delivery: Delivery,
+    isChild: (object: Unstructured) => boolean,
+  ): Promise<boolean> {
+    const { renderRef } = delivery;
+    if (!renderRef) return false;
+    if (renderRef === parent.status!.renderRef) return true;
+    const render = await this.#load(parent, renderRef);
+    for (
+      const object of render?.objects.filter((one) => one.apiVersion.startsWith(`${GROUP}/`) && isChild(one)) ?? []
+    ) {
+      const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
+      const key = { group: GROUP, kind: object.kind, namespace, name: object.metadata.name };
+      if (!await this.hasApplied(parent, delivery, key, true)) return false;
+    }
+    return render !== undefined;
+  }
+
+  /** Returns undefined if the Render is not retained, or if the user may not read it. */
+  #load(release: Release, renderRef: string): Promise<Manifests | undefined> {
+    return this.#renders.getOrInsertComputed(`${keyOf(release)} ${renderRef}`, async () => {
+      const objects = renderRef ? await ignoreForbidden(loadStoredObjects(renderRef, release, this.client)) : [];
+      return objects && { objects, find: createManifestFinder(objects, release) };
+    });
+  }
+}
+
+/** Returns the other Renders whose objects can be on the cluster. The empty name stands for the time before the first. */
+function listOtherRenders({ status }: Release, renderRef: string): string[] {
+  const { history = [], renderRef: applied = "" } = status!;
+  const start = history.findLastIndex(({ result }) => result === "Succeeded");
+  const started = history.slice(Math.max(0, start)).map((entry) => entry.renderRef);
+  const before = start < 0 && history.length > 0 ? "" : applied;
+  return [...new Set([before, ...started])].filter((one) => one !== renderRef);
+}
