@@ -2,7 +2,6 @@
 import {
   type GitRepository,
   type HelmRegistry,
-  listValueReferences,
   matchesRevision,
   type Release,
   type ReleaseSet,
@@ -11,7 +10,7 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { isRecovering, type Observation, pollWithValues, selectReaders } from "../wait/suppliers.ts";
+import { isRecovering, mayGetLaterValues, type Observation, pollWithValues, selectReaders } from "../wait/suppliers.ts";
 import {
   checkStatus,
   describeOtherRevisions,
@@ -74,7 +73,7 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     const first = relevant.find(isReachedBySet);
     // Once the commit is known to be fetched, one check covers the values of all Releases.
     if (expected && first && selectReaders(relevant).length > 0) {
-      await waitForMembers(client, result.set, [first], { ...options, hasValues: false, report: () => {} }, expected);
+      await waitForMembers(client, result.set, [first], { ...options, skipsValues: false, report: () => {} }, expected);
       await waitForPass(client, result.set, options, false);
     }
     deployed = await waitForMembers(client, result.set, relevant, options, expected);
@@ -155,11 +154,14 @@ function waitForPass(
     if (("pending" in progress && !progress.failsIfLasting) || getRevision(set, revision)) return { progress };
     const members = await ignoreForbidden(listMembers(client, set));
     if (!members) {
-      const hasValues = listValueReferences(set.spec.template.spec.render as Release["spec"]["render"]).length > 0;
-      if (hasValues && "done" in progress) {
-        progress.done.warnings.push("cannot check the suppliers of values without the permission to list Releases");
-      }
-      return { progress };
+      if (!("done" in progress) || revision === undefined || !mayGetLaterValues(set)) return { progress };
+      return {
+        progress: {
+          failed: `Cannot check the suppliers of the values of ${
+            formatSet(set)
+          } without the permission to list Releases. Ask for the role view`,
+        },
+      };
     }
     if ("failed" in progress && isRecovering(set, members)) return { progress: { pending: describeRollout(set) } };
     const readers = selectReaders(selectUpTo(set, members, step).filter(isReachedBySet), set);
@@ -227,14 +229,14 @@ async function waitForMembers(
   client: KubeClient,
   set: ReleaseSet,
   members: readonly Release[],
-  options: SetWaitOptions & { hasValues?: boolean },
+  options: SetWaitOptions & { skipsValues?: boolean },
   revision: string | undefined,
 ): Promise<string[]> {
   const revisions = new Set<string>();
   for (const release of members.filter(isReachedBySet)) {
     const timeoutMessage = `Release "${release.metadata.name}" of ${formatSet(set)} was not rolled out`;
     const { status } = await waitForRollout(client, release, {
-      hasValues: true,
+      skipsValues: true,
       ...options,
       revision,
       timeoutMessage,

@@ -25,8 +25,8 @@ export async function waitForRollout(
     report?(text: string): void;
     /** Warnings then name the Release, because the user has named only its set. */
     isSetMember?: boolean;
-    /** The caller has waited for the suppliers of values. */
-    hasValues?: boolean;
+    /** Does not wait for the suppliers of values. */
+    skipsValues?: boolean;
     /** Returns a result that replaces the evaluation of the rollout. */
     evaluateFirst?(release: Release): Progress<Release> | undefined;
   },
@@ -85,7 +85,7 @@ export async function waitForRollout(
     return { done: { warnings: [sources.pauseWarning ?? [], stale, waits, readWarnings(release, children)].flat() } };
   };
   // A request, such as a rollback, is not about a commit.
-  const needsValues = !options.hasValues && !options.evaluateFirst && !options.allowScaledDown &&
+  const needsValues = !options.skipsValues && !options.evaluateFirst &&
     !isRenderName(revision ?? "");
   const observe = async (signal: AbortSignal): Promise<Observation<{ warnings: string[] }>> => {
     const progress = await evaluate(signal);

@@ -1,8 +1,9 @@
 /** Extends a wait to the Releases that apply the values of the awaited ones. @module */
-import { API_VERSION, type Release, RELEASE_SET, type ReleaseSet } from "../../shared/api/mod.ts";
+import { API_VERSION, listValueReferences, type Release, RELEASE_SET, type ReleaseSet } from "../../shared/api/mod.ts";
 import {
   getRolloutCondition,
   hasSucceeded,
+  listReferences,
   listTargetSuppliers,
   readReleaseState,
   readSelectedProgress,
@@ -32,13 +33,19 @@ export function pollWithValues<T extends { warnings: string[] }>(
     const { progress: first, readers, isParent } = await observe(signal);
     if (!readers || ("pending" in first && !first.failsIfLasting)) return first;
     // A soak period does not delay the success of a parent, and a hold does not delay the report of a failure.
-    const designed = "done" in first ? isParent ? [] : ["Verifying", "Held"] : ["Verifying"];
-    const delays = ({ state }: SupplyLag): boolean => state === "Waiting" || designed.includes(state);
+    const delaying = {
+      Waiting: true,
+      Verifying: !(isParent && "done" in first),
+      Held: !isParent && "done" in first,
+      Failed: false,
+      Superseded: false,
+      Behind: false,
+    };
     const groups = [...Map.groupBy(readers, ({ metadata }) => metadata.namespace).values()];
     const lags: SupplyLag[] = [];
     for (const group of slowest ? [[slowest], ...groups] : groups) {
       const found = await listLags(client, group, { revision, clock, signal });
-      const delay = found.findLast(delays);
+      const delay = found.findLast(({ state }) => delaying[state]);
       slowest = delay && group.find(({ metadata }) => metadata.name === delay.reader);
       if (delay) {
         return { pending: "failed" in first ? `${delay.message}; until then, ${first.failed}` : delay.message };
@@ -79,10 +86,18 @@ async function listLags(client: KubeClient, readers: readonly Release[], query: 
     const message = `Cannot check the suppliers of the values of release "${name}": ${
       (error as Error).message
     }. Ask for the role view`;
-    // The controller itself waits for the suppliers in the hub.
-    const isNeeded = revision !== undefined && readers.some((reader) => listTargetSuppliers(reader).length > 0);
+    const isNeeded = revision !== undefined && readers.some(mayGetLaterValues);
     return [{ reader: name, state: isNeeded ? "Failed" : "Behind", message }];
   }
+}
+
+/** Whether values can arrive after the files of their commit. The controllers wait only for the known suppliers in the hub. */
+export function mayGetLaterValues({ spec, status }: Release | ReleaseSet): boolean {
+  const template = "template" in spec ? spec.template.spec.render as Release["spec"]["render"] : undefined;
+  return listValueReferences(template).some(({ clusterNamespace }) => clusterNamespace) ||
+    listReferences(status).some(({ clusterNamespace, supplier, version }) =>
+      version === "Missing" || (clusterNamespace && supplier)
+    );
 }
 
 /** Values on the clusters repair the Releases without a new revision, and the failed step takes a while to confirm that. */

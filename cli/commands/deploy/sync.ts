@@ -143,6 +143,7 @@ export function addSync(program: Command, io: CommandIo): void {
               revision: revisions.get(keyOf(requested)),
               isSynced: true,
               newest: options.fetch,
+              skipsValues: !options.fetch,
               allowScaledDown: true,
             });
           },

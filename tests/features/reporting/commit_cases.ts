@@ -163,15 +163,19 @@ export async function waitWithout(
   revision: string,
   name = "root",
 ): Promise<string> {
-  const { viewer } = fleet.convoy;
-  const client = createKubeClient({
-    ...viewer,
-    request: (request) =>
-      denied.test(request.path) ? Promise.reject(failure(403, "Forbidden", "denied")) : viewer.request(request),
-  });
+  const client = denyRequests(fleet, denied);
   const release = await client.get<Release>(RELEASES, { namespace: "default", name });
   const options = { clock: fleet.platform.clock, timeoutMs: 60_000, timeoutMessage: name, revision };
   const waiting = waitForRollout(client, release, options).then(() => "passed", ({ message }) => message);
   await fleet.run(61);
   return await waiting;
+}
+
+export function denyRequests(fleet: SimulatedFleet, denied: RegExp) {
+  const { viewer } = fleet.convoy;
+  return createKubeClient({
+    ...viewer,
+    request: (request) =>
+      denied.test(request.path) ? Promise.reject(failure(403, "Forbidden", "denied")) : viewer.request(request),
+  });
 }

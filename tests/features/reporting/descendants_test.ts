@@ -75,6 +75,21 @@ const ITEM_SET = {
 };
 
 testCommitCases({
+  "does not name a Release of another team that may add its values": {
+    files: {
+      ...TENANT,
+      ...child("web", {
+        render: {
+          substitute: {
+            variablesFrom: [{ kind: "ConfigMap", name: "none", clusterNamespace: "default", optional: true }],
+          },
+        },
+      }),
+    },
+    target: "web",
+    commits: [app("api", BROKEN)],
+    expected: /^(?!.*api).*warning: a Release of another namespace/s,
+  },
   "fails if it broke the item of a set that has another source": {
     ...ITEM_SET,
     commits: [item("invalid"), item("two")],

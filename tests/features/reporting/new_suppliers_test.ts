@@ -1,6 +1,7 @@
 /** The wait and the status for one Release or set cover the Releases that apply its values, and no others. */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
+import { waitForSet } from "../../../cli/set/wait.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import {
   app,
@@ -8,6 +9,7 @@ import {
   canary,
   type Case,
   child,
+  denyRequests,
   FILES,
   type Files,
   inOther,
@@ -352,3 +354,49 @@ testFleet("a wait without a revision covers the values of the fetched commit", S
   await fleet.run(5);
   assert.match(await fleet.output("wait chart --timeout 60"), /error: .*not supported/);
 });
+
+testFleet("a sync waits for the values of the commit that it fetches", SUPPLIED, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit({ ...SLOW, ...onCluster("bad") });
+  await fleet.run(5);
+  assert.doesNotMatch(await fleet.output("sync chart --no-fetch --wait --timeout 10"), /error/);
+  assert.match(await fleet.output("sync chart --wait --timeout 60"), /error: .*not supported/);
+});
+
+testFleet("a narrow role fails a wait only if the values can come from the commit", {
+  ...SUPPLIED,
+  "config/values.yaml": undefined,
+}, async (fleet) => {
+  await installRoot(fleet);
+  const denied = /\/source|releases(\?|$)/;
+  assert.match(await waitWithout(fleet, denied, await fleet.commit(notes("1")), "chart"), /Cannot check the suppliers/);
+  await createValues(fleet);
+  assert.equal(await waitWithout(fleet, denied, await fleet.commit(notes("2")), "chart"), "passed");
+});
+
+for (const [reference, expected] of [[ON_CLUSTER, /Cannot check the suppliers/], [{}, /^passed$/]] as const) {
+  const files = {
+    ...FILES,
+    ...CHART,
+    ...sibling(IN_HUB_SPEC),
+    ...onCluster("one"),
+    ...set(reading(inGit("chart"), reference)),
+  };
+  testFleet(`a wait for a set whose Releases the user may not list ends with ${expected}`, files, async (fleet) => {
+    await installRoot(fleet);
+    const { clock } = fleet.platform;
+    const options = {
+      clock,
+      startedAt: clock.monotonic(),
+      timeoutMs: 30_000,
+      revision: await fleet.commit(notes("1")),
+      report: () => {},
+    };
+    const result = waitForSet(denyRequests(fleet, /releases\b/), await fleet.getSet("chart"), options).then(
+      () => "passed",
+      ({ message }) => message,
+    );
+    await fleet.run(31);
+    assert.match(await result, expected);
+  });
+}
