@@ -38,7 +38,7 @@ import {
 import { getFollowed, getItemsSource } from "../../releaseset/order/mod.ts";
 import { type BranchCommit, getMemberSetKey, getSetKey } from "./branch_inputs.ts";
 import type { SupplyHub } from "./deliveries.ts";
-import { SupplyCheck, type SupplyLag } from "./supply_check.ts";
+import { isVacant, SupplyCheck, type SupplyLag } from "./supply_check.ts";
 
 /** Each selection makes the API server scan all Releases, so more Clusters are read with one list. */
 const MAX_SELECTED_CLUSTERS = 10;
@@ -128,7 +128,7 @@ class StoredHub implements SupplyHub {
       await this.#get(CLUSTERS, getClusterRef(release), this.clusters);
       const current = [this.releases.get(keyOf(release)) ?? release, this.findSet(release)];
       const references = current.flatMap((one) => listReferences(one?.status));
-      if (references.some(({ clusterNamespace, version }) => !clusterNamespace && version === "Missing")) {
+      if (references.some(({ clusterNamespace, version }) => !clusterNamespace && isVacant(version))) {
         await this.#loadHost();
       }
       for (const key of listSuppliers(...current).flatMap((text) => parseReleaseKey(text) ?? [])) {
@@ -138,7 +138,7 @@ class StoredHub implements SupplyHub {
       }
     }
     const isAwaited = chain.values().some(({ status }) =>
-      listReferences(status).some(({ version }) => version === "Missing")
+      listReferences(status).some(({ version }) => isVacant(version))
     );
     if (isAwaited) await this.#loadExamples();
     const suppliers = new Set(listSuppliers(...[...chain.values()].flatMap((one) => [one, this.findSet(one)])));

@@ -15,7 +15,7 @@ import type { EntryKey } from "../../status/inventory/mod.ts";
 import { type BranchCommit, deploysCommits, getMemberSetKey, getSetKey } from "./branch_inputs.ts";
 import { Deliveries, type Delivery, type SupplyHub } from "./deliveries.ts";
 
-/** How long a stalled Release or set, which may turn out not to supply anything, delays others. */
+/** How long a Release or set delays others if it is stalled, or if it could only take an existing object over. */
 const STALL_MS = 30_000;
 
 export interface SupplyLag {
@@ -41,7 +41,8 @@ interface Need {
   owner: Release | undefined;
   /** The other Releases that can apply objects in its place. */
   others: readonly Release[];
-  isMissing?: boolean;
+  /** Set if any Release can start to apply it. */
+  vacancy?: "Missing" | "Unmanaged" | undefined;
   /** Whether the reader's status is current as soon as the owner has applied the object's wave. */
   isOrdered: boolean;
 }
@@ -118,7 +119,7 @@ export class SupplyCheck {
         listHubReferences(reader.spec).some((one) => one.kind === kind && one.name === name);
       const key = { group: "", kind, namespace: clusterNamespace ?? reader.metadata.namespace!, name };
       const others = clusterNamespace ? this.#byCluster.get(clusterKey(reader)) ?? [] : this.#inHub;
-      return { reader, key, owner, others, isOrdered, isMissing: version === "Missing" };
+      return { reader, key, owner, others, isOrdered, vacancy: isVacant(version) ? version : undefined };
     });
   }
 
@@ -135,27 +136,28 @@ export class SupplyCheck {
   }
 
   async *#check(need: Need): AsyncGenerator<Lag> {
-    const { reader, owner, others, key, isMissing } = need;
+    const { reader, owner, others, key, vacancy } = need;
     for (const object of new Set([owner ?? [], others].flat())) {
       if (keyOf(object) === keyOf(reader)) continue;
       const delivery = await this.#deliveries.find(object);
       const isApplied = await this.#renders.hasApplied(object, delivery, key, object === owner && need.isOrdered);
-      if (isApplied && !(object === owner && !isMissing && await this.#renders.failsToPrune(object, delivery, key))) {
+      if (isApplied && !(object === owner && !vacancy && await this.#renders.failsToPrune(object, delivery, key))) {
         continue;
       }
       yield* object === owner || isApplied === false
         ? this.#judgeSupplier(object, delivery)
         : this.#judgeCandidate(object, delivery, need);
     }
-    if (isMissing) yield* this.#checkCreators(need);
+    if (vacancy) yield* this.#checkCreators(need);
   }
 
   /** Checks the parents and the sets that have yet to create or change a Release that could add the object. */
   async *#checkCreators(need: Need): AsyncGenerator<Lag> {
     const { reader, others } = need;
+    const clusters = new Set(others.filter((one) => !isHubOnly(one)).map(({ spec }) => spec.cluster.name));
     for (const parent of this.#parents.filter((one) => keyOf(one) !== keyOf(reader))) {
       const delivery = await this.#deliveries.find(parent);
-      if (!await this.#renders.hasAppliedChildren(parent, delivery, (one) => mayReach(one, reader))) {
+      if (!await this.#renders.hasAppliedChildren(parent, delivery, (one) => mayReach(one, clusters))) {
         yield* this.#judgeCandidate(parent, delivery, need);
       }
     }
@@ -177,24 +179,32 @@ export class SupplyCheck {
     } else if (readsBranch) yield { ...lag, state: "Behind" };
   }
 
-  /** Without a Render, only what the commit changes counts, and only a missing object is worth more than a reconcile. */
+  /** Without a Render, only what the commit changes counts, and only an object without a supplier is worth more than a reconcile. */
   async *#judgeCandidate(
     object: Release | ReleaseSet,
     { state, reason, examples }: Delivery,
-    { reader, key, isMissing }: Need,
+    { reader, key, vacancy }: Need,
   ): AsyncGenerator<Lag> {
     const lag = { object, reason, isSupplier: false };
     const changedAt = this.#deliveries.findChangeTime(object);
     const sharesArtifact = reader.spec.source.oci && object.kind === "Release" &&
       sharesRevisions(reader, object as Release, this.#hub);
     if (changedAt === undefined && !sharesArtifact) return;
-    if (state !== "Reading" && !isMissing) return;
+    if (state !== "Reading" && !vacancy) return;
     const isRendered = examples && await this.#renders.rendersObject(examples, key);
     if (isRendered === false) return;
-    const isBrief = state === "Stalled" && this.snapshot.now < (changedAt ?? 0) + STALL_MS;
-    if (state === "Reading" || state === "Waiting" || isBrief) yield { ...lag, state: "Waiting" };
-    else if (state === "Verifying" || (isRendered && state !== "Stalled")) yield { ...lag, state };
-    else if (state !== "Superseded") yield { ...lag, state: "Behind" };
+    const isLikely = isRendered || vacancy === "Missing";
+    const isRecent = this.snapshot.now < (changedAt ?? 0) + STALL_MS;
+    const states: Record<Delivery["state"], SupplyLag["state"] | false> = {
+      Reading: "Waiting",
+      Waiting: isLikely || isRecent ? "Waiting" : "Behind",
+      Stalled: isRecent ? "Waiting" : "Behind",
+      Verifying: isLikely ? "Verifying" : "Behind",
+      Held: isRendered ? "Held" : isLikely && "Behind",
+      Failed: isRendered ? "Failed" : isLikely && "Behind",
+      Superseded: false,
+    };
+    if (states[state]) yield { ...lag, state: states[state] };
   }
 }
 
@@ -203,11 +213,15 @@ function isUninstalling(release: Release): boolean {
   return mode === "Delete" || (mode === "Retire" && release.status?.renderRef !== undefined);
 }
 
-/** Whether the manifest is that of a child that can apply objects next to the reader. */
-function mayReach({ kind, spec }: Unstructured, reader: Release): boolean {
+/** Whether the manifest is that of a parent, or of a child that can apply objects to one of the clusters. */
+function mayReach({ kind, spec }: Unstructured, clusters: ReadonlySet<string>): boolean {
+  if (kind === "ReleaseSet") return clusters.size > 0;
   const { hub, cluster } = (spec ?? {}) as Partial<Release["spec"]>;
-  return kind === "ReleaseSet" ||
-    (kind === "Release" && (hub !== undefined || cluster?.name === reader.spec.cluster.name));
+  return kind === "Release" && (hub !== undefined || clusters.has(cluster?.name ?? ""));
+}
+
+export function isVacant(version: string): version is "Missing" | "Unmanaged" {
+  return version === "Missing" || version === "Unmanaged";
 }
 
 /** Names only what the reader's own status names, and the objects of its namespace. */
@@ -217,7 +231,7 @@ function describe({ state, object, reason, isSupplier }: Lag, { key, owner, read
   const title = isNamed ? `${object.kind} ${keyOf(object)}` : `a ${object.kind} of another namespace`;
   const values = isNear(reader) ? `${key.kind} ${key.namespace}/${key.name}` : `a ${key.kind}`;
   const cause = reason ? ` (${reason})` : "";
-  if (!isSupplier) return `${title} has not applied the commit, which may add ${values}${cause}`;
+  if (!isSupplier) return `${title} has not applied the commit, which may supply ${values}${cause}`;
   if (state === "Superseded") {
     return `${title} supplies values through ${values} and was rolled back or has changed since the commit, so the result of those values is unknown`;
   }

@@ -68,7 +68,7 @@ export interface Case {
   /** The files of the GitRepository `other`, which gets none of the commits. */
   other?: Files;
   /** Whether the commit gets a successful status, both for all Releases and for the root alone. */
-  isGreen?: boolean;
+  isGreen?: boolean | undefined;
   /** The Releases of the only status. */
   selected?: string[];
   /** Runs before the root is installed. */

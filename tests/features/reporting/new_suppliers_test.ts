@@ -69,6 +69,8 @@ const SUPPLIERS: Record<string, Supplier> = {
   "a new sibling in a later wave": { supply: adding(inSecondWave(sibling({}))) },
   "a set": { files: configSet(), supply: adding(SLOW_CONFIG) },
   "a new set": { supply: adding({ ...configSet(), ...SLOW_CONFIG }) },
+  "a set that adopts them": { files: configSet(), prepare: createValues, supply: adding(SLOW_CONFIG) },
+  "a later wave that adopts them": { prepare: createValues, supply: adding(inSecondWave(sibling({}))) },
   "a new set that soaks": { supply: adding(configSet({}, { soak: "15s" })) },
   "the set that has them": { files: { ...configSet(), ...onCluster("one") }, supply: adding(SLOW_CONFIG) },
   "the spec of a sibling": {
@@ -148,6 +150,16 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
       before: [onCluster("bad")],
       commits: [onCluster("two")],
     },
+    "a neighbor cannot render, and no Release applies the values": {
+      ...withFiles(),
+      prepare: createValues,
+      commits: [app("web", BROKEN)],
+    },
+    "a later wave cannot add values to the hub": {
+      ...withFiles({}, {}),
+      commits: [{ ...inSecondWave(sibling({})), ...stuck("first") }],
+      isGreen: undefined,
+    },
     "a neighbor is paused": { ...withFiles(), before: ["pause web"], commits: [app("web", "2")] },
     "a neighbor waits for its dependency": {
       ...withFiles(sibling(AFTER_DB)),
@@ -181,7 +193,7 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
     },
   };
   for (const [title, one] of Object.entries(harmless)) {
-    testCommitCases({ [`passes for ${reader} if ${title}`]: { ...one, expected: WITHOUT_WARNING, isGreen: true } });
+    testCommitCases({ [`passes for ${reader} if ${title}`]: { isGreen: true, ...one, expected: WITHOUT_WARNING } });
   }
   testCommitCases({
     [`passes for ${reader} with a warning if it adds a set that has no source`]: {
