@@ -18,13 +18,15 @@ import { createSelfSignedServer } from "../../support/base/certs.ts";
 const [dataDir = "", uiPort = "", testPort = ""] = Deno.args;
 const logger = silentLogger;
 const { signal } = stopOnSignals({ logger });
-const files: number[] = [];
+const HARD_LIMIT = 512;
+const [library, resource] = Deno.build.os === "linux" ? ["libc.so.6", 7] : ["/usr/lib/libSystem.B.dylib", 8];
+const { setrlimit } = Deno.dlopen(library, { setrlimit: { parameters: ["i32", "buffer"], result: "i32" } }).symbols;
+/** The lowest free descriptors. Everything that the process opens later has a higher one. */
+const reserved = Array.from({ length: 3 }, () => openSync("/dev/null", "r"));
 
-/** Sets the limits as a compiled binary can inherit them. Deno itself has already raised the soft limit. */
-function lowerLimits(): void {
-  const [library, resource] = Deno.build.os === "linux" ? ["libc.so.6", 7] : ["/usr/lib/libSystem.B.dylib", 8];
-  const { setrlimit } = Deno.dlopen(library, { setrlimit: { parameters: ["i32", "buffer"], result: "i32" } }).symbols;
-  if (setrlimit(resource, BigUint64Array.of(128n, 512n)) !== 0) throw new Error("Cannot lower the limits");
+function setSoftLimit(limit: number): void {
+  const limits = BigUint64Array.of(BigInt(limit), BigInt(HARD_LIMIT));
+  if (setrlimit(resource, limits) !== 0) throw new Error("Cannot set the limits");
 }
 
 async function listen(): Promise<Record<string, number>> {
@@ -55,13 +57,20 @@ async function listen(): Promise<Record<string, number>> {
   };
 }
 
-/** Returns the highest descriptor. */
-function exhaust(): number {
+/** Returns the highest descriptor that the process can open. */
+function findHighest(): number {
+  const files: number[] = [];
   try {
     while (true) files.push(openSync("/dev/null", "r"));
   } catch {
+    files.forEach((file) => closeSync(file));
     return Math.max(...files);
   }
+}
+
+/** Lowers the limit. After opening files up to it, any connection that closes would end the shortage. */
+function exhaust(): void {
+  setSoftLimit(reserved.at(-1)! + 1);
 }
 
 async function importModule(name: string, beforeImport: () => void = () => {}): Promise<string> {
@@ -75,8 +84,9 @@ async function importModule(name: string, beforeImport: () => void = () => {}): 
 const steps = {
   listen,
   exhaust,
-  freeOne: () => closeSync(files.pop()!),
-  freeAll: () => files.splice(0).forEach((file) => closeSync(file)),
+  findHighest,
+  freeOne: () => closeSync(reserved.pop()!),
+  freeAll: () => setSoftLimit(HARD_LIMIT),
   log: () => new Promise((resolve) => logFileShortages({ ...logger, info() {}, error: resolve })),
   git: async () =>
     String((await runGit(["version"], { cwd: dataDir, config: "/dev/null", protocols: "", signal })).stdout),
@@ -88,7 +98,8 @@ const steps = {
 export type Step = keyof typeof steps;
 
 for (const name of ["first", "second"]) Deno.writeTextFileSync(`${dataDir}/${name}.js`, 'export default "imported";');
-lowerLimits();
+// A compiled binary can inherit such a limit. Deno itself has already raised it.
+setSoftLimit(128);
 // Each read of the standard input would take a descriptor.
 for await (const step of createInterface({ input: connect(Number(testPort), "127.0.0.1") })) {
   console.log(JSON.stringify(await Promise.try<unknown, []>(steps[step as Step]).catch(String) ?? null));

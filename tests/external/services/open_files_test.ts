@@ -9,6 +9,8 @@ import { eventually } from "../../support/base/eventually.ts";
 import { freePort } from "../../support/base/ports.ts";
 import type { Step } from "./open_files_process.ts";
 
+const STEP_TIMEOUT_MS = 120_000;
+
 /** Sends an invalid request. The kernel completes the connection, but only a server that has accepted it closes it. */
 async function knock(port: number): Promise<{ closed: boolean }> {
   const socket = connect(port, "127.0.0.1").on("error", () => {}).unref();
@@ -35,7 +37,10 @@ Deno.test("a shortage of file descriptors", async (t) => {
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   async function run<T = string>(step: Step): Promise<T> {
     control.write(`${step}\n`);
-    return JSON.parse((await lines.next()).value ?? assert.fail(`the process ended in the step ${step}`));
+    const timer = setTimeout(() => child.kill("SIGKILL"), STEP_TIMEOUT_MS);
+    const { value } = await lines.next();
+    clearTimeout(timer);
+    return JSON.parse(value ?? assert.fail(`the process ended or timed out in the step ${step}`));
   }
   const ports = await run<Record<string, number>>("listen");
   assert.equal(typeof ports, "object", String(ports));
@@ -45,7 +50,8 @@ Deno.test("a shortage of file descriptors", async (t) => {
   }
 
   await t.step("begins at the hard limit, and is logged", async () => {
-    assert.equal(await run("exhaust"), 511);
+    assert.equal(await run("findHighest"), 511);
+    await run("exhaust");
     assert.match(await run("log"), /Cannot open files or accept connections/);
   });
 
@@ -58,7 +64,11 @@ Deno.test("a shortage of file descriptors", async (t) => {
   });
 
   await t.step("ends no listener", async () => {
+    // A connection that closes during the shortage must not end it.
+    const earlier = connect(ports.metrics!, "127.0.0.1");
+    await probe();
     await run("exhaust");
+    earlier.destroy();
     const clients = new Map<string, { closed: boolean }>();
     for (const [name, port] of Object.entries(ports)) clients.set(name, await knock(port));
     // The process tries to accept the clients before its next check for a shortage.
