@@ -1,4 +1,5 @@
 /** The `releases/source` subresource, through which a team sees the state of a source that it may use but not read. @module */
+import { connectLazily } from "./renders/mod.ts";
 import {
   API_VERSION,
   checkSourceGrant,
@@ -19,17 +20,15 @@ import {
 } from "../../shared/api/mod.ts";
 import { readSupplyLags } from "../../shared/release/supply/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { createKubeClient, failure, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { failure, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import {
   type ApiHandler,
   authorize,
   type Authorizer,
-  inProcessTransport,
   notFound,
   type ReadHandler,
   type ServerResponse,
 } from "../generic/mod.ts";
-import { LOOPBACK_USER } from "../serving/mod.ts";
 import { digestFollowedRef } from "../../shared/hub/source_use/mod.ts";
 import { addEqualRevisions, carryRevisions, type CommitLookup, readCarried } from "../../shared/hub/unaffected/mod.ts";
 
@@ -51,11 +50,11 @@ const ALL_SOURCES = {
  * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
  */
 export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer, clock: Clock): ReadHandler {
-  let client: KubeClient;
+  const connect = connectLazily(api);
   return {
     kind: { group: GROUP, version: VERSION, kind: KIND },
     async run({ object, query, user, signal = new AbortController().signal }) {
-      client ??= createKubeClient(inProcessTransport(api(), LOOPBACK_USER));
+      const client = connect();
       const own = object as unknown as Release;
       const part = query.get("part");
       if (part === "supply") {

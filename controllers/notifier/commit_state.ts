@@ -84,7 +84,10 @@ export interface CommitInputs extends FamilyLookup {
   /** Returns the Releases with `spec.hub` that are in the namespace, or that apply one of its Releases or ReleaseSets. */
   listParents(namespace: string): Release[];
   /** Captures the caches as they are now. A lag enqueues the Notification for another check. */
-  checkSupply(notification: Notification, commit: BranchCommit): Pick<SupplyCheck, "listLags" | "mayChangeChildren">;
+  checkSupply(
+    notification: Notification,
+    commit: BranchCommit,
+  ): Pick<SupplyCheck, "listLags" | "lacksResult" | "mayChangeChildren">;
   listGrants: GrantLister;
   heartbeats: Staleness;
 }
@@ -172,6 +175,9 @@ export async function planCommitStatus(
       const lags = await supply!.listLags(reader);
       if (lags.length > 0) {
         return { state: "Pending", description: "Waiting for a Release that applies the values of others" };
+      }
+      if (!isAffected(reader) && supply!.lacksResult(reader)) {
+        return { state: "Pending", description: "Waiting for a Release whose values have changed" };
       }
     }
     return undefined;

@@ -88,6 +88,7 @@ async function run(ctx: RoleContext): Promise<void> {
       const getCheck = (): SupplyCheck => check ??= new SupplyCheck(hub, snapshot, commit);
       return {
         mayChangeChildren: (parent) => getCheck().mayChangeChildren(parent),
+        lacksResult: (reader) => getCheck().lacksResult(reader),
         async listLags(release) {
           const lags = await getCheck().listLags(release);
           const delay = lags.some(({ state }) => state === "Waiting") ? SUPPLY_POLL_MS : HELD_SUPPLY_POLL_MS;

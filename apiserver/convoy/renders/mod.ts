@@ -33,7 +33,7 @@ export function planReads(api: () => ApiHandler, authorizer: Authorizer): Record
   return { diff: createPlanDiffRead(connectLazily(api), authorizer) };
 }
 
-function connectLazily(api: () => ApiHandler): () => KubeClient {
+export function connectLazily(api: () => ApiHandler): () => KubeClient {
   let cached: KubeClient | undefined;
   return () => cached ??= createKubeClient(inProcessTransport(api(), LOOPBACK_USER));
 }

@@ -46,12 +46,14 @@ export function indexValueReaders<T extends Reader>(informer: Informer<T>): void
 export async function awaitValueReaders(ctx: ReaderContext, target: Target, outcome: Outcome): Promise<Outcome> {
   const { rollout, action: _, ...rest } = outcome;
   if (!rollout?.completed || rollout.verdict.status === "False") return outcome;
-  if (isRolloutSucceeded(outcome.started ?? ctx.status)) return outcome;
+  const hasSucceeded = isRolloutSucceeded(outcome.started ?? ctx.status);
+  // A success is final, so only `Applied` can wait for the readers of an object whose deletion was held.
+  const mayHavePruned = hasSucceeded && ctx.status.unpruned !== rollout.unpruned;
   const wasApplied = conditionStatus(ctx.status, "Applied") === "True" &&
     ctx.status.renderRef === rollout.completed.renderRef;
-  const becomesApplied = rollout.applied.reason === "Applied" && !wasApplied;
+  const becomesApplied = rollout.applied.reason === "Applied" && (!wasApplied || mayHavePruned);
   // Pruning comes later than the apply, so the success needs a check of its own.
-  if (!becomesApplied && rollout.verdict.status !== "True") return outcome;
+  if (!becomesApplied && (hasSucceeded || rollout.verdict.status !== "True")) return outcome;
   const message = await catchTargetErrors(ctx.release, () => describeOutdatedReader(ctx, target));
   if (message instanceof Blocked) return { ...rest, blocked: message };
   if (!message) return outcome;
@@ -61,7 +63,7 @@ export async function awaitValueReaders(ctx: ReaderContext, target: Target, outc
     rollout: {
       ...rollout,
       applied: becomesApplied ? progressing : rollout.applied,
-      verdict: { status: "Unknown", ...progressing },
+      verdict: hasSucceeded ? rollout.verdict : { status: "Unknown", ...progressing },
       requeueAfter: earliestRequeue(rollout.requeueAfter, POLL_MS),
     },
   };

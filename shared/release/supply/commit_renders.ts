@@ -18,20 +18,27 @@ export class CommitRenders {
 
   constructor(private readonly client: KubeClient, private readonly deliveries: Deliveries) {}
 
-  /** Whether one of the Releases has the object in its Render of the commit, or undefined if that is unknown. */
-  async rendersObject(releases: readonly Release[], key: EntryKey): Promise<boolean | undefined> {
-    for (const release of releases) {
-      const { renderRef } = await this.deliveries.find(release);
-      const render = renderRef ? await this.#load(release, renderRef) : undefined;
-      if (!render) return undefined;
-      if (render.find(key)) return true;
-    }
-    return false;
+  /** Whether the Release has the object in its Render of the commit, or undefined if that is unknown. */
+  async rendersObject(release: Release, key: EntryKey): Promise<boolean | undefined> {
+    const { renderRef } = await this.deliveries.find(release);
+    const render = renderRef ? await this.#load(release, renderRef) : undefined;
+    return render && render.find(key) !== undefined;
   }
 
-  /** A rollout can succeed although its pruning is blocked. */
-  async failsToPrune(owner: Release, { reason }: Delivery, key: EntryKey): Promise<boolean> {
-    return reason === "PruneBlocked" && !await this.rendersObject([owner], key);
+  /** Whether the owner has yet to delete or hand over an existing object. Its rollout can succeed before that. */
+  async isRemoving(owner: Release, key: EntryKey): Promise<boolean> {
+    const { unpruned, renders = [] } = owner.status ?? {};
+    const isPruning = unpruned !== undefined || readReleaseState(owner).conditions.Applied.current?.status !== "True";
+    if (!isPruning) return false;
+    const isRendered = await this.rendersObject(owner, key);
+    if (isRendered === undefined) {
+      return unpruned !== undefined || (await this.deliveries.find(owner)).reason === "PruneBlocked";
+    }
+    // An operator can copy the owner's labels to an object that no Render has.
+    for (const { renderRef } of isRendered ? [] : renders.toReversed()) {
+      if ((await this.#load(owner, renderRef))?.find(key)) return true;
+    }
+    return false;
   }
 
   /** Whether the object is as the commit's Render has it, or undefined if that is unknown. */

@@ -1,4 +1,5 @@
 /** Finds the Render that a commit gives a Release, and what keeps the Release from applying it. @module */
+import { releaseName } from "../../hub/mod.ts";
 import {
   type Cluster,
   clusterKey,
@@ -10,9 +11,8 @@ import {
   SET_REVISION,
   SET_ROLLOUT,
 } from "../../api/mod.ts";
-import { canonicalJson } from "../../base/json/mod.ts";
 import { readAwaitedRevision } from "../../api/preview/mod.ts";
-import { type HistoryEntry, readChanges } from "../../api/history/mod.ts";
+import { readChanges } from "../../api/history/mod.ts";
 import { selectsCluster } from "../../api/releaseset/mod.ts";
 import {
   DesignedWaits,
@@ -66,8 +66,15 @@ export interface Delivery {
   reason?: string | undefined;
   /** The Render of the commit, if it is known. */
   renderRef?: string | undefined;
-  /** Releases on other clusters that have already rendered what a set has yet to deploy here. */
-  examples?: Release[] | undefined;
+  /** What a set has yet to deploy to the cluster, if that is known. */
+  upcoming?: Upcoming[] | undefined;
+}
+
+export interface Upcoming extends PinnedRelease {
+  set: ReleaseSet;
+  revision: string | undefined;
+  /** Set if the Release does not exist yet. */
+  newName?: string;
 }
 
 export class Deliveries {
@@ -75,7 +82,6 @@ export class Deliveries {
   readonly #fetch: { position: number; time: number } | undefined;
   readonly #known = new Map<Release, Promise<Delivery>>();
   readonly #revisions = new Map<ReleaseSet, Promise<SetRevision | undefined>>();
-  readonly #examples = new Map<ReleaseSet, Map<string, Release>>();
   readonly #waits = new Map<string, DesignedWaits>();
 
   /** @param commit inputs of other branches, or all without a commit, must have what their sources fetched last */
@@ -115,14 +121,25 @@ export class Deliveries {
     if (items?.pullRequests || (!items && created.length > 0) || this.#isRolledOut(set)) return undefined;
     const desired = await this.#resolve(set, cluster);
     const missing = desired?.filter(({ item }) => !created.includes(item));
-    return missing?.length === 0
-      ? undefined
-      : { ...this.#describeSet(set), examples: missing && this.#findExamples(set, missing) };
+    if (missing?.length === 0) return undefined;
+    const revision = this.#findRevision(set);
+    const upcoming = missing?.map((one) => ({
+      ...one,
+      set,
+      revision,
+      newName: releaseName(metadata.name, cluster.metadata.name, one.item),
+    }));
+    return { ...this.#describeSet(set), upcoming };
   }
 
-  /** Whether the repository still lists what the commit has changed. */
-  get knowsChanges(): boolean {
-    return this.#fetch !== undefined;
+  /** In ms. Undefined if the repository no longer lists the commit, or what it has changed. */
+  get fetchedAt(): number | undefined {
+    return this.#fetch?.time;
+  }
+
+  /** Also true if the repository no longer lists when it has fetched the commit. */
+  isSinceFetch(time = ""): boolean {
+    return Date.parse(time) >= (this.fetchedAt ?? 0);
   }
 
   listBranchInputs(release: Release): BranchInput[] {
@@ -148,7 +165,7 @@ export class Deliveries {
     const isUnlisted = ({ followed }: BranchInput): boolean =>
       keyOf(followed) !== keyOf(repository) && Boolean(repository.spec.include || repository.spec.exclude);
     const inputs = this.listBranchInputs(release);
-    const hasNewRender = Date.parse(release.status?.next?.time ?? "") >= fetchedAt;
+    const hasNewRender = this.isSinceFetch(release.status?.next?.time);
     const isChanged = hasNewRender || inputs.some(isUnlisted) || mayChangeFiles(repository, position, release);
     return inputs.length > 0 && isChanged ? fetchedAt : undefined;
   }
@@ -166,7 +183,7 @@ export class Deliveries {
       listFileInputs(release).every((input) => this.#isWanted(release, input, input.read(newest) ?? input.selected));
     if (isOfCommit) {
       const { renderRef } = newest;
-      const wasStarted = history.some((entry) => entry.renderRef === renderRef && this.#isSinceFetch(entry));
+      const wasStarted = history.some((entry) => entry.renderRef === renderRef && this.isSinceFetch(entry.startedAt));
       return pin && wasStarted ? { state: "Superseded", renderRef } : { ...own, renderRef };
     }
     const [input] = this.#listFollowingInputs(release);
@@ -217,10 +234,6 @@ export class Deliveries {
     return readSelectedProgress(release).state === "Failed" ? "Failed" : "Waiting";
   }
 
-  #isSinceFetch({ startedAt }: HistoryEntry): boolean {
-    return Date.parse(startedAt) >= (this.#fetch?.time ?? 0);
-  }
-
   /** Whether the revision was fetched after the commit. */
   #isLater(revision = ""): boolean {
     return listFetchedRevisions(this.commit!.repository).slice(0, this.#fetch?.position).some((one) =>
@@ -245,13 +258,14 @@ export class Deliveries {
     const { revision: given = "" } = parseStepRevision(annotations?.[SET_ROLLOUT]) ?? {};
     if (given === wanted || (this.#isRolledOut(set) && isReachedBySet(member))) return undefined;
     const desired = cluster && await this.#resolve(set, cluster);
-    const content = desired?.find(({ item }) => item === labels?.[SET_ITEM])?.content;
+    const { item, content } = desired?.find((one) => one.item === labels?.[SET_ITEM]) ?? {};
     if (content && "digest" in content && content.digest === annotations?.[SET_REVISION]) return undefined;
     const own = getRevision(set, wanted)?.sources ?? [];
     const rollout = member.status?.history?.findLast((entry) =>
       own.some(({ revision = "" }) => matchesRevision(inputs[0]?.read(entry), revision))
     );
-    const isUndone = rollout !== undefined && rollout !== member.status!.history!.at(-1) && this.#isSinceFetch(rollout);
+    const isUndone = rollout !== undefined && rollout !== member.status!.history!.at(-1) &&
+      this.isSinceFetch(rollout.startedAt);
     if (isUndone || (wanted && isNewerRevision(set, given, wanted))) {
       return { state: "Superseded", renderRef: rollout?.renderRef };
     }
@@ -259,24 +273,8 @@ export class Deliveries {
     if (wanted && announced === wanted && !preview) return { state: "Waiting", reason: "its preview is not ready" };
     const renderRef = preview?.setRevision === wanted && preview?.complete ? preview.renderRef : undefined;
     return isReachedBySet(member)
-      ? { ...this.#describeSet(set), renderRef, examples: content && this.#findExamples(set, [{ content }]) }
+      ? { ...this.#describeSet(set), renderRef, upcoming: content && [{ set, revision: wanted, item, content }] }
       : { state: "Held", reason: "its ReleaseSet skips it", renderRef };
-  }
-
-  /** Returns undefined unless each of the desired Releases has one with the same inputs. */
-  #findExamples(set: ReleaseSet, desired: readonly Pick<PinnedRelease, "content">[]): Release[] | undefined {
-    const identify = ({ source, render, pinnedInputs }: Partial<Release["spec"]>): string =>
-      canonicalJson([source, render, pinnedInputs ?? null]);
-    const members = this.#examples.getOrInsertComputed(set, () => {
-      const own = this.listNeighbors(set.metadata.namespace!).releases.filter((one) =>
-        this.hub.findSet(one) === set && !one.status?.references
-      );
-      return new Map(own.toReversed().map((one) => [identify(one.spec), one]));
-    });
-    const found = desired.flatMap(({ content }) =>
-      "spec" in content && members.get(identify(content.spec as Release["spec"])) || []
-    );
-    return found.length === desired.length ? found : undefined;
   }
 
   #describeSet(set: ReleaseSet): Delivery {

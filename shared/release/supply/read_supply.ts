@@ -77,8 +77,26 @@ export async function readSupplyLags(
       // Another Release's problem with a commit that the user has not named is only worth a warning.
       lags.push(named || lag.state === "Waiting" ? lag : { ...lag, state: "Behind" });
     }
+    lags.push(...explainMissing(hub, reader));
   }
   return lags;
+}
+
+/** Warns of missing values that a user could take for deployed. */
+function* explainMissing(hub: StoredHub, reader: Release): Generator<SupplyLag> {
+  const lag = { reader: reader.metadata.name, state: "Behind" } as const;
+  for (
+    const { kind, name, version, supplier = "" } of [reader, hub.findSet(reader)].flatMap((one) =>
+      listReferences(one?.status)
+    )
+  ) {
+    if (version !== "Missing") continue;
+    if (hub.releases.get(supplier)?.spec.desiredState === "Retired") {
+      yield { ...lag, message: `Release ${supplier} is retired, so ${kind} ${name} is missing from the values` };
+    } else if (hub.isPartial) {
+      yield { ...lag, message: `You may not list the Releases of other namespaces, which could add ${kind} ${name}` };
+    }
+  }
 }
 
 /** Searches the sources of the reader, and then those of its ancestors. */
@@ -106,6 +124,8 @@ class StoredHub implements SupplyHub {
   readonly clusters = new Map<string, Cluster>();
   readonly repositories = new Map<string, GitRepository>();
   readonly registries = { HelmRegistry: new Map(), OCIRegistry: new Map() };
+  /** Whether the Releases or sets of other namespaces are unknown. */
+  isPartial = false;
   readonly #loaded = new Map<string, Promise<unknown>>();
 
   constructor(readonly client: KubeClient, private readonly namespace: string, private readonly signal: AbortSignal) {}
@@ -198,6 +218,7 @@ class StoredHub implements SupplyHub {
   async #list<T extends KubeObject>(resource: Resource, fieldSelector = ""): Promise<T[]> {
     const { client, namespace, signal } = this;
     const all = await ignoreForbidden(client.list<T>(resource, { fieldSelector, signal }));
+    this.isPartial ||= !all && resource !== CLUSTERS;
     return (all ?? await client.list<T>(resource, { namespace, fieldSelector, signal })).items;
   }
 

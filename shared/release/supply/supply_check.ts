@@ -4,9 +4,18 @@
  * docs/reference/revisions.md has the rules.
  * @module
  */
+import { findCondition } from "../../kube/controller/mod.ts";
+import { SetForecast } from "./set_forecast.ts";
 import { clusterKey, GROUP, isHubOnly, type Release, type ReleaseSet } from "../../api/mod.ts";
 import { CommitRenders } from "./commit_renders.ts";
-import { listFileInputs, listReferences, listSuppliers, selectMode } from "../../api/state/mod.ts";
+import {
+  getRolloutCondition,
+  listFileInputs,
+  listReferences,
+  listSuppliers,
+  readSelectedProgress,
+  selectMode,
+} from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { getSourceObject, sharesRevisions } from "../../hub/source_use/mod.ts";
 import { keyOf, type KubeObject, type Unstructured } from "../../kube/client/mod.ts";
@@ -39,6 +48,7 @@ interface Need {
   key: EntryKey;
   /** The Release that applies it now. */
   owner: Release | undefined;
+  hadOwner?: boolean;
   /** The other Releases that can apply objects in its place. */
   others: readonly Release[];
   /** Set if any Release can start to apply it. */
@@ -58,6 +68,7 @@ export class SupplyCheck {
   readonly #hub: SupplyHub;
   readonly #deliveries: Deliveries;
   readonly #renders: CommitRenders;
+  readonly #forecast: SetForecast;
   readonly #releases: Map<string, Release>;
   readonly #byCluster: Map<string, Release[]>;
   readonly #inHub: Release[];
@@ -84,23 +95,36 @@ export class SupplyCheck {
       sets: snapshot.sets.filter(({ metadata }) => metadata.namespace === namespace),
     }), commit);
     this.#renders = new CommitRenders(hub.client, this.#deliveries);
+    this.#forecast = new SetForecast(hub, active, this.#renders);
   }
 
   /** Returns nothing once the status of the Release and of its set reflects the values of the commit. */
   async listLags(reader: Release): Promise<SupplyLag[]> {
     const lags: SupplyLag[] = [];
-    const needs = this.#listValues(reader);
-    const visited = new Set([keyOf(reader)]);
-    for (const need of needs) {
+    for (const need of this.#listNeeds(reader)) {
       for await (const lag of this.#check(need)) {
         lags.push({ reader: reader.metadata.name, state: lag.state, message: describe(lag, need, reader) });
       }
-      const { owner } = need;
-      if (!owner || visited.has(keyOf(owner))) continue;
-      visited.add(keyOf(owner));
-      needs.push(...this.#listValues(owner), ...this.#listSpecs(owner));
     }
     return lags;
+  }
+
+  /**
+   * Whether a Release that does not read the branch has had no success with values that the commit may have changed:
+   * through a chain of Releases, or by removing their supplier.
+   */
+  lacksResult(reader: Release): boolean {
+    const set = this.#hub.findSet(reader);
+    const { conditions = [], history } = reader.status ?? {};
+    const times = ["Succeeded", "Held"].includes(readSelectedProgress(reader).state)
+      ? []
+      : [history?.at(-1)?.startedAt, findCondition(conditions, "Applied")?.lastTransitionTime];
+    const ofSet = set?.status?.references && getRolloutCondition(set);
+    if (ofSet && ofSet.status !== "True") times.push(ofSet.lastTransitionTime);
+    if (!times.some((time) => this.#deliveries.isSinceFetch(time))) return false;
+    return this.#listNeeds(reader).some(({ owner, hadOwner }) =>
+      owner ? this.#deliveries.listBranchInputs(owner).length > 0 : hadOwner
+    );
   }
 
   /** Whether a parent that has not applied the commit may still add or change Releases with it. */
@@ -108,6 +132,18 @@ export class SupplyCheck {
     const stored = this.#releases.get(keyOf(parent)) ?? parent;
     return listSuppliers(...this.#parents).includes(keyOf(parent)) ||
       !await this.#renders.hasAppliedChildren(stored, await this.#deliveries.find(stored), () => true);
+  }
+
+  /** Includes the needs of the suppliers. */
+  #listNeeds(reader: Release): Need[] {
+    const needs = this.#listValues(reader);
+    const visited = new Set([keyOf(reader)]);
+    for (const { owner } of needs) {
+      if (!owner || visited.has(keyOf(owner))) continue;
+      visited.add(keyOf(owner));
+      needs.push(...this.#listValues(owner), ...this.#listSpecs(owner));
+    }
+    return needs;
   }
 
   #listValues(reader: Release): Need[] {
@@ -119,7 +155,8 @@ export class SupplyCheck {
         listHubReferences(reader.spec).some((one) => one.kind === kind && one.name === name);
       const key = { group: "", kind, namespace: clusterNamespace ?? reader.metadata.namespace!, name };
       const others = clusterNamespace ? this.#byCluster.get(clusterKey(reader)) ?? [] : this.#inHub;
-      return { reader, key, owner, others, isOrdered, vacancy: isVacant(version) ? version : undefined };
+      const vacancy = isVacant(version) ? version : undefined;
+      return { reader, key, owner, hadOwner: supplier !== "", others, isOrdered, vacancy };
     });
   }
 
@@ -135,20 +172,29 @@ export class SupplyCheck {
     }));
   }
 
-  async *#check(need: Need): AsyncGenerator<Lag> {
-    const { reader, owner, others, key, vacancy } = need;
+  async *#check(recorded: Need): AsyncGenerator<Lag> {
+    const { reader, owner, others, key } = recorded;
+    const isLeaving = owner !== undefined && !recorded.vacancy && await this.#renders.isRemoving(owner, key);
+    const need: Need = isLeaving && others.length > 0 ? { ...recorded, vacancy: "Missing" } : recorded;
     for (const object of new Set([owner ?? [], others].flat())) {
       if (keyOf(object) === keyOf(reader)) continue;
       const delivery = await this.#deliveries.find(object);
       const isApplied = await this.#renders.hasApplied(object, delivery, key, object === owner && need.isOrdered);
-      if (isApplied && !(object === owner && !vacancy && await this.#renders.failsToPrune(object, delivery, key))) {
-        continue;
-      }
-      yield* object === owner || isApplied === false
-        ? this.#judgeSupplier(object, delivery)
-        : this.#judgeCandidate(object, delivery, need);
+      if (isApplied) {
+        if (object === owner && isLeaving) yield* this.#judgeRemoval(owner, delivery);
+      } else if (object === owner || isApplied === false) yield* this.#judgeSupplier(object, delivery);
+      else yield* this.#judgeCandidate(object, delivery, need);
     }
-    if (vacancy) yield* this.#checkCreators(need);
+    if (need.vacancy) yield* this.#checkCreators(need);
+  }
+
+  /** Most handovers take a moment, and the status does not show which ones need a user. */
+  *#judgeRemoval(object: Release, delivery: Delivery): Generator<Lag> {
+    const { unpruned, history } = object.status!;
+    if (delivery.state !== "Waiting" || !unpruned) return yield* this.#judgeSupplier(object, delivery);
+    const lag = { object, isSupplier: true, reason: "see its status.unpruned" };
+    if (this.snapshot.now < (this.#deliveries.fetchedAt ?? 0) + STALL_MS) yield { ...lag, state: "Waiting" };
+    else yield { ...lag, state: this.#deliveries.isSinceFetch(history?.at(-1)?.startedAt) ? "Held" : "Behind" };
   }
 
   /** Checks the parents and the sets that have yet to create or change a Release that could add the object. */
@@ -172,7 +218,7 @@ export class SupplyCheck {
     const lag = { object, reason, isSupplier: true };
     const readsBranch = this.#deliveries.listBranchInputs(object).length > 0;
     const isChanged = this.#deliveries.findChangeTime(object) !== undefined ||
-      (readsBranch && !this.#deliveries.knowsChanges);
+      (readsBranch && this.#deliveries.fetchedAt === undefined);
     if (state === "Reading" || state === "Waiting") yield { ...lag, state: "Waiting" };
     else if (isChanged || (readsBranch && state === "Superseded")) {
       yield { ...lag, state: state === "Stalled" ? "Waiting" : state };
@@ -182,7 +228,7 @@ export class SupplyCheck {
   /** Without a Render, only what the commit changes counts, and only an object without a supplier is worth more than a reconcile. */
   async *#judgeCandidate(
     object: Release | ReleaseSet,
-    { state, reason, examples }: Delivery,
+    { state, reason, upcoming = [] }: Delivery,
     { reader, key, vacancy }: Need,
   ): AsyncGenerator<Lag> {
     const lag = { object, reason, isSupplier: false };
@@ -191,17 +237,20 @@ export class SupplyCheck {
       sharesRevisions(reader, object as Release, this.#hub);
     if (changedAt === undefined && !sharesArtifact) return;
     if (state !== "Reading" && !vacancy) return;
-    const isRendered = examples && await this.#renders.rendersObject(examples, key);
-    if (isRendered === false) return;
-    const isLikely = isRendered || vacancy === "Missing";
+    const forecast = await this.#forecast.predict(upcoming, key);
+    if (forecast === "Absent") return;
+    if (forecast === "Previewing") return yield { ...lag, state: "Waiting", reason: "its preview is not ready" };
+    const isRendered = forecast === "Rendered";
+    const isLikely = isRendered || (vacancy === "Missing" && forecast === "Unknown");
+    const isPossible = vacancy === "Missing";
     const isRecent = this.snapshot.now < (changedAt ?? 0) + STALL_MS;
     const states: Record<Delivery["state"], SupplyLag["state"] | false> = {
       Reading: "Waiting",
       Waiting: isLikely || isRecent ? "Waiting" : "Behind",
       Stalled: isRecent ? "Waiting" : "Behind",
       Verifying: isLikely ? "Verifying" : "Behind",
-      Held: isRendered ? "Held" : isLikely && "Behind",
-      Failed: isRendered ? "Failed" : isLikely && "Behind",
+      Held: isRendered ? "Held" : isPossible && "Behind",
+      Failed: isRendered ? "Failed" : isPossible && "Behind",
       Superseded: false,
     };
     if (states[state]) yield { ...lag, state: states[state] };

@@ -165,8 +165,18 @@ export async function waitWithout(
 ): Promise<string> {
   const client = denyRequests(fleet, denied);
   const release = await client.get<Release>(RELEASES, { namespace: "default", name });
-  const options = { clock: fleet.platform.clock, timeoutMs: 60_000, timeoutMessage: name, revision };
-  const waiting = waitForRollout(client, release, options).then(() => "passed", ({ message }) => message);
+  const lines: string[] = [];
+  const options = {
+    report: (line: string) => lines.push(line),
+    clock: fleet.platform.clock,
+    timeoutMs: 60_000,
+    timeoutMessage: name,
+    revision,
+  };
+  const waiting = waitForRollout(client, release, options).then(
+    () => ["passed", ...lines.filter((line) => line.startsWith("warning"))].join(": "),
+    ({ message }) => message,
+  );
   await fleet.run(61);
   return await waiting;
 }

@@ -6,7 +6,6 @@ import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/
 import {
   app,
   BROKEN,
-  canary,
   type Case,
   child,
   denyRequests,
@@ -19,24 +18,23 @@ import {
   testCommitCases,
   waitWithout,
 } from "./commit_cases.ts";
-import { CHART, onCluster, reading, set, sibling, SLOW } from "./values_fixtures.ts";
+import {
+  CHART,
+  configSet,
+  exhaustWatches,
+  MARKER,
+  ON_CLUSTER,
+  onCluster,
+  reading,
+  set,
+  sibling,
+  SLOW,
+  WITHOUT_WARNING,
+} from "./values_fixtures.ts";
 
 const AFTER_DB = { dependsOn: [{ name: "db" }] };
-const ON_CLUSTER = { clusterNamespace: "default" };
 const IN_HUB_SPEC = { hub: {}, cluster: { name: "convoy-hub" } };
-const MARKER = { "config/marker.yaml": versioned("marker", "1") };
 const SLOW_CONFIG = app("config", "2-start-5s");
-const WITHOUT_WARNING = /^(?!.*warning).*rolled out/s;
-
-/** The reader's cluster is in the last step. */
-const configSet = (last: object = {}, first: object = {}): Files => ({
-  ...MARKER,
-  ...manifest("ReleaseSet", "config", {
-    clusters: { names: ["c1", "c2"] },
-    template: { spec: inGit("config") },
-    strategy: canary({ clusters: { names: ["c2"] }, ...first }, { clusters: { names: ["c1"] }, ...last }),
-  }),
-});
 
 function inSecondWave(files: Files): Files {
   const object = JSON.parse(files["hub/config.yaml"]!);
@@ -267,21 +265,6 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
 
 const REMOVALS = { deleted: { "hub/config.yaml": undefined }, retired: sibling({ desiredState: "Retired" }) };
 
-/** Uses up the watches of a cluster, so that a reader notices a change only with its next poll. */
-async function exhaustWatches(fleet: SimulatedFleet): Promise<void> {
-  for (const name of "abcde") {
-    const variablesFrom = Array.from(
-      { length: 10 },
-      (_, i) => ({ kind: "ConfigMap", name: name + i, optional: true, ...ON_CLUSTER }),
-    );
-    await fleet.applyRelease(name, "c1", {
-      ...inGit("filler"),
-      render: { substitute: { variablesFrom, variables: { name } } },
-    });
-  }
-  await fleet.run(10);
-}
-
 for (const [title, removal] of Object.entries(REMOVALS)) {
   for (const target of ["root", "chart"]) {
     testCommitCases({
@@ -299,7 +282,7 @@ for (const [title, removal] of Object.entries(REMOVALS)) {
         pause: 0,
         timeout: 120,
         commits: [removal],
-        expected: WITHOUT_WARNING,
+        expected: title === "retired" ? /rolled out.*config is retired/s : WITHOUT_WARNING,
         deployed: { chart: "default -" },
       },
     });
@@ -383,7 +366,7 @@ testFleet("a narrow role fails a wait only if the values can come from the commi
   const denied = /\/source|releases(\?|$)/;
   assert.match(await waitWithout(fleet, denied, await fleet.commit(notes("1")), "chart"), /Cannot check the suppliers/);
   await createValues(fleet);
-  assert.equal(await waitWithout(fleet, denied, await fleet.commit(notes("2")), "chart"), "passed");
+  assert.match(await waitWithout(fleet, denied, await fleet.commit(notes("2")), "chart"), /^passed: warning/);
 });
 
 for (const [reference, expected] of [[ON_CLUSTER, /Cannot check the suppliers/], [{}, /^passed$/]] as const) {

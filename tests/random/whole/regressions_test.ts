@@ -142,8 +142,9 @@ const SCRIPTS = {
     "app a child; sleep 18; commit a:image; sleep 3; rollback a; sleep 18; waitroot",
   "the rollback of a set does not pass a wait for the root":
     "app a set child; promote a; commit a:image; sleep 3; rollbackset a; sleep 18; waitroot",
-  "a wait and a status follow an optional ConfigMap to a set below a nested parent":
-    "app a relay; sleep 30; relay a due; relay a due",
+  "a wait and a status follow an optional ConfigMap to a set below a nested parent": `app a relay; sleep 30${
+    "; relay a due".repeat(11)
+  }`,
   "later commits to other children do not fail a wait for the root":
     "app a child; app b child; app c approval child; sleep 30; commit a:own; sleep 8; commit b:own; sleep 3; commit c:own; sleep 18; waitroot 2 due",
   "an override counts although the clock was set back after the freeze":

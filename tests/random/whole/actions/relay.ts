@@ -3,7 +3,7 @@ import { CONFIG_MAPS, type ConfigMap, GIT_REPOSITORIES, NOTIFICATIONS, RELEASES 
 import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import type { App } from "../model/app.ts";
 import { SOURCE } from "../model/fixtures.ts";
-import { RELAY_PARENT, RELAY_SOURCE } from "../model/relay.ts";
+import { RELAY_PARENT, RELAY_SOURCE, RELAY_SUPPLIERS } from "../model/relay.ts";
 import type { World } from "../world.ts";
 import { type Action, onApp } from "./action.ts";
 import { publishDraft } from "./changes.ts";
@@ -34,7 +34,8 @@ export const RELAY: Record<string, Action> = {
       if (!app.has("relay")) return;
       const { name } = app;
       const statuses = world.counts[STATUSES] ?? 0;
-      const relayed = world.createToken();
+      const waits = world.counts[WAITS] ?? 0;
+      const relayed = `${RELAY_SUPPLIERS[waits % RELAY_SUPPLIERS.length]}-${world.createToken()}`;
       await publishDraft(
         world,
         { contents: new Map([[app, { ...app.head.value, relayed }]]), values: new Map() },
@@ -42,7 +43,7 @@ export const RELAY: Record<string, Action> = {
       );
       const commit = world.headCommit;
       // The waits alternate, because only the first after a commit can end too early.
-      const suffix = (world.counts[WAITS] ?? 0) % 2 === 0 ? "-reader" : "";
+      const suffix = waits % 2 === 0 ? "-reader" : "";
       world.count(WAITS);
       const { code, err } = await world.run([
         "wait",

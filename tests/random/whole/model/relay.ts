@@ -3,7 +3,10 @@ import { API_VERSION } from "../../../../shared/api/mod.ts";
 import type { App, Content } from "./app.ts";
 
 export const RELAY_SOURCE = "fixed";
-export const RELAY_PARENT = { cluster: { name: "convoy-hub" }, hub: { scope: "Fleet" } };
+export const RELAY_PARENT = { cluster: { name: "convoy-hub" }, hub: { scope: "Fleet", maxDelete: 1 } };
+
+/** A value starts with the folder that has it: that of a Release, of a set, or of a Release that exists only for it. */
+export const RELAY_SUPPLIERS = ["supplier", "supplier", "fleet", "fleet", "guest"];
 
 export function buildRelay({ name, clusters }: App, { relayed }: Content, branch: string): Record<string, string> {
   const id = `relay-${name}`;
@@ -23,6 +26,9 @@ export function buildRelay({ name, clusters }: App, { relayed }: Content, branch
   const input = { kind: "ConfigMap", name: `${id}-input`, optional: true };
   const render = { substitute: { variablesFrom: [input] } };
   const cluster = { name: clusters[0] };
+  const [folder] = relayed?.split("-") ?? [];
+  // The dependency makes a supplier on the cluster slower than its reader.
+  const supplier = (path: string) => ({ cluster, source: source(branch, path), dependsOn: [{ name: `${id}-values` }] });
   const objects = {
     "top/team": own("Release", "team", { ...RELAY_PARENT, source: source(RELAY_SOURCE, "team") }),
     "team/values": own("Release", "values", { ...RELAY_PARENT, source: source(branch, "values") }),
@@ -30,19 +36,20 @@ export function buildRelay({ name, clusters }: App, { relayed }: Content, branch
       clusters: { names: clusters.slice(0, 1) },
       template: { spec: { source: source(RELAY_SOURCE, "app"), render } },
     }),
-    // The dependency makes the supplier on the cluster slower than its reader.
-    "team/supplier": own("Release", "supplier", {
-      cluster,
-      source: source(branch, "supplier"),
-      dependsOn: [{ name: `${id}-values` }],
+    "team/supplier": own("Release", "supplier", supplier("supplier")),
+    "team/fleet": own("ReleaseSet", "fleet", {
+      clusters: { names: clusters.slice(0, 1) },
+      template: { spec: { source: source(branch, "fleet") } },
     }),
+    ...folder === "guest" && { "top/guest": own("Release", "guest", supplier("guest")) },
     "team/reader": own("Release", "reader", {
       cluster,
       source: source(branch, "reader"),
       render: { substitute: { variablesFrom: [{ ...input, clusterNamespace: "default" }] } },
     }),
     "supplier/marker": map(`${id}-marker`),
-    ...relayed && { "supplier/input": map(`${id}-input`, { relayed }) },
+    "fleet/marker": map(`${id}-fleet`),
+    ...relayed && { [`${folder}/input`]: map(`${id}-input`, { relayed }) },
     "reader/map": map(`${id}-reader`, { relayed: "${relayed:=none}" }),
     "values/marker": map(`${id}-marker`),
     ...relayed && { "values/input": map(`${id}-input`, { relayed }) },
