@@ -1,4 +1,5 @@
 /** Tests what the API server accepts as a Plan, and who sees its files and its report. */
+import { allow } from "../../tests/support/apiserver/roles.ts";
 import assert from "node:assert/strict";
 import { API_VERSION, GRANTS, GROUP, NAMESPACES, type Plan, PLANS, RENDERS } from "../../shared/api/mod.ts";
 import type { PlannedRelease, ServedPlanReport } from "../../shared/api/plan/mod.ts";
@@ -11,23 +12,9 @@ import { withCli } from "../../tests/support/storage/backup.ts";
 import { encodeRecord } from "../backup/record.ts";
 import { MAX_PLANS_PER_NAMESPACE } from "./admission/plans/plan.ts";
 
-const RBAC = "rbac.authorization.k8s.io";
 const KEY = { namespace: "default", name: "a" };
 const CONTENT = btoa("password: dummy");
 const FILES = [{ path: "secret.yaml", content: CONTENT }];
-
-/** Gives the user `ci` rules in the namespace `default`. */
-async function allow(admin: KubeClient, ...rules: object[]): Promise<void> {
-  const post = (kind: string, fields: object) =>
-    admin.raw({
-      method: "POST",
-      path: `/apis/${RBAC}/v1/namespaces/default/${kind.toLowerCase()}s`,
-      body: { apiVersion: `${RBAC}/v1`, kind, metadata: { name: "ci" }, ...fields },
-    });
-  await post("Role", { rules: rules.map((rule) => ({ apiGroups: [GROUP], verbs: ["*"], ...rule })) });
-  const subjects = [{ apiGroup: RBAC, kind: "User", name: "ci" }];
-  await post("RoleBinding", { roleRef: { apiGroup: RBAC, kind: "Role", name: "ci" }, subjects });
-}
 
 Deno.test("Plan: no write changes the spec, names another requester or poses as a pull request", () =>
   withServer({}, async (_, as) => {

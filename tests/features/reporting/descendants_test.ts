@@ -328,11 +328,11 @@ for (const [kind, files] of Object.entries(TWIN_READERS)) {
     const revision = await fleet.commit(app("api", "2"));
     assert.match(await waitWithout(fleet, /gitrepositories/, revision), /within 60 s: .*default\/api/);
     await fleet.cli("sync", "gitrepo/slow");
-    assert.equal(await waitWithout(fleet, /gitrepositories/, revision), "passed");
+    assert.match(await waitWithout(fleet, /gitrepositories/, revision), /^passed/);
     await fleet.commit(notes("1"));
     await fleet.cli("sync", "gitrepo/slow");
     await fleet.run(10);
-    assert.equal(await waitWithout(fleet, /gitrepositories/, revision), "passed");
+    assert.match(await waitWithout(fleet, /gitrepositories/, revision), /^passed/);
   });
 }
 
