@@ -3,7 +3,13 @@ import { type Release, tenantKey } from "../../../shared/api/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
-import { type EntryKey, entryKey, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import {
+  entryId,
+  type EntryKey,
+  entryKey,
+  managedEntries,
+  type ManagedEntry,
+} from "../../../shared/status/inventory/mod.ts";
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import type { PlanContext, PlannedPeer } from "./types.ts";
@@ -107,7 +113,11 @@ export class PlannedPeers {
   /** Returns the Release with this key if it hands the object over. */
   findGiver(owner: string, object: EntryKey): Release | undefined {
     const peer = this.#find(owner);
-    return peer?.objects && this.#isTenant(peer) && !renders(peer, object) ? peer.release : undefined;
+    if (peer) return peer.objects && this.#isTenant(peer) && !renders(peer, object) ? peer.release : undefined;
+    // The change does not affect the owner, but an earlier commit may have removed the object from it.
+    const release = this.ctx.releases.get(owner);
+    const entry = managedEntries(this.ctx.inventories.get(owner)).find((one) => entryId(one) === entryId(object));
+    return release && entry?.stale && this.#isTenant({ release }) ? release : undefined;
   }
 
   /** Returns the peers in the form that gates and pruning read. Their objects after the merge need the `target`. */
@@ -145,7 +155,7 @@ export class PlannedPeers {
     return this.#others.filter(({ release, isUninstalled }) => !isUninstalled && !isPassive(release));
   }
 
-  #isTenant({ release }: PlannedPeer): boolean {
+  #isTenant({ release }: Pick<PlannedPeer, "release">): boolean {
     return tenantKey(release) === tenantKey(this.release);
   }
 }

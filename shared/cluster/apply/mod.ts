@@ -23,7 +23,7 @@ export {
 } from "./ownership/attribution.ts";
 export { resolveIgnoreRules } from "./preserve/policy.ts";
 export { dependsOnAutoscalers, isAutoscaler, isScaleTarget } from "./preserve/autoscaled.ts";
-export { desiredObject, resolveObjectNamespace } from "./common/desired.ts";
+export { desiredObject, getDefaultNamespace, resolveObjectNamespace } from "./common/desired.ts";
 export { dryRunApply, isApplyNoOp, predictTakeover } from "./predict/dry_run.ts";
 export { type ApplyPreview, previewApply } from "./predict/preview.ts";
 export { digestDriftSettings, isUntouched } from "./predict/verified.ts";

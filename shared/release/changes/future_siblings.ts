@@ -1,43 +1,139 @@
-/** Finds the Releases that a parent has yet to create, for example because a quota rejects them. @module */
-import { GROUP, type Release, RELEASE_SETS, RELEASES, type ReleaseSet, releaseSpec } from "../../api/mod.ts";
+/** Finds the Releases that a parent has yet to create, or to point at other files, for example in a later wave. @module */
+import { isDeletedOrRetired } from "../common/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
+import { mergePatch } from "../../kube/patch/mod.ts";
+import {
+  getSourceRef,
+  GROUP,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+  releaseSetSpec,
+  releaseSpec,
+} from "../../api/mod.ts";
+import { cloneJson, equalJson, type JsonObject } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { ignoreNotFound, keyOf, type KubeClient } from "../../kube/client/mod.ts";
+import { ifReadable, ignoreForbidden, ignoreNotFound, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind } from "../../render/pipeline/mod.ts";
-import { loadStoredObjects } from "../../hub/mod.ts";
+import { loadStoredObjects, parseReleaseKey } from "../../hub/mod.ts";
+import type { Uses } from "../context.ts";
+import { describeSearch } from "./might_render.ts";
 
-/**
- * Returns the missing children of the Release's parent that may deploy to its cluster. A missing ReleaseSet is
- * represented by its template.
- * @param set the ReleaseSet of the Release, which is then the parent's child
- * @param existing Releases that are known to exist
- */
-export async function listFutureSiblings(
-  client: KubeClient,
-  release: Release,
-  set: ReleaseSet | undefined,
-  existing: readonly Release[],
-): Promise<{ parent: string; future: Release }[]> {
-  const owner = getOwner(set ?? release);
-  if (!owner?.uid || owner.uid === release.metadata.uid) return [];
-  const [parentNamespace = "", parentName = ""] = owner.release.split("/");
-  const parent = await ignoreNotFound(client.get<Release>(RELEASES, { namespace: parentNamespace, name: parentName }));
-  const renderRef = parent?.status?.sourceRender?.renderRef;
-  if (parent?.metadata.uid !== owner.uid || !renderRef || renderRef === parent.status?.renderRef) return [];
-  const known = new Set([release, ...existing].map(keyOf));
-  const siblings: { parent: string; future: Release }[] = [];
-  for (const manifest of await loadStoredObjects(renderRef, parent, client) ?? []) {
-    const { group, kind } = getGroupVersionKind(manifest);
-    if (group !== GROUP || (kind !== "Release" && kind !== "ReleaseSet")) continue;
-    const namespace = resolveObjectNamespace(manifest, parent, { namespaced: true });
-    const metadata = { namespace, name: manifest.metadata.name };
-    if (kind === "Release" && known.has(keyOf({ metadata }))) continue;
-    const declared = Object(manifest["spec"]);
-    const fields = kind === "Release" ? declared : { ...declared.template?.spec, cluster: release.spec.cluster };
-    const spec = releaseSpec.safeParse(fields).data;
-    if (spec?.cluster.name !== release.spec.cluster.name) continue;
-    if (await ignoreNotFound(client.get(kind === "Release" ? RELEASES : RELEASE_SETS, metadata))) continue;
-    siblings.push({ parent: owner.release, future: { metadata, spec } as Release });
+type Context = Uses<"release" | "peers" | "client">;
+
+const TEMPLATE_SOURCE = releaseSetSpec.shape.template.shape.spec.shape.source;
+
+export interface FutureSibling {
+  parent: string;
+  /** Undefined if its files are unknown. */
+  future: Release | undefined;
+}
+
+/** Returns those that may deploy the Release's source to its cluster. It searches the families of the Release and of its peers. */
+export async function listFutureSiblings(ctx: Context): Promise<FutureSibling[]> {
+  const { release, peers, client } = ctx;
+  const existing = new Map([...peers.listAll(release), release].map((one) => [keyOf(one), one]));
+  const findOwner = (one: Release): string => getOwner(peers.sets?.findSet(one) ?? one)?.release ?? "";
+  const family = new Set([release, ...existing.values()].map(findOwner));
+  // The Release has waited for its ancestors to render its revision.
+  const ancestors = new Set([findOwner(release)]);
+  const siblings: FutureSibling[] = [];
+  for (const name of family) {
+    const key = parseReleaseKey(name);
+    if (!key || name === keyOf(release)) continue;
+    const parent = peers.hub.releases.get(name) ?? await ifReadable(client.get<Release>(RELEASES, key));
+    if (!parent || isDeletedOrRetired(parent) || peers.awaitsPrune(parent)) continue;
+    if (ancestors.has(name)) ancestors.add(findOwner(parent));
+    const children = await loadChildren(ctx, parent);
+    family.add(findOwner(parent));
+    for (const child of children.filter((one) => mayAddPeers(one, release))) family.add(keyOf(child));
+    const isUnread = !ancestors.has(name) && peers.sourceOverlap(release, parent) &&
+      peers.hasUnrenderedRevision(parent);
+    const isApplied = parent.status?.sourceRender?.renderRef === parent.status?.renderRef;
+    const futures = isUnread ? [undefined] : await listUnapplied(ctx, isApplied ? [] : children, existing);
+    siblings.push(...futures.map((future) => ({ parent: name, future })));
   }
   return siblings;
+}
+
+/** Returns Convoy's objects in the parent's newest Render that have the namespace of the Release. */
+async function loadChildren({ release, client }: Context, parent: Release): Promise<Unstructured[]> {
+  const { renderRef } = parent.status?.sourceRender ?? {};
+  const objects = renderRef ? await ignoreForbidden(loadStoredObjects(renderRef, parent, client)) : [];
+  return (objects ?? []).filter((object) => getGroupVersionKind(object).group === GROUP).flatMap((object) => {
+    const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
+    return namespace === release.metadata.namespace
+      ? { ...object, metadata: { namespace, name: object.metadata.name } }
+      : [];
+  });
+}
+
+/** Whether the object is a parent whose children can have the cluster of the Release. */
+function mayAddPeers({ spec }: Unstructured | Release, release: Release): boolean {
+  if (!getField(spec, "hub")) return false;
+  return getField(spec, "hub", "scope") === "Fleet" || getField(spec, "cluster", "name") === release.spec.cluster.name;
+}
+
+async function listUnapplied(
+  ctx: Context,
+  children: readonly Unstructured[],
+  existing: ReadonlyMap<string, Release>,
+): Promise<(Release | undefined)[]> {
+  const { release, peers } = ctx;
+  const futures: Release[] = [];
+  for (const child of children) {
+    if (child.kind === "ReleaseSet") futures.push(...await readSet(ctx, child));
+    else if (child.kind === "Release") futures.push(...await readRelease(ctx, child, existing.get(keyOf(child))));
+  }
+  return futures.filter(({ spec }) => !spec.source.chart).flatMap((future) => {
+    // Expressions in a set's template can select any source, folder and namespace.
+    if (hasExpression(future.spec.source.oci ?? getSourceRef(future))) return [undefined];
+    if (!peers.sourceOverlap(release, future)) return [];
+    return future.spec.hub || hasExpression(describeSearch(future)) ? [undefined] : [future];
+  });
+}
+
+async function readRelease({ release, client }: Context, manifest: Unstructured, known?: Release): Promise<Release[]> {
+  const isNear = getField(manifest["spec"], "cluster", "name") === release.spec.cluster.name ||
+    mayAddPeers(manifest, release);
+  const spec = isNear && known !== release && releaseSpec.safeParse(manifest["spec"]).data;
+  if (!spec) return [];
+  const future = { metadata: manifest.metadata, spec } as Release;
+  const live = known ?? await ignoreNotFound(client.get<Release>(RELEASES, manifest.metadata));
+  return live && equalJson(describeSearch(live), describeSearch(future)) ? [] : [future];
+}
+
+async function readSet({ release, peers, client }: Context, manifest: Unstructured): Promise<Release[]> {
+  const spec = releaseSetSpec.safeParse(manifest["spec"]).data;
+  const future = { metadata: manifest.metadata, spec } as ReleaseSet;
+  if (!spec || peers.sets?.excludes(future, release)) return [];
+  const live = await ignoreNotFound(client.get<ReleaseSet>(RELEASE_SETS, manifest.metadata));
+  const describe = (set: ReleaseSet): unknown[] => [
+    set.spec.clusters,
+    set.spec.items ?? null,
+    set.spec.where ?? "",
+    listTemplates(set, release).map(describeSearch),
+  ];
+  return live && equalJson(describe(live), describe(future)) ? [] : listTemplates(future, release);
+}
+
+/** Returns the set's template, also with the source of each override, as Releases on the cluster of `peer`. */
+export function listTemplates({ metadata, spec: { template, overrides = [] } }: ReleaseSet, peer: Release): Release[] {
+  const sources = [template.spec.source];
+  for (const { spec } of overrides.filter(({ spec }) => spec?.["source"])) {
+    const merged = mergePatch(cloneJson(template.spec.source as JsonObject), cloneJson(spec!["source"] as JsonObject));
+    const { data } = TEMPLATE_SOURCE.safeParse(merged);
+    if (data) sources.push(data);
+  }
+  // An override can change the namespace and the renderer, so that the names in the files say nothing.
+  const render = { ...overrides.length > 0 && { helm: {} }, ...template.spec.render };
+  return sources.map((source) =>
+    ({ metadata, spec: { ...template.spec, cluster: peer.spec.cluster, source, render } }) as Release
+  );
+}
+
+function hasExpression(value: unknown): boolean {
+  return JSON.stringify(value).includes("${{");
 }

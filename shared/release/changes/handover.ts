@@ -1,16 +1,16 @@
 /** Decides which stale objects are handed over to other Releases, and which must wait for them. @module */
 import type { Peer, PeerDelayReason } from "../peers/peers.ts";
-import type { Release, ReleaseSet } from "../../api/mod.ts";
+import { type Release, RELEASE_SET, type ReleaseSet } from "../../api/mod.ts";
 import { activePin, isCurrent, listSteps } from "../../api/state/mod.ts";
 import { keyOf, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import { isSameRevision } from "../../hub/source_use/mod.ts";
+import { isSameRevision, type SourceOverlap } from "../../hub/source_use/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
 import type { Rendered } from "../render/renderer.ts";
-import { listFutureSiblings } from "./future_siblings.ts";
+import { listFutureSiblings, listTemplates } from "./future_siblings.ts";
 import { mightRender, readSourceText } from "./might_render.ts";
 import type { ArtifactStore } from "../../render/artifact/mod.ts";
 import type { ChangeSet, ObjectChange } from "./change_set.ts";
@@ -112,7 +112,7 @@ async function findPendingClaims(
 ): Promise<Pick<PeerClaims, "behind" | "next">> {
   const { release, peers, client, rendered } = ctx;
   const { release: other, lastRendered, plannedEntries } = peer;
-  const overlap = peers.sourceOverlap(release, other);
+  const overlap = await findOverlap(ctx, other);
   if (!overlap || (peers.awaitsPrune(other) && !peers.sets?.findSet(other))) return {};
   if (plannedEntries) return { next: { ids: new Set(plannedEntries.map(entryId)), reason: "Held", isCertain: true } };
   if (isSameRevision(lastRendered, rendered) || (overlap !== "object" && await peers.hasCaughtUp(peer, release))) {
@@ -122,7 +122,7 @@ async function findPendingClaims(
   }
   // The peer waits for its parent to update its spec, so it may claim any object. The objects are held, but this
   // rollout does not wait for them, because that parent may be waiting for this rollout.
-  if (overlap !== "remote" && mayAwaitParent(other) && !peers.awaitsPrune(other)) {
+  if (overlap !== "remote" && mayAwaitParent(other, overlap) && !peers.awaitsPrune(other)) {
     return { next: { ids: new Set(stale.map(entryId)), reason: "WaitingForDependency" } };
   }
   // A peer that is about to read the revision delays the pruning of all stale objects, because the wait is short. A
@@ -132,12 +132,26 @@ async function findPendingClaims(
   const set = overlap !== "remote" ? peers.sets?.findSet(other, release) : undefined;
   const preview = set && peers.sets!.hasReadSource(set, release) ? await loadSetPreview(client, set, other) : undefined;
   if (preview) return { next: claimObjects(other, preview.objects, stale, reason) };
+  // Its next spec can name another folder.
+  if (set && await peers.sets!.describeBehind(other, release, true)) {
+    return { next: { ids: new Set(stale.map(entryId)), reason } };
+  }
   // A working peer that follows another ref may never reach this revision, and must not hold every object indefinitely.
   const followsOtherRef = overlap === "remote" && peers.isUpToDate(peer);
   return { next: { ids: await estimateClaims(ctx, other, stale, followsOtherRef), reason } };
 }
 
-/** Determines the claims of the Releases that a set or the parent has yet to create. */
+/** A set may be about to give its Release the source. */
+async function findOverlap({ release, peers }: HandoverInputs, other: Release): Promise<SourceOverlap | undefined> {
+  const isShared = (one: Release): boolean => (peers.sourceOverlap(release, one) ?? "remote") !== "remote";
+  const set = isShared(other) ? undefined : peers.sets?.findSet(other);
+  if (set && listTemplates(set, other).some(isShared) && await peers.sets!.describeBehind(other, release, true)) {
+    return "ref";
+  }
+  return peers.sourceOverlap(release, other);
+}
+
+/** Determines the claims of the Releases that a set or a parent has yet to create or change. */
 async function listFutureClaims(ctx: HandoverInputs, stale: readonly ManagedEntry[]): Promise<PeerClaims[]> {
   const { release, peers, peers: { sets }, client } = ctx;
   const existing = peers.listAll(release);
@@ -146,16 +160,14 @@ async function listFutureClaims(ctx: HandoverInputs, stale: readonly ManagedEntr
   for (const { set, name, spec } of await sets?.listFutureReleases(release, existing, isRelevant) ?? []) {
     if (spec?.source.chart) continue;
     const preview = name && sets!.hasReadSource(set, release) ? await loadSetPreview(client, set, name) : undefined;
-    const next: PeerClaims["next"] = preview
-      ? claimObjects(preview.release, preview.objects, stale, "NotCreated")
-      : { ids: await estimateClaims(ctx, spec && { spec } as Release, stale), reason: "NotCreated" };
+    const next: PeerClaims["next"] = preview ? claimObjects(preview.release, preview.objects, stale, "NotCreated") : {
+      ids: await estimateClaims(ctx, spec && { metadata: set.metadata, spec } as Release, stale),
+      reason: "NotCreated",
+    };
     claims.push({ name: keyOf(set), ids: [], next });
   }
-  for (const { parent, future } of await listFutureSiblings(client, release, sets?.findSet(release), existing)) {
-    // Expressions in a set's template can select any source and folder.
-    const isKnown = !JSON.stringify(future.spec.source).includes("${{");
-    if (future.spec.source.chart || (isKnown && !peers.sourceOverlap(release, future))) continue;
-    const ids = await estimateClaims(ctx, isKnown ? future : undefined, stale);
+  for (const { parent, future } of await listFutureSiblings(ctx)) {
+    const ids = await estimateClaims(ctx, future, stale);
     claims.push({ name: parent, ids: [], next: { ids, reason: "ChildNotCreated" } });
   }
   return claims;
@@ -216,8 +228,10 @@ async function estimateClaims(
   return new Set(stale.filter((entry) => mightRender(other, entryKey(entry), source, literalOnly)).map(entryId));
 }
 
-function mayAwaitParent(release: Release): boolean {
-  return getOwner(release) !== undefined &&
+/** The Release of a set waits for the set's parent only if it follows the commits itself. */
+function mayAwaitParent(release: Release, overlap: SourceOverlap): boolean {
+  const isFollowingMember = overlap === "object" && release.metadata.labels?.[RELEASE_SET] !== undefined;
+  return (isFollowingMember || getOwner(release) !== undefined) &&
     findCondition(release.status?.conditions, "Applied")?.reason === "WaitingForDependency";
 }
 
@@ -243,7 +257,7 @@ const DELAY_MESSAGES: Partial<Record<PeerDelayReason, string>> = {
   NotReadYet: "it has not read that revision yet",
   OtherRevision: "its source is at another revision",
   NotCreated: "it may still create a Release on this cluster",
-  ChildNotCreated: "it has yet to create a Release or ReleaseSet that may deploy to this cluster",
+  ChildNotCreated: "it has yet to apply a Release or ReleaseSet that may deploy to this cluster",
   Pinned: "it is pinned",
   Held: "it has a hold",
 };

@@ -3,6 +3,7 @@
  * a match.
  * @module
  */
+import { getDefaultNamespace } from "../../cluster/apply/mod.ts";
 import { tryDecodeText } from "../../base/text/mod.ts";
 import type { Release } from "../../api/mod.ts";
 import { ArtifactError, type ArtifactRef, type ArtifactStore } from "../../render/artifact/mod.ts";
@@ -30,7 +31,6 @@ export async function readSourceText(
   try {
     const files = (await artifacts.files(artifact, ".", { linked: true }))
       .filter(({ path }) => folder === "" || path === folder || path.startsWith(`${folder}/`));
-    const isConfigured = Boolean(render.helm || render.kustomize || render.jsonnet || render.substitute);
     let text = "";
     for (const file of files) {
       const data = await file.read();
@@ -41,7 +41,7 @@ export async function readSourceText(
     if (ENCRYPTED_IDENTITY.test(text)) return undefined;
     return {
       text: text.toLowerCase(),
-      isTemplated: files.some(({ path }) => isConfigured || TEMPLATE_FILE.test(path)),
+      isTemplated: files.some(({ path }) => hasTemplates(render) || TEMPLATE_FILE.test(path)),
     };
   } catch (error) {
     if (error instanceof ArtifactError) return undefined;
@@ -55,13 +55,22 @@ export async function readSourceText(
  * @param literalOnly ignores names that a template might compute
  */
 export function mightRender(
-  { spec: { render } }: Release,
-  { namespace, name }: EntryKey,
+  release: Release,
+  { group, namespace, name }: EntryKey,
   source: SourceText | undefined,
   literalOnly = false,
 ): boolean {
   if (!source || (source.isTemplated && !literalOnly)) return true;
-  if (namespace !== (render.targetNamespace ?? "default") && !source.text.includes(namespace)) return false;
+  if (namespace !== getDefaultNamespace(release, group) && !source.text.includes(namespace)) return false;
   const escaped = name.toLowerCase().replace(/[^a-z0-9]/g, "\\$&");
   return new RegExp(`(?<![a-z0-9-])${escaped}(?![a-z0-9-])`).test(source.text);
+}
+
+/** Returns the settings on which an estimate depends. */
+export function describeSearch({ spec: { source, render } }: Release): unknown[] {
+  return [source, render.targetNamespace ?? "", hasTemplates(render)];
+}
+
+function hasTemplates({ helm, kustomize, jsonnet, substitute }: Release["spec"]["render"]): boolean {
+  return Boolean(helm || kustomize || jsonnet || substitute);
 }

@@ -191,6 +191,14 @@ export class PeerReleases {
     return revision !== undefined && revision !== carryRevisions(this.hub, release).status?.attemptedRevision;
   }
 
+  /** Whether the specs that a parent gives its children at the newest revision of its source are unknown. */
+  hasUnrenderedRevision(parent: Release): boolean {
+    const revision = getSourceArtifact(parent, this.deps.sources)?.revision;
+    // A parent that has no children yet records no `sourceRender`.
+    const { sourceRender, next, source } = carryRevisions(this.hub, parent).status ?? {};
+    return revision !== undefined && revision !== (sourceRender ?? next ?? source)?.revision;
+  }
+
   /** Whether a Release that has not rendered its source waits only for Convoy's own work: a reconcile or a fetch, also of its parent or a generator. */
   isInBacklog(release: Release, seen: Set<Release> = new Set()): boolean {
     seen.add(release);

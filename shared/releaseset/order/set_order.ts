@@ -160,9 +160,7 @@ export class SetOrder {
     const found: FutureRelease[] = [];
     for (const set of sets) {
       const { metadata, spec } = set;
-      const isSelected = (spec.clusters.namespace ?? metadata.namespace) === cluster.metadata.namespace &&
-        selectsCluster(spec.clusters, cluster);
-      if (!isSelected || metadata.deletionTimestamp || !isRelevant(set)) continue;
+      if (this.excludes(set, release) || metadata.deletionTimestamp || !isRelevant(set)) continue;
       this.#subscribe(set, release);
       const items = bySet.get(setLabel(metadata.name))?.map((other) => other.metadata.labels?.[SET_ITEM]) ?? [];
       if (!spec.items && items.length > 0) continue;
@@ -188,6 +186,14 @@ export class SetOrder {
       }
     }
     return found.filter(({ spec }) => !spec?.observeOnly);
+  }
+
+  /** Whether the set is known not to select the Release's cluster. */
+  excludes({ metadata, spec: { clusters } }: ReleaseSet, release: Release): boolean {
+    const cluster = this.deps.clusters.get(clusterKey(release));
+    if (!cluster) return false;
+    return (clusters.namespace ?? metadata.namespace) !== cluster.metadata.namespace ||
+      !selectsCluster(clusters, cluster);
   }
 
   /** Like {@link listFutureReleases}, for those in a lower cluster wave. */

@@ -69,6 +69,8 @@ export interface Case {
   other?: Files;
   /** Whether the commit gets a successful status, both for all Releases and for the root alone. */
   isGreen?: boolean | undefined;
+  /** Matches the statuses. It needs `isGreen`. */
+  described?: RegExp;
   /** The Releases of the only status. */
   selected?: string[];
   /** Runs before the root is installed. */
@@ -86,6 +88,14 @@ export async function installRoot(fleet: SimulatedFleet): Promise<void> {
   });
   await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
   await fleet.run(40);
+}
+
+export async function addOtherRepository(fleet: SimulatedFleet, files: Files): Promise<void> {
+  const { sources } = fleet.platform;
+  const commit = await sources.commitToBranch("other", files as Record<string, string>);
+  await fleet.apply(GIT_REPOSITORIES, "other", {
+    spec: { ...sources.specs.git, url: "https://git.invalid/other.git", ref: { commit } },
+  });
 }
 
 const SELECTIONS = { all: undefined, root: { names: ["root"] } };
@@ -113,13 +123,7 @@ export function testCommitCases(cases: Record<string, Case>): void {
         convoy.maxUndeferredReleases = 0;
         for (const shard of mode.shards) convoy.startProcess("manager", {}, shard);
       }
-      if (mode.other) {
-        const { sources } = fleet.platform;
-        const commit = await sources.commitToBranch("other", mode.other as Record<string, string>);
-        await fleet.apply(GIT_REPOSITORIES, "other", {
-          spec: { ...sources.specs.git, url: "https://git.invalid/other.git", ref: { commit } },
-        });
-      }
+      if (mode.other) await addOtherRepository(fleet, mode.other);
       await mode.prepare?.(fleet);
       await installRoot(fleet);
       const selections = mode.selected ? { own: { names: mode.selected } } : SELECTIONS;
@@ -151,6 +155,7 @@ export function testCommitCases(cases: Record<string, Case>): void {
         )
           .map(({ text }) => text).join("\n");
         assert.equal(statuses.includes('"success"'), mode.isGreen, `${name}: ${statuses}`);
+        if (mode.described) assert.match(statuses, mode.described);
         if (mode.isGreen) assert.doesNotMatch(statuses, /"failure"/);
       }
     });

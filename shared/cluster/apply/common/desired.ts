@@ -18,12 +18,14 @@ export function resolveObjectNamespace(
   resource: Pick<Resource, "namespaced">,
 ): string {
   if (!resource.namespaced) return "";
+  return object.metadata.namespace || getDefaultNamespace(release, parseApiVersion(object.apiVersion).group);
+}
+
+export function getDefaultNamespace(release: Release, group: string): string {
   const { targetNamespace } = release.spec.render;
-  if (release.spec.hub && goesToHub(release, parseApiVersion(object.apiVersion).group)) {
-    // If the Release also has a cluster, its target namespace is on that cluster.
-    return object.metadata.namespace || (isHubOnly(release) && targetNamespace) || release.metadata.namespace!;
-  }
-  return object.metadata.namespace || targetNamespace || "default";
+  if (!goesToHub(release, group)) return targetNamespace || "default";
+  // If the Release also has a cluster, its target namespace is on that cluster.
+  return (isHubOnly(release) && targetNamespace) || release.metadata.namespace!;
 }
 
 /** Returns a copy with the owner label and the namespace set, and without server-managed fields. */
