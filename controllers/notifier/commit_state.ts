@@ -80,6 +80,11 @@ export interface CommitSummary {
   description: string;
 }
 
+/** What keeps a commit pending although the counted Releases have rolled it out. */
+interface Unfinished extends CommitSummary {
+  hold?: Hold | undefined;
+}
+
 export interface CommitInputs extends FamilyLookup {
   /** Returns the Releases with `spec.hub` that are in the namespace, or that apply one of its Releases or ReleaseSets. */
   listParents(namespace: string): Release[];
@@ -155,9 +160,14 @@ export async function planCommitStatus(
   const supply = readers.length + parents.length > 0
     ? inputs.checkSupply(notification, { repository, sha: reported })
     : undefined;
-  // These descriptions name no Release, because it can belong to another team.
-  const findUnfinished = async (sha: string): Promise<CommitSummary | undefined> => {
+  // These descriptions name no unselected Release, because it can belong to another team.
+  const findUnfinished = async (sha: string): Promise<Unfinished | undefined> => {
     if (absence) return { state: "Pending", description: absence.description };
+    const existing = all.flatMap((one) =>
+      listMemberNames(one, inputs.findSet(one)).map((name) => [name, isUser(one)] as const)
+    );
+    const sets = await findIncompleteSets(repository, new Map(existing));
+    if (sets.length > 0) return { ...summarizeIncomplete(sets), hold: describeHold(sets, [], sha) };
     if (awaitsChildren(inputs, releases, children, { repository, sha })) {
       return { state: "Pending", description: "Waiting for the children of a parent Release" };
     }
@@ -166,18 +176,15 @@ export async function planCommitStatus(
         return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
       }
     }
-    const existing = all.flatMap((one) =>
-      listMemberNames(one, inputs.findSet(one)).map((name) => [name, isUser(one)] as const)
-    );
-    const sets = await findIncompleteSets(repository, new Map(existing));
-    if (sets.length > 0) return summarizeIncomplete(sets);
     for (const reader of readers) {
       const lags = await supply!.listLags(reader);
       if (lags.length > 0) {
         return { state: "Pending", description: "Waiting for a Release that applies the values of others" };
       }
       if (!isAffected(reader) && supply!.lacksResult(reader)) {
-        return { state: "Pending", description: "Waiting for a Release whose values have changed" };
+        const title = selected.includes(reader) ? `Release ${reader.metadata.name}` : "A child";
+        const description = `${title} has no successful rollout since its values have changed`;
+        return { state: "Pending", description, hold: { reason: "ValuesChanged", description } };
       }
     }
     return undefined;
@@ -211,14 +218,11 @@ export async function planCommitStatus(
       summary = summarizeProgress(new Map([["RollingOut", releases]]), undefined);
     }
   }
-  if (summary.state === "Success" && known?.state !== "Success") {
-    const unfinished = await findUnfinished(sha);
-    if (unfinished && known?.state === "Pending" && !absence) return undefined;
-    summary = unfinished ?? summary;
-  }
-  const { state, description } = summary;
+  const unfinished = summary.state === "Success" && known?.state !== "Success" ? await findUnfinished(sha) : undefined;
+  const { state, description } = unfinished ?? summary;
+  const sets = [...new Set(releases.flatMap((release) => inputs.findSet(release) ?? []))];
   const hold = state === "Pending"
-    ? absence ?? describeHold(inputs, releases, byProgress.get("Waiting") ?? [], sha)
+    ? absence ?? unfinished?.hold ?? describeHold(sets, byProgress.get("Waiting") ?? [], sha)
     : undefined;
   if (state === "Failure" && known?.state === state) return refreshFailure(known, byProgress);
   if (state === known?.state && hold?.reason === known.hold) return undefined;
@@ -267,13 +271,11 @@ function describeMissingSet(
 
 /** Says what keeps the commit from a Release until a user acts or a planned time arrives. */
 function describeHold(
-  { findSet }: CommitInputs,
-  releases: readonly Release[],
+  sets: readonly ReleaseSet[],
   waiting: readonly Release[],
   sha: string,
 ): Hold | undefined {
   const waits = new DesignedWaits();
-  const sets = [...new Set(releases.flatMap((release) => findSet(release) ?? []))];
   const set = sets.find((set) => findRevisions(set, sha).length > 0 && waits.find(set) === "Held");
   if (set) {
     // The set's own sentence can quote a commit of another repository.

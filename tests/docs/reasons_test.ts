@@ -28,7 +28,16 @@ const PATTERNS: [example: string, pattern: RegExp][] = [
 ];
 
 /** Values of a `reason` property that are internal or belong to Normal events. */
-const EXEMPT = ["ChildNotCreated", "Forbidden", "NewArtifact", "NotCreated", "NotReadYet", "Pinned", "SetNotFound"];
+const EXEMPT = [
+  "ChildNotCreated",
+  "Forbidden",
+  "NewArtifact",
+  "NotCreated",
+  "NotReadYet",
+  "Pinned",
+  "SetNotFound",
+  "ValuesChanged",
+];
 
 /** Returns the reasons in the source that are not in the first column of a table. */
 function findUndocumented(source: string, page: string): string[] {

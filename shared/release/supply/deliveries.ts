@@ -27,6 +27,7 @@ import {
   isReachedBySet,
   listFetchedRevisions,
   listFileInputs,
+  listSuppliers,
   type Neighbors,
   parseStepRevision,
   readFetch,
@@ -159,7 +160,7 @@ export class Deliveries {
     const editedAt = Date.parse(
       managed.metadata.deletionTimestamp ?? readChanges(managed).at(-1)?.at ?? managed.metadata.creationTimestamp!,
     );
-    if (getOwner(managed) && editedAt >= fetchedAt) return editedAt;
+    if (editedAt >= fetchedAt && this.#mayBeManagedByBranch(managed)) return editedAt;
     if (!release) return hasItemsInBranch(this.hub, object as ReleaseSet, repository) ? fetchedAt : undefined;
     // The changes of a partial repository say nothing about the files of another.
     const isUnlisted = ({ followed }: BranchInput): boolean =>
@@ -168,6 +169,19 @@ export class Deliveries {
     const hasNewRender = this.isSinceFetch(release.status?.next?.time);
     const isChanged = hasNewRender || inputs.some(isUnlisted) || mayChangeFiles(repository, position, release);
     return inputs.length > 0 && isChanged ? fetchedAt : undefined;
+  }
+
+  /** Whether the object's parent reads the branch, or gets its own spec or values from a Release that does. */
+  #mayBeManagedByBranch(object: Release | ReleaseSet): boolean {
+    const keys = new Set([getOwner(object)?.release ?? []].flat());
+    for (const key of keys) {
+      const manager = this.hub.releases.get(key);
+      if (!manager || this.listBranchInputs(manager).length > 0) return true;
+      const set = this.hub.findSet(manager);
+      if (hasItemsInBranch(this.hub, set, this.commit!.repository)) return true;
+      for (const next of [getOwner(set ?? manager)?.release ?? key, ...listSuppliers(manager, set)]) keys.add(next);
+    }
+    return false;
   }
 
   #findOwn(stored: Release): Delivery {

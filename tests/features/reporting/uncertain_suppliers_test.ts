@@ -1,7 +1,9 @@
 /** Values that leave their supplier, and suppliers whose Render for the reader's cluster is not known yet. */
+import { RELEASES } from "../../../shared/api/mod.ts";
 import assert from "node:assert/strict";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import {
+  addOtherRepository,
   app,
   BROKEN,
   child,
@@ -130,6 +132,7 @@ for (
     [`has no green status if it ${verb} the supplier that an outsider needs`]: {
       ...withOutsider(false),
       commits: [removal],
+      described: /Release chart has no success/,
       isGreen: false,
     },
     [`has a green status if it ${verb} a supplier that an outsider can do without`]: {
@@ -243,5 +246,42 @@ testFleet(
     await installRoot(fleet);
     const result = await waitWithout(fleet, /\/source|v1alpha1\/releases/, await fleet.commit(notes("1")), "chart");
     assert.match(result, /^passed: .*other namespaces.*ConfigMap values/);
+  },
+);
+
+for (const [step, files] of [configSet({}, APPROVAL), configSet(APPROVAL)].entries()) {
+  testCommitCases({
+    [`has a status that names the approval of step ${step + 1} of a new set`]: {
+      commits: [{ ...files, ...app("web", "2-start-2s"), ...app("config", "1-start-10s") }],
+      selected: ["root", "config-c1", "config-c2"],
+      expected: /rolled out/,
+      isGreen: false,
+      described: /ReleaseSet config waits.*WaitingForApproval/,
+    },
+  });
+}
+
+testFleet(
+  "a wait ignores a broken neighbor that the parent of another repository adds",
+  { ...FILES, ...READER },
+  async (fleet) => {
+    await installRoot(fleet);
+    const revision = await fleet.commit(notes("1"));
+    await fleet.run(10);
+    await addOtherRepository(fleet, { ...child("new", inOther("new"), "team"), ...app("new", BROKEN) });
+    await fleet.applyRelease("team", "convoy-hub", { ...inOther("team"), hub: { scope: "Fleet" } });
+    await fleet.run(40);
+    assert.match(await fleet.describe(RELEASES, "new", "Applied"), /^RenderFailed/);
+    assert.match(await fleet.output(`wait chart --revision ${revision}`), WITHOUT_WARNING);
+  },
+);
+
+testFleet(
+  "the dry run of an uninstall names the readers that lose their values",
+  { ...FILES, ...READER, ...SUPPLIER },
+  async (fleet) => {
+    await installRoot(fleet);
+    assert.match(await fleet.output("retire config --dry-run"), /Removes the values of:\s+Release chart/);
+    assert.doesNotMatch(await fleet.output("retire web --dry-run"), /values/);
   },
 );

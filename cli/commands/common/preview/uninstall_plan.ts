@@ -1,9 +1,16 @@
 /** Describes what deleting or retiring a Release does to its objects. @module */
+import { listReferences } from "../../../../shared/api/state/mod.ts";
+import { ignoreForbidden, keyOf } from "../../../../shared/kube/client/mod.ts";
 import { Blocked, isOrphaned } from "../../../../shared/release/common/mod.ts";
-import { activeRender, type Release } from "../../../../shared/api/mod.ts";
+import { activeRender, type Release, RELEASES } from "../../../../shared/api/mod.ts";
 import { formatCount } from "../../../../shared/base/format/mod.ts";
 import { getDisposableNamespace, getLive } from "../../../../shared/cluster/apply/mod.ts";
-import { formatObjectRef, managedEntries, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
+import {
+  entryId,
+  formatObjectRef,
+  managedEntries,
+  type ManagedEntry,
+} from "../../../../shared/status/inventory/mod.ts";
 import type { ApiConnection } from "../../../common/connect.ts";
 import { readInventory, readRender } from "./compare.ts";
 import { readHolds, tryOnCluster } from "./preview_request.ts";
@@ -28,6 +35,8 @@ export interface UninstallPlan {
   /** Unset if the Render cannot be read. */
   hooks: UninstallPreview["hooks"] | undefined;
   holds: string[];
+  /** The Releases of its namespace that read values from the deleted objects. */
+  readers: string[];
   /** Why the protections of the objects in `deleted` were not checked. */
   unchecked: string | undefined;
   namespace: UninstallPreview["namespace"];
@@ -61,10 +70,12 @@ export async function planUninstall(api: ApiConnection, release: Release, isDele
   const checked = deletesObjects || name ? await tryOnCluster(api, release, check, CHECK_LIMIT_MS) : estimate;
   const [preview, failure] = typeof checked === "string" ? [estimate, checked] : [checked, undefined];
   const reasons = [...preview.changes].map(([entry, change]) => [entry, explainKept(change) ?? ""] as const);
+  const deleted = reasons.flatMap(([entry, reason]) => reason ? [] : [entry]);
   const mode = isDeletion ? "Delete" : "Retire";
   return {
     release,
-    deleted: reasons.flatMap(([entry, reason]) => reason ? [] : [entry]),
+    deleted,
+    readers: await listReaders(api, release, deleted),
     kept: new Map(reasons.filter(([, reason]) => reason)),
     namespace: preview.namespace,
     hooks: render && preview.hooks,
@@ -74,6 +85,21 @@ export async function planUninstall(api: ApiConnection, release: Release, isDele
       ? "The inventory is missing, so all objects with the Release's owner label are uninstalled"
       : failure,
   };
+}
+
+async function listReaders({ client }: ApiConnection, release: Release, deleted: ManagedEntry[]): Promise<string[]> {
+  const ids = new Set(deleted.filter(({ kind }) => kind === "ConfigMap" || kind === "Secret").map(entryId));
+  if (ids.size === 0) return [];
+  const options = {
+    namespace: release.metadata.namespace!,
+    fieldSelector: `spec.cluster.name=${release.spec.cluster.name}`,
+  };
+  const { items = [] } = await ignoreForbidden(client.list<Release>(RELEASES, options)) ?? {};
+  const isReader = ({ status }: Release): boolean =>
+    listReferences(status).some(({ kind, name, clusterNamespace: namespace = "", supplier }) =>
+      supplier === keyOf(release) && ids.has(entryId({ group: "", kind, namespace, name }))
+    );
+  return items.filter(isReader).map(({ metadata }) => `Release ${metadata.name}`);
 }
 
 function formatNamespace({ namespace, unchecked }: UninstallPlan): string[] {
@@ -103,6 +129,7 @@ export function formatUninstallPlan(plan: UninstallPlan): string {
   const lines = [
     ...formatSection(`Deletes ${formatCount(deleted.length, "object")}${unless}:`, deleted.map(formatObjectRef)),
     ...formatKept(`Keeps ${formatCount(kept.size, "object")}:`, kept),
+    ...formatSection("Removes the values of:", plan.readers),
     ...formatHooks(hooks),
     ...unchecked ? [`${unchecked}. Protected objects, such as bound volume claims, are kept${until}.`] : [],
     ...formatNamespace(plan),

@@ -12,6 +12,7 @@ Deno.test("an uninstall claims nothing about objects that the user cannot read",
     kept: new Map(),
     hooks: [],
     holds: [],
+    readers: [],
     namespace: undefined,
     unchecked: "Cluster prod cannot be read from here",
   } as unknown as UninstallPlan;
