@@ -25,6 +25,16 @@ type Context = Uses<"release" | "peers" | "client">;
 
 const TEMPLATE_SOURCE = releaseSetSpec.shape.template.shape.spec.shape.source;
 
+/** The Releases and sets in a Render. */
+interface Children {
+  all: Unstructured[];
+  /** Those with `spec.hub`. */
+  parents: Unstructured[];
+}
+
+/** All descendants of a parent search the same Render. */
+const knownChildren = new WeakMap<readonly Unstructured[], Children>();
+
 export interface FutureSibling {
   parent: string;
   /** Undefined if its files are unknown. */
@@ -48,44 +58,50 @@ export async function listFutureSiblings(ctx: Context): Promise<FutureSibling[]>
     if (ancestors.has(name)) ancestors.add(findOwner(parent));
     const children = await loadChildren(ctx, parent);
     family.add(findOwner(parent));
-    for (const child of children.filter((one) => mayAddPeers(one, release))) family.add(keyOf(child));
+    for (const child of children.parents.filter((one) => mayAddPeers(one, release))) family.add(keyOf(child));
     const isUnread = !ancestors.has(name) && peers.sourceOverlap(release, parent) &&
       peers.hasUnrenderedRevision(parent);
     const isApplied = parent.status?.sourceRender?.renderRef === parent.status?.renderRef;
-    const futures = isUnread ? [undefined] : await listUnapplied(ctx, isApplied ? [] : children, existing);
+    const futures = isUnread ? [undefined] : await listUnapplied(ctx, parent, isApplied ? [] : children.all, existing);
     siblings.push(...futures.map((future) => ({ parent: name, future })));
   }
   return siblings;
 }
 
-/** Returns Convoy's objects in the parent's newest Render that have the namespace of the Release. */
-async function loadChildren({ release, client }: Context, parent: Release): Promise<Unstructured[]> {
+async function loadChildren({ client }: Context, parent: Release): Promise<Children> {
   const { renderRef } = parent.status?.sourceRender ?? {};
-  const objects = renderRef ? await ignoreForbidden(loadStoredObjects(renderRef, parent, client)) : [];
-  return (objects ?? []).filter((object) => getGroupVersionKind(object).group === GROUP).flatMap((object) => {
-    const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
-    return namespace === release.metadata.namespace
-      ? { ...object, metadata: { namespace, name: object.metadata.name } }
-      : [];
+  const stored = renderRef ? await ignoreForbidden(loadStoredObjects(renderRef, parent, client)) : undefined;
+  return knownChildren.getOrInsertComputed(stored ?? [], (objects) => {
+    const all = objects.flatMap((object) => {
+      const { group, kind } = getGroupVersionKind(object);
+      if (group !== GROUP || (kind !== "Release" && kind !== "ReleaseSet")) return [];
+      const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
+      return { ...object, metadata: { namespace, name: object.metadata.name } };
+    });
+    return { all, parents: all.filter((object) => getField(object, "spec", "hub")) };
   });
 }
 
 /** Whether the object is a parent whose children can have the cluster of the Release. */
-function mayAddPeers({ spec }: Unstructured | Release, release: Release): boolean {
-  if (!getField(spec, "hub")) return false;
+function mayAddPeers({ metadata, spec }: Unstructured, release: Release): boolean {
+  if (!getField(spec, "hub") || metadata.namespace !== release.metadata.namespace) return false;
   return getField(spec, "hub", "scope") === "Fleet" || getField(spec, "cluster", "name") === release.spec.cluster.name;
 }
 
 async function listUnapplied(
   ctx: Context,
+  parent: Release,
   children: readonly Unstructured[],
   existing: ReadonlyMap<string, Release>,
 ): Promise<(Release | undefined)[]> {
   const { release, peers } = ctx;
   const futures: Release[] = [];
-  for (const child of children) {
-    if (child.kind === "ReleaseSet") futures.push(...await readSet(ctx, child));
-    else if (child.kind === "Release") futures.push(...await readRelease(ctx, child, existing.get(keyOf(child))));
+  for (const child of children.filter(({ metadata }) => metadata.namespace === release.metadata.namespace)) {
+    const found = child.kind === "ReleaseSet"
+      ? await readSet(ctx, child)
+      : await readRelease(ctx, child, existing.get(keyOf(child)));
+    // The parent stands for a child whose manifest is invalid.
+    futures.push(...found ?? [parent]);
   }
   return futures.filter(({ spec }) => !spec.source.chart).flatMap((future) => {
     // Expressions in a set's template can select any source, folder and namespace.
@@ -95,20 +111,26 @@ async function listUnapplied(
   });
 }
 
-async function readRelease({ release, client }: Context, manifest: Unstructured, known?: Release): Promise<Release[]> {
+async function readRelease(
+  { release, client }: Context,
+  manifest: Unstructured,
+  known?: Release,
+): Promise<Release[] | undefined> {
   const isNear = getField(manifest["spec"], "cluster", "name") === release.spec.cluster.name ||
     mayAddPeers(manifest, release);
-  const spec = isNear && known !== release && releaseSpec.safeParse(manifest["spec"]).data;
-  if (!spec) return [];
+  if (!isNear || known === release) return [];
+  const spec = releaseSpec.safeParse(manifest["spec"]).data;
+  if (!spec) return undefined;
   const future = { metadata: manifest.metadata, spec } as Release;
   const live = known ?? await ignoreNotFound(client.get<Release>(RELEASES, manifest.metadata));
   return live && equalJson(describeSearch(live), describeSearch(future)) ? [] : [future];
 }
 
-async function readSet({ release, peers, client }: Context, manifest: Unstructured): Promise<Release[]> {
+async function readSet({ release, peers, client }: Context, manifest: Unstructured): Promise<Release[] | undefined> {
   const spec = releaseSetSpec.safeParse(manifest["spec"]).data;
   const future = { metadata: manifest.metadata, spec } as ReleaseSet;
-  if (!spec || peers.sets?.excludes(future, release)) return [];
+  if (!spec) return undefined;
+  if (peers.sets?.excludes(future, release)) return [];
   const live = await ignoreNotFound(client.get<ReleaseSet>(RELEASE_SETS, manifest.metadata));
   const describe = (set: ReleaseSet): unknown[] => [
     set.spec.clusters,

@@ -160,10 +160,10 @@ async function listFutureClaims(ctx: HandoverInputs, stale: readonly ManagedEntr
   for (const { set, name, spec } of await sets?.listFutureReleases(release, existing, isRelevant) ?? []) {
     if (spec?.source.chart) continue;
     const preview = name && sets!.hasReadSource(set, release) ? await loadSetPreview(client, set, name) : undefined;
-    const next: PeerClaims["next"] = preview ? claimObjects(preview.release, preview.objects, stale, "NotCreated") : {
-      ids: await estimateClaims(ctx, spec && { metadata: set.metadata, spec } as Release, stale),
-      reason: "NotCreated",
-    };
+    const future = spec && { metadata: set.metadata, spec } as Release;
+    const next: PeerClaims["next"] = preview
+      ? claimObjects(preview.release, preview.objects, stale, "NotCreated")
+      : { ids: await estimateClaims(ctx, future, stale), reason: "NotCreated" };
     claims.push({ name: keyOf(set), ids: [], next });
   }
   for (const { parent, future } of await listFutureSiblings(ctx)) {

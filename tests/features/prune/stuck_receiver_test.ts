@@ -186,3 +186,15 @@ for (const [title, [files, command]] of Object.entries(NEIGHBORS)) {
     assert.equal(await fleet.read("data"), "- -");
   });
 }
+
+for (const [kind, build] of Object.entries({ Release: (spec: object) => child("b", spec), set })) {
+  testFleet(`an object waits for a new ${kind} whose manifest is invalid`, { ...FILES, ...ABSENT }, async (fleet) => {
+    await installRoot(fleet);
+    const uid = await readUid(fleet);
+    await fleet.commit({ ...move(versioned("data", "2")), ...build({ ...OLD, prune: "yes" }) });
+    await fleet.run(30);
+    await fleet.commit(build(OLD));
+    await fleet.until(() => fleet.read("data"), /^2/);
+    assert.equal(await readUid(fleet), uid);
+  });
+}
