@@ -123,7 +123,11 @@ export async function awaitPendingHandovers(
         willHandOver(item.id, other, peers.sourceOverlap(release, other.release), rendered)
       : await hasLeftOwner(ctx, item, owner);
     if (!isTemporary) return;
-    results.set(item.id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
+    // A parent prunes only when its other children are healthy, which can include this one.
+    const fix = other && peers.awaitsPrune(other.release)
+      ? "; if its parent does not prune it, delete that Release with kubectl"
+      : "";
+    results.set(item.id, { state: "waiting", detail: `waits for Release ${owner} to hand it over${fix}` });
     // Enqueue the owner so that it hands the object over. It may be idle while it waits for its own objects' health.
     if (other) peers.enqueue(owner);
     else peers.retry(keyOf(release));

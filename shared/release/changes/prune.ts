@@ -1,4 +1,5 @@
 /** Decides what happens to the objects that were removed from a Render. @module */
+import { waitForPendingSuccessors } from "./pending_successors.ts";
 import { formatObjectRef, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
@@ -45,6 +46,7 @@ export async function decidePrune(
   const obstacle = findPruneObstacle(ctx);
   if (obstacle) return new Map(stale.map((entry) => [entry, obstacle]));
   const handovers: ChangeSet = new Map([
+    ...await waitForPendingSuccessors(ctx, stale),
     ...await waitForUnfinishedSets(ctx, stale),
     ...await decideHandovers(ctx, stale),
   ]);

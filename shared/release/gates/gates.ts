@@ -15,7 +15,7 @@ import { checkGrantedObjects } from "./granted_objects.ts";
 import { checkClusterPause, checkPause, checkPin } from "./pause.ts";
 import { checkOrderIsPossible, checkPredecessors } from "./predecessors.ts";
 import { checkApproval } from "./manual_sync.ts";
-import { checkLeavingOwners, checkWaitingSuccessors } from "./leaving_owner.ts";
+import { checkLeavingOwners, checkRetirementSuccessors, checkWaitingSuccessors } from "./leaving_owner.ts";
 import type { PendingRollout } from "../desired/mod.ts";
 import { checkDependents, checkHigherWaves } from "./deletion_order.ts";
 
@@ -120,6 +120,12 @@ export const RETIREMENT_GATES = {
    * @end Wait, or pass `--override-freeze`.
    */
   Freeze: checkFrozenUninstall,
+  /**
+   * A manifest retires it, and a ReleaseSet or another child may take over its objects.
+   * @reason Deleting
+   * @end That set or the parent continues. `pruneHandover: None` deletes them instead, with their data.
+   */
+  Successor: checkRetirementSuccessors,
 } satisfies Record<string, Gate<unknown>>;
 
 export const DELETION_GATES = {
@@ -142,9 +148,9 @@ export const DELETION_GATES = {
    */
   Dependents: checkDependents,
   /**
-   * A ReleaseSet is going to take over its objects.
+   * A ReleaseSet or another child may take over its objects.
    * @reason Deleting
-   * @end The set does so. `pruneHandover: None` deletes them instead, with their data.
+   * @end That set or the parent continues. `pruneHandover: None` deletes them instead, with their data.
    */
   Successor: checkWaitingSuccessors,
 } satisfies Record<string, Gate<unknown>>;

@@ -1,4 +1,5 @@
-/** Holds a Release back while objects move between it and a ReleaseSet that is not ready for that. @module */
+/** Holds a Release back while objects move between it and a ReleaseSet or a parent that is not ready for that. @module */
+import { listPendingSuccessors } from "../changes/pending_successors.ts";
 import { entryKey, managedEntries } from "../../status/inventory/mod.ts";
 import type { GateContext } from "../context.ts";
 import type { PendingRollout } from "../desired/mod.ts";
@@ -52,10 +53,9 @@ function describeEnd({ metadata: { name }, spec, status }: ReleaseSet): string {
   return needsApproval ? `"convoy approve ${name} --deletion"` : "its spec.deletionDelay";
 }
 
-/** Keeps an uninstall from deleting what a set is going to take over once its step reaches the cluster. */
-export async function checkWaitingSuccessors(
-  { release, peers, peers: { sets }, client, inventory }: GateContext,
-): Promise<Blocked | undefined> {
+/** Keeps an uninstall from deleting what a set or the child of a parent is going to take over. */
+export async function checkWaitingSuccessors(ctx: GateContext): Promise<Blocked | undefined> {
+  const { release, peers, peers: { sets }, client, inventory } = ctx;
   if (release.spec.pruneHandover !== "Wait" || !sets) return undefined;
   const isOther = (set: ReleaseSet): boolean => set !== sets.findSet(release) && !set.spec.items?.pullRequests;
   const future = await sets.listFutureReleases(release, peers.listAll(release), isOther);
@@ -72,10 +72,24 @@ export async function checkWaitingSuccessors(
     const { spec } = !preview && future.find(({ name }) => name === member) || {};
     const isCopy = spec && isSameApplication(release, spec);
     if (!isCopy && !managedEntries(inventory()).map(entryKey).some(find)) continue;
-    const message = `ReleaseSet ${set.metadata.name} is going to take over objects of this Release. Let it continue, ` +
-      "or set spec.pruneHandover: None to uninstall the application, which can destroy its data";
-    return new Blocked("Deleting", message, FAST_POLL_MS);
+    return waitForSuccessor(`ReleaseSet ${set.metadata.name} is going to take over objects of this Release`);
   }
+  const [pending] = managedEntries(inventory()).length > 0 ? await listPendingSuccessors(ctx) : [];
+  return pending ? waitForSuccessor(`${pending} has yet to apply a Release that may take over objects`) : undefined;
+}
+
+/** A retirement that a user requests is not part of a commit that moves objects. */
+export async function checkRetirementSuccessors(ctx: GateContext): Promise<Blocked | undefined> {
+  const { release, inventory } = ctx;
+  const { desiredState, lifecycle } = release.spec;
+  const isDeclared = desiredState === "Retired" && lifecycle?.action !== "Retire";
+  return isDeclared && managedEntries(inventory()).length > 0 ? await checkWaitingSuccessors(ctx) : undefined;
+}
+
+function waitForSuccessor(cause: string): Blocked {
+  const fix =
+    "Let it continue, or set spec.pruneHandover: None to uninstall the application, which can destroy its data";
+  return new Blocked("Deleting", `${cause}. ${fix}`, FAST_POLL_MS);
 }
 
 function isSameApplication({ spec }: Release, other: Release["spec"]): boolean {

@@ -198,3 +198,60 @@ for (const [kind, build] of Object.entries({ Release: (spec: object) => child("b
     assert.equal(await readUid(fleet), uid);
   });
 }
+
+const BELOW_TEAM = {
+  ...ABSENT,
+  "hub/a.yaml": undefined,
+  ...child("team", { cluster: { name: "convoy-hub" }, hub: { scope: "Fleet", maxDelete: 1 } }),
+  ...child("a", {}, "team"),
+  "team/marker.yaml": map("team"),
+};
+const RETIRED = child("a", { desiredState: "Retired" });
+const giverSet = (names: string[]): Files =>
+  manifest("ReleaseSet", "a", {
+    clusters: { names },
+    template: { spec: inGit("a") },
+    onUnmatch: "Delete",
+    deletionDelay: "1s",
+    maxDelete: 1,
+  });
+const UNINSTALLS: Record<string, [Files, Files]> = {
+  "removed": [BELOW_TEAM, { "team/a.yaml": undefined, ...delay(child("b")) }],
+  "retired": [ABSENT, { ...RETIRED, ...delay(child("b")) }],
+  "retired in favor of a set": [ABSENT, { ...RETIRED, ...set(OLD), ...app("b", "1-start-20s") }],
+  "removed in favor of a set": [BELOW_TEAM, { "team/a.yaml": undefined, ...set(OLD), ...app("b", "1-start-20s") }],
+  "removed before a set changes": [
+    { ...BELOW_TEAM, ...set(OLD) },
+    { "team/a.yaml": undefined, ...delay(set({ ...OLD, timeout: "6m" })) },
+  ],
+  "removed from its set": [{ ...ABSENT, ...giverSet(["c1", "c2"]) }, { ...giverSet(["c2"]), ...delay(child("b")) }],
+};
+
+for (const [title, [before, after]] of Object.entries(UNINSTALLS)) {
+  for (const moves of [true, false]) {
+    testFleet(`a Release that is ${title} ${moves ? "hands over" : "deletes"} its object once a late child exists`, {
+      ...FILES,
+      ...before,
+    }, async (fleet) => {
+      await installRoot(fleet);
+      const uid = await readUid(fleet);
+      await fleet.commit({ ...moves && move(versioned("data", "2")), ...after });
+      await fleet.until(() => fleet.read("data"), moves ? /^2/ : /^-/);
+      if (moves) assert.equal(await readUid(fleet), uid);
+      await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+    });
+  }
+}
+
+testFleet(
+  "a user retires a Release while its paused parent has a new child",
+  { ...FILES, ...ABSENT },
+  async (fleet) => {
+    await installRoot(fleet);
+    await fleet.cli("pause", "root");
+    await fleet.commit(child("b"));
+    await fleet.run(10);
+    await fleet.cli("retire", "a", "--yes");
+    await fleet.expect({ data: "- -" });
+  },
+);

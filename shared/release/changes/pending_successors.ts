@@ -1,0 +1,55 @@
+/** Keeps a commit from uninstalling a child before the Releases that may take over its objects have their specs. @module */
+import { getPullRequestRef, GROUP, isHubOnly, type Release, RELEASES, type ReleaseSet } from "../../api/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { ignoreNotFound, keyOf } from "../../kube/client/mod.ts";
+import type { ManagedEntry } from "../../status/inventory/mod.ts";
+import { isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
+import type { Uses } from "../context.ts";
+import type { ChangeSet } from "./change_set.ts";
+import { listFutureSiblings, listTemplates } from "./future_siblings.ts";
+import { loadSetPreview } from "./handover.ts";
+
+type Context = Uses<"release" | "peers" | "client">;
+
+/**
+ * Returns the parents and the sets that may still give the objects of a child to another Release, as `KIND KEY`.
+ * Its uninstall hands over only what a peer has rendered.
+ */
+export async function listPendingSuccessors(ctx: Context): Promise<string[]> {
+  const { release, peers, peers: { sets }, client } = ctx;
+  const own = sets?.findSet(release);
+  if (!getOwner(own ?? release) || !mayHandOver(release)) return [];
+  const names = (await listFutureSiblings(ctx)).map(({ parent }) => `Release ${parent}`);
+  const isRelevant = (set: ReleaseSet): boolean =>
+    set !== own && !set.spec.items?.pullRequests &&
+    listTemplates(set, release).some((one) => peers.sourceOverlap(release, one));
+  for (const { set, name = "" } of await sets?.listFutureReleases(release, peers.listAll(release), isRelevant) ?? []) {
+    if (!await loadSetPreview(client, set, name)) names.push(`ReleaseSet ${keyOf(set)}`);
+  }
+  for (const { release: other } of peers.list(release)) {
+    const set = sets?.findSet(other);
+    const isBehind = set && isRelevant(set) && await sets!.describeBehind(other, release, true);
+    if (isBehind && !await loadSetPreview(client, set, other)) names.push(`ReleaseSet ${keyOf(set)}`);
+  }
+  return [...new Set(names)];
+}
+
+/** A parent waits for the deletions that it starts, and the parent of a successor may be waiting for that parent. */
+export async function waitForPendingSuccessors(ctx: Context, stale: readonly ManagedEntry[]): Promise<ChangeSet> {
+  const changes: ChangeSet = new Map();
+  if (!ctx.release.spec.hub) return changes;
+  for (const entry of stale.filter(({ group, kind }) => group === GROUP && kind === "Release")) {
+    const child = await ignoreNotFound(ctx.client.get<Release>(RELEASES, entry));
+    if (!child || isOrphaned(child) || isDeletedOrRetired(child)) continue;
+    const names = await listPendingSuccessors({ ...ctx, release: child });
+    const other = names.find((name) => name !== `Release ${keyOf(ctx.release)}`);
+    if (!other) continue;
+    const message = `waits for ${other} to apply a Release that may take over its objects`;
+    changes.set(entry, { action: "Wait", reason: "MayBeClaimed", message });
+  }
+  return changes;
+}
+
+function mayHandOver(release: Release): boolean {
+  return release.spec.pruneHandover === "Wait" && !isHubOnly(release) && !getPullRequestRef(release);
+}
