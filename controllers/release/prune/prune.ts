@@ -27,7 +27,7 @@ import { findContent, type RemoveContext, type RemoveOptions } from "../../../sh
 import { orphanEntries, removeEntries } from "./remove.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
-import { describeWaits, selectEntries } from "../../../shared/release/changes/change_set.ts";
+import { type ChangeSet, describeWaits, selectEntries } from "../../../shared/release/changes/change_set.ts";
 
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {
@@ -67,6 +67,7 @@ export async function prune(
     ctx,
     items,
     selectEntries(changes, "Delete").filter((entry) => !findContent(entry, stuck)),
+    changes,
   );
   const waits = describeWaits(changes);
   // No event reports that a parent has created or dropped a child, or that a set has stored a preview.
@@ -100,17 +101,24 @@ async function pruneWithBackoff(
   ctx: PruneContext,
   items: readonly ApplyItem[],
   entries: readonly ManagedEntry[],
+  changes: ChangeSet,
 ): Promise<PruneResult> {
   const { release: { metadata, spec }, pruneCache, status, now } = ctx;
   const cached = pruneCache.pruning;
   if (entries.length === 0) return { removed: new Set(), pending: [], held: [] };
-  const id = [pruneToken(status), metadata.generation, metadata.annotations?.[SYNC_REQUESTED_AT], entries.length]
+  const id = [
+    pruneToken(status),
+    metadata.generation,
+    metadata.annotations?.[SYNC_REQUESTED_AT],
+    entries.length,
+    changes.size,
+  ]
     .join();
   if (cached?.id !== id) pruneCache.deletionPolls = 0;
   else if (now < cached.until) {
     return { ...cached.result, requeueAfter: cached.result.requeueAfter && cached.until - now };
   }
-  const result = await pruneEntries(ctx, items, entries);
+  const result = await pruneEntries(ctx, items, entries, changes);
   const until = now + (result.requeueAfter ?? durationMs(spec.interval));
   pruneCache.pruning = result.removed.size === 0 ? { id, until, result } : undefined;
   return result;
@@ -120,6 +128,7 @@ async function pruneEntries(
   ctx: PruneContext,
   items: readonly ApplyItem[],
   entries: readonly ManagedEntry[],
+  changes: ChangeSet,
 ): Promise<PruneResult> {
   const { release, pruneCache, events, metrics, client } = ctx;
   const options: RemoveOptions = {
@@ -127,7 +136,7 @@ async function pruneEntries(
     manifests: await loadLastManifests(entries, release, client),
     desired: items,
   };
-  const limit = await checkPruneLimit(ctx, entries, options);
+  const limit = await checkPruneLimit(ctx, changes, options, entries);
   if (limit) return { removed: new Set(), ...describeWaits(limit.changes), blocked: limit.blocked };
   const { done, orphaned, pending, held, failed } = await removeEntries(ctx, entries, options);
   const deleted = done.filter((entry) => !orphaned.has(entry)).map(formatObjectRef);

@@ -60,8 +60,9 @@ export async function decidePrune(
 /** Returns the hold if deleting the entries exceeds `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed. */
 export async function checkPruneLimit(
   ctx: RemoveContext & Uses<"status" | "rendered" | "inventory">,
-  entries: readonly ManagedEntry[],
+  decided: ChangeSet,
   options: RemoveOptions,
+  entries: readonly ManagedEntry[] = selectEntries(decided, "Delete"),
 ): Promise<{ blocked: Blocked; changes: ChangeSet } | undefined> {
   const { release, status, rendered } = ctx;
   const { maxPrune } = release.spec;
@@ -75,7 +76,12 @@ export async function checkPruneLimit(
   const changes: ChangeSet = new Map(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
   );
-  const fleet = checkFleetLimit(ctx, "delete", deleted.filter(isFleet), managedEntries(ctx.inventory()));
+  // Deletions that are only delayed count too, or a commit could pass the limit in parts.
+  const delayed = [...decided].flatMap(([entry, change]) =>
+    change.action === "Wait" && change.reason === "MayBeClaimed" ? entry : []
+  );
+  const counted = deleted.some(isFleet) ? [...deleted, ...delayed].filter(isFleet) : [];
+  const fleet = checkFleetLimit(ctx, "delete", counted, managedEntries(ctx.inventory()));
   if (fleet) return { blocked: fleet, changes };
   if (!isOverLimit(deleted.length, before, maxPrune)) return undefined;
   const message = `${rendered.revision} would delete ${deleted.length} of ${formatCount(before, "object")}, ` +

@@ -58,7 +58,7 @@ export async function previewPrune(
     desired: items,
     findUpdate: (live) => updates.get(entryId({ ...getGroupVersionKind(live), ...live.metadata })),
   };
-  const limit = await checkPruneLimit(ctx, selectEntries(changes, "Delete"), options);
+  const limit = await checkPruneLimit(ctx, changes, options);
   await addProtections(ctx, changes, options);
   const holds = [...describeWaits(changes).held, ...limit ? [limit.blocked.message] : []];
   if (selectEntries(changes, "Delete").length > 0) holds.push(...describeEditedSets(input, items));

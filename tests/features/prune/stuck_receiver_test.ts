@@ -255,3 +255,19 @@ testFleet(
     await fleet.expect({ data: "- -" });
   },
 );
+
+testFleet("a held removal counts toward the parent's limit", {
+  ...FILES,
+  ...child("b", { cluster: { name: "c2" } }),
+  ...child("team", { hub: {} }),
+  "team/marker.yaml": map("team"),
+  ...child("old", {}, "team"),
+  ...app("old", "1"),
+}, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.cli("pause", "team");
+  await fleet.commit({ ...ABSENT, "hub/a.yaml": undefined, ...child("web", {}, "team"), ...app("web", "1") });
+  await fleet.run(60);
+  assert.match(await fleet.describe(RELEASES, "root", "Applied"), /^PruneBlocked.*would delete 2 objects/);
+  assert.notEqual(await fleet.describe(RELEASES, "b", "Applied"), "");
+});

@@ -22,7 +22,7 @@ import { findQuotaBlockers } from "./quota.ts";
 import { findValueHolders } from "../../../../shared/release/changes/rejections.ts";
 import { findWorkloadBlockers, isWorkload } from "./workloads.ts";
 import type { PruneResult } from "../../caches/prune_cache.ts";
-import { explainKept, selectEntries } from "../../../../shared/release/changes/change_set.ts";
+import { explainKept } from "../../../../shared/release/changes/change_set.ts";
 
 /** Quotas and admission webhooks notice a deletion with a delay. This many retries take about 15 seconds. */
 const MAX_SETTLING_ATTEMPTS = 5;
@@ -142,7 +142,7 @@ async function removeBlockers(
     desired: items,
   };
   const changes = await decidePrune(ctx, stale);
-  const limit = await checkPruneLimit(ctx, selectEntries(changes, "Delete"), options);
+  const limit = await checkPruneLimit(ctx, changes, options);
   if (limit) return { notes, limit: limit.blocked };
   for (const [item, blockers] of blocked) {
     const names = formatList(blockers.map(formatObjectRef));

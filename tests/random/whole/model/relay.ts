@@ -5,8 +5,11 @@ import type { App, Content } from "./app.ts";
 export const RELAY_SOURCE = "fixed";
 export const RELAY_PARENT = { cluster: { name: "convoy-hub" }, hub: { scope: "Fleet", maxDelete: 1 } };
 
-/** A value starts with the folder that has it: that of a Release, of a set, or of a Release that exists only for it. */
-export const RELAY_SUPPLIERS = ["supplier", "supplier", "fleet", "fleet", "guest"];
+/**
+ * A value starts with the folder that has it: that of a Release, of a set, or of a temporary Release. That one stays for
+ * another commit, because a removed child hands its objects over only when it is deleted.
+ */
+export const RELAY_SUPPLIERS = ["supplier", "fleet", "fleet", "guest", "supplier-after-guest"];
 
 export function buildRelay({ name, clusters }: App, { relayed }: Content, branch: string): Record<string, string> {
   const id = `relay-${name}`;
@@ -41,13 +44,14 @@ export function buildRelay({ name, clusters }: App, { relayed }: Content, branch
       clusters: { names: clusters.slice(0, 1) },
       template: { spec: { source: source(branch, "fleet") } },
     }),
-    ...folder === "guest" && { "top/guest": own("Release", "guest", supplier("guest")) },
+    ...relayed?.includes("guest") && { "top/guest": own("Release", "guest", supplier("guest")) },
     "team/reader": own("Release", "reader", {
       cluster,
       source: source(branch, "reader"),
       render: { substitute: { variablesFrom: [{ ...input, clusterNamespace: "default" }] } },
     }),
     "supplier/marker": map(`${id}-marker`),
+    "guest/marker": map(`${id}-guest`),
     "fleet/marker": map(`${id}-fleet`),
     ...relayed && { [`${folder}/input`]: map(`${id}-input`, { relayed }) },
     "reader/map": map(`${id}-reader`, { relayed: "${relayed:=none}" }),
