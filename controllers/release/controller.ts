@@ -53,6 +53,7 @@ export const releaseRole: Role = {
       ...informers,
       writeCache: writer.writeCache,
       sources: informers,
+      uncached: ctx.shard && ctx.client,
       sets: new SetOrder({ ...ctx, ...informers, sets }),
     });
     indexValueReaders(informers.releases);

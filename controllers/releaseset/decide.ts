@@ -1,4 +1,5 @@
 /** Decides which Releases a set writes and deletes. This step writes nothing. @module */
+import { waitForForeignSuccessors } from "./removal/foreign_successors.ts";
 import { readChanges } from "../../shared/api/history/mod.ts";
 import { type Cluster, clusterKey, isRetryPending, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
 import { nextOpening, selectsCluster, validateWindow } from "../../shared/api/releaseset/mod.ts";
@@ -9,7 +10,7 @@ import type { SetDeps } from "./deps.ts";
 import { planEndedRemoval, planEnvironments } from "./environments/plan.ts";
 import { describeUnconfirmed, hasEnvironmentEnded } from "../../shared/releaseset/removal/environments.ts";
 import { Fleet } from "./fleet.ts";
-import { checkClusterGrant, listMembers } from "./indexes.ts";
+import { checkClusterGrant, hasUnsuppliedReader, listMembers } from "./indexes.ts";
 import type { Pass } from "./load.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
 import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
@@ -63,7 +64,7 @@ export async function decide(
   if (heartbeats && awaitsHeartbeat(heartbeats, set, plan, (id) => fleet.observe(id))) return undefined;
 
   const assigned = fleet.assign(plan);
-  const removals = fleet.findRemovedItems(assigned).plan(fleet.removal, plan);
+  const removals = await waitForForeignSuccessors(deps, fleet.findRemovedItems(assigned).plan(fleet.removal, plan));
   const displaced = listDisplaced(set, fleet.members, assigned, deps.repositories);
   const isWindowOpen = fleet.ended.length > 0 && findNextWindow(set, now) === now;
   const ended = planEndedRemoval(set, fleet.ended, {
@@ -96,6 +97,7 @@ export function observeFleet(
     releases: listMembers(releases, set),
     release: (name: string) => releases.get(`${namespace}/${name}`),
     inventory: (release: Release) => deps.inventories.get(keyOf(release)),
+    hasUnsuppliedReader: (cluster: string) => hasUnsuppliedReader(releases, set, cluster),
     checkGrant: checkClusterGrant.bind(undefined, deps),
     written: cache.writer.written,
     rejected: cache.writer.rejected,

@@ -41,6 +41,11 @@ export class Fleet {
     return this.input.clusters.length > 0;
   }
 
+  /** Whether a wait for another Release on the cluster has to know if the set is going to supply its values. */
+  hasUnsuppliedReader(cluster: string): boolean {
+    return this.input.hasUnsuppliedReader?.(cluster) ?? false;
+  }
+
   /** Returns the clusters of the newest revision, compared with any revision. */
   observe(revision: string): ObservedCluster[] {
     return [...this.#getView(revision).values()];

@@ -1,4 +1,5 @@
 /** Informer indexes of the ReleaseSet controller, and lookups that use them. @module */
+import { isVacant, listReferences } from "../../shared/api/state/mod.ts";
 import {
   type Cluster,
   clusterKey,
@@ -19,6 +20,7 @@ const BY_SET = "release-by-set";
 const BY_REPOSITORY = "release-by-git-repository";
 const BY_LABEL = "set-by-label";
 const BY_OWNER = "snapshot-by-set";
+const WITHOUT_SUPPLIER = "without-supplier-by-cluster";
 const BY_NAMESPACE = "by-namespace";
 const indexByNamespace = ({ metadata }: KubeObject) => [metadata.namespace ?? ""];
 
@@ -37,6 +39,10 @@ export function addIndexes(informers: {
     BY_REPOSITORY,
     (release) => [...new Set(listSourceUses(release).filter(({ spec }) => spec.source.git).map(sourceObjectKey))],
   );
+  informers.releases.addIndex(WITHOUT_SUPPLIER, (release) => {
+    const onCluster = listReferences(release.status).filter(({ clusterNamespace }) => clusterNamespace);
+    return onCluster.some(({ version }) => isVacant(version)) ? [clusterKey(release)] : [];
+  });
   informers.repositories.addIndex(BY_LABEL, (repository) => [owningSetKey(repository) ?? []].flat());
   informers.repositories.addIndex(BY_OWNER, ({ metadata }) => [metadata.annotations?.[SNAPSHOT_OWNER] ?? []].flat());
   informers.clusters.addIndex(BY_NAMESPACE, indexByNamespace);
@@ -104,4 +110,14 @@ export function listUsableClusters({ clusters, listGrants }: GrantedDeps, set: R
 /** Returns why one of the set's Releases may not use its Cluster, or undefined if it may. */
 export function checkClusterGrant({ clusters, listGrants }: GrantedDeps, release: Release): string | undefined {
   return getClusterAccess(listGrants, release, clusters.get(clusterKey(release))).denied;
+}
+
+/** Whether a Release outside the set reads an object on the cluster that no Release applies. */
+export function hasUnsuppliedReader(
+  releases: Informer<Release>,
+  { metadata, spec }: ReleaseSet,
+  cluster: string,
+): boolean {
+  const readers = releases.byIndex(WITHOUT_SUPPLIER, `${spec.clusters.namespace ?? metadata.namespace}/${cluster}`);
+  return readers.some((reader) => owningSetKey(reader) !== `${metadata.namespace}/${setLabel(metadata.name)}`);
 }

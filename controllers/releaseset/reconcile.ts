@@ -61,9 +61,9 @@ export class ReleaseSetReconciler {
     return this.#requeue(pass, decision, hasUpdated || written.stored.status!.clusters!.progressing > 0);
   }
 
-  #requeue({ now }: Pass, { plan, fleet }: Decision, isUpdating: boolean): Action {
+  #requeue({ now }: Pass, { plan, fleet, removals }: Decision, isUpdating: boolean): Action {
     const { heartbeats } = this.deps;
-    const isBusy = isUpdating ||
+    const isBusy = isUpdating || removals.pending?.reason === "WaitingForSuccessor" ||
       plan.progress.steps.some(({ state }) => state === "Progressing") ||
       (heartbeats?.isStarting && heartbeats.describeStale("drift"));
     const due = Math.min(plan.requeueAt ?? Infinity, fleet.removal.requeueAt ?? Infinity) - now;

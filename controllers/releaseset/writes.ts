@@ -3,6 +3,7 @@ import {
   type Release,
   RELEASES,
   type ReleaseSet,
+  REMOVED,
   RESTORED,
   type RestoreState,
   SET_NEXT,
@@ -18,7 +19,7 @@ import type { Fleet } from "./fleet.ts";
 import { annotateRelease, deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
 import type { ObservedMember, RecentWrite, RejectedWrite } from "../../shared/releaseset/members/members.ts";
 import { needsRestore, type Plan } from "../../shared/releaseset/steps/mod.ts";
-import { type ItemRemovalPlan, REMOVED } from "./removal/removed_items.ts";
+import type { ItemRemovalPlan } from "./removal/removed_items.ts";
 import { isFullyClaimed } from "../../shared/releaseset/removal/successors.ts";
 import { listAnnouncements } from "./upcoming.ts";
 

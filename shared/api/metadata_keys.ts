@@ -20,6 +20,8 @@ export const SET_ITEM = "convoy.kumodo.io/release-set-item";
 export const ORIGINAL_REPOSITORY_ANNOTATION = "convoy.kumodo.io/of-repository";
 /** Release annotation with the digest of the content that its ReleaseSet last applied. */
 export const SET_REVISION = "convoy.kumodo.io/release-set-revision";
+/** The value of {@link SET_REVISION} for a removed item. If the item returns, the set's update replaces it. */
+export const REMOVED = "removed";
 /** Release annotation with the time when its ReleaseSet last updated it. */
 export const SET_UPDATED_AT = "convoy.kumodo.io/release-set-updated-at";
 /** Release annotation `REVISION/STEP`: the revision of its ReleaseSet and the step that last updated it. */

@@ -57,19 +57,21 @@ export interface RenderContext extends ReleaseContext {
 /** The part of the context that a step reads. */
 export type Uses<K extends keyof RenderContext> = Pick<RenderContext, K>;
 
-/** A gate only reads, and only from the hub. */
-export type GateContext = Uses<
-  | "release"
-  | "status"
-  | "wallTime"
-  | "inventory"
-  | "releases"
-  | "inventories"
-  | "clusters"
-  | "peers"
-  | "foreign"
-  | "shard"
-  | "heartbeats"
-  | "client"
-  | "signal"
->;
+/** A gate only reads, and only from the hub and the sources. */
+export type GateContext =
+  & Uses<
+    | "release"
+    | "status"
+    | "wallTime"
+    | "inventory"
+    | "releases"
+    | "inventories"
+    | "clusters"
+    | "peers"
+    | "foreign"
+    | "shard"
+    | "heartbeats"
+    | "client"
+    | "signal"
+  >
+  & { artifacts: Pick<ArtifactStore, "files"> };

@@ -1,4 +1,5 @@
 /** The other Releases on a cluster, as a change leaves them. @module */
+import { canTakeOver } from "../../../shared/release/peers/sharing.ts";
 import { type Release, tenantKey } from "../../../shared/api/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -113,32 +114,35 @@ export class PlannedPeers {
   /** Returns the Release with this key if it hands the object over. */
   findGiver(owner: string, object: EntryKey): Release | undefined {
     const peer = this.#find(owner);
-    if (peer) return peer.objects && this.#isTenant(peer) && !renders(peer, object) ? peer.release : undefined;
+    if (peer) {
+      return peer.objects && canTakeOver(this.release, peer.release, object) && !renders(peer, object)
+        ? peer.release
+        : undefined;
+    }
     // The change does not affect the owner, but an earlier commit may have removed the object from it.
     const release = this.ctx.releases.get(owner);
     const entry = managedEntries(this.ctx.inventories.get(owner)).find((one) => entryId(one) === entryId(object));
-    return release && entry?.stale && this.#isTenant({ release }) ? release : undefined;
+    return release && entry?.stale && canTakeOver(this.release, release, object) ? release : undefined;
   }
 
   /** Returns the peers in the form that gates and pruning read. Their objects after the merge need the `target`. */
   async read(target?: Target): Promise<StoredPeers> {
     const { ctx } = this;
     const planned = new Map<string, ManagedEntry[]>();
-    for (const { release, objects } of this.#others.filter((peer) => this.#isTenant(peer))) {
+    const own = this.release;
+    const receivers = this.#others.filter((peer) => this.#isTenant(peer) || (own.spec.hub && peer.release.spec.hub));
+    for (const { release, objects } of receivers) {
       if (objects && target) planned.set(keyOf(release), await listEntries(objects, release, target));
     }
     return new class extends StoredPeers {
-      override list(release: Release, includeUninstalling?: boolean): Peer[] {
-        const lastRendered = { ...this.findArtifact(release), renderRef: "" };
-        return super.list(release, includeUninstalling).map((peer) => {
-          const entries = planned.get(keyOf(peer.release));
-          const isHeld = ctx.fleet?.held.has(keyOf(peer.release));
-          if (!entries) return { ...peer, isHeld };
-          const status = { ...peer.release.status, next: undefined };
-          const merged = { ...peer, release: { ...peer.release, status }, lastRendered };
-          if (!isHeld) return { ...merged, entries: () => entries };
-          return { ...merged, plannedEntries: entries };
-        });
+      protected override toPeer(other: Release): Peer {
+        const peer = super.toPeer(other);
+        const entries = planned.get(keyOf(other));
+        const isHeld = ctx.fleet?.held.has(keyOf(other));
+        if (!entries) return { ...peer, isHeld };
+        const release = { ...other, status: { ...other.status, next: undefined } };
+        const merged = { ...peer, release, lastRendered: { ...this.findArtifact(own), renderRef: "" } };
+        return isHeld ? { ...merged, plannedEntries: entries } : { ...merged, entries: () => entries };
       }
 
       override isBehind(other: Release): boolean {

@@ -6,6 +6,8 @@
  *
  * @module
  */
+import { reasonHas } from "../../../shared/api/state/mod.ts";
+import { canTakeOver } from "../../../shared/release/peers/sharing.ts";
 import { formatOwner, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import { DiscoveryError, keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { loadRedactor } from "../../../shared/render/pipeline/mod.ts";
@@ -26,7 +28,7 @@ import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../../shared/hub/source_use/mod.ts";
-import { createManifestFinder } from "../../../shared/hub/mod.ts";
+import { createManifestFinder, loadStoredObjects } from "../../../shared/hub/mod.ts";
 import { findClaims, type Revision } from "../../../shared/release/changes/handover.ts";
 import { locateEntry } from "../../../shared/release/changes/live.ts";
 
@@ -54,15 +56,21 @@ export async function handOver(
   const result: HandoverResult = { ids: new Set(), handoverErrors: new Map() };
   if (stale.length === 0) return result;
   const { release, peers, target, events, signal } = ctx;
-  const names = new Map(peers.list(release).map((peer) => [keyOf(peer.release), peer.release]));
   const claims = await findClaims(ctx, stale, includesNext);
   const handedOver = new Map<string, string[]>();
   await forEachLimit(stale.filter((entry) => claims.has(entryId(entry))), async (entry) => {
     const id = entryId(entry);
     const name = claims.get(id)!;
+    const to = await peers.readRelease(name);
+    if (!to) {
+      return void result.handoverErrors.set(
+        id,
+        `${formatObjectRef(entry)} was claimed by Release ${name}, which is gone`,
+      );
+    }
     try {
       const location = await locateEntry(entry, target);
-      const options = { ...impersonation(release), signal, to: names.get(name)! };
+      const options = { ...impersonation(release), signal, to };
       const wasOwned = location && await releaseObject(target, location.resource, location.key, release, options);
       result.ids.add(id);
       if (wasOwned) handedOver.set(name, [...(handedOver.get(name) ?? []), formatObjectRef(entry)]);
@@ -106,7 +114,7 @@ export async function handOverEarly(
  * @throws TargetError, TransportError when the target cannot be reached
  */
 export async function awaitPendingHandovers(
-  ctx: Uses<"release" | "applyCache" | "peers" | "rendered" | "target" | "signal">,
+  ctx: Uses<"release" | "applyCache" | "client" | "peers" | "rendered" | "target" | "signal">,
   items: readonly ApplyItem[],
 ): Promise<void> {
   const { release, applyCache: { results }, peers, rendered } = ctx;
@@ -117,21 +125,26 @@ export async function awaitPendingHandovers(
   if (conflicts.length === 0) return;
   const others = new Map(peers.list(release, true).map((peer) => [keyOf(peer.release), peer]));
   await forEachLimit(conflicts, async ({ item, owner }) => {
-    const other = others.get(owner);
+    const other = others.get(owner) ?? await findGivingParent(ctx, owner, item);
     const isTemporary = other
-      ? peers.awaitsPrune(other.release) ||
+      ? peers.awaitsPrune(other.release) || await willHandOverEarly(ctx, item, other) ||
         willHandOver(item.id, other, peers.sourceOverlap(release, other.release), rendered)
       : await hasLeftOwner(ctx, item, owner);
     if (!isTemporary) return;
-    // A parent prunes only when its other children are healthy, which can include this one.
-    const fix = other && peers.awaitsPrune(other.release)
-      ? "; if its parent does not prune it, delete that Release with kubectl"
-      : "";
-    results.set(item.id, { state: "waiting", detail: `waits for Release ${owner} to hand it over${fix}` });
+    results.set(item.id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
     // Enqueue the owner so that it hands the object over. It may be idle while it waits for its own objects' health.
     if (other) peers.enqueue(owner);
     else peers.retry(keyOf(release));
   });
+}
+
+async function findGivingParent(
+  { release, peers }: Uses<"release" | "peers">,
+  owner: string,
+  item: ApplyItem,
+): Promise<Peer | undefined> {
+  const giver = release.spec.hub && owner !== keyOf(release) ? await peers.readRelease(owner) : undefined;
+  return giver && canTakeOver(release, giver, item) ? await peers.readPeer(giver) : undefined;
 }
 
 /** Whether the live object is gone or no longer names this owner. The conflict stands if the object cannot be read. */
@@ -147,6 +160,18 @@ async function hasLeftOwner(
     if (error instanceof StatusError) return false;
     throw error;
   }
+}
+
+/** Whether {@link handOverEarly} is going to give the object away. */
+async function willHandOverEarly(
+  { client }: Uses<"client">,
+  item: ApplyItem,
+  { release, lastRendered }: Peer,
+): Promise<boolean> {
+  const next = lastRendered?.next;
+  if (!next || !reasonHas(next.reason, "waitsForReleases")) return false;
+  const objects = await loadStoredObjects(next.renderRef, release, client);
+  return objects !== undefined && !createManifestFinder(objects, release)(item);
 }
 
 function willHandOver(id: string, other: Peer, overlap: SourceOverlap | undefined, rendered: Revision): boolean {

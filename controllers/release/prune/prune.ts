@@ -38,6 +38,7 @@ export interface StaleObjects {
 
 /** A wait for another Release is reported in an event only after it has lasted this long. */
 const MIN_REPORTED_WAIT_MS = 3_000;
+const MIN_POLL_MS = 500;
 
 export type PruneContext =
   & RemoveContext
@@ -70,16 +71,27 @@ export async function prune(
     changes,
   );
   const waits = describeWaits(changes);
-  // No event reports that a parent has created or dropped a child, or that a set has stored a preview.
-  const isUnsure = changes.values().some((change) => change.action === "Wait" && change.reason === "MayBeClaimed");
   const reportMs = reportWaits(ctx, findPruneObstacle(ctx) ? [] : [...waits.pending, ...waits.held]);
   return {
     ...result,
     removed: new Set([...result.removed, ...handover.ids, ...kept.map(entryId)]),
     pending: [...result.pending, ...handoverErrors.values(), ...handover.handoverErrors.values(), ...waits.pending],
     held: [...result.held, ...waits.held],
-    requeueAfter: earliestRequeue(result.requeueAfter, reportMs, isUnsure ? POLL_MS : undefined),
+    requeueAfter: earliestRequeue(result.requeueAfter, reportMs, getPollDelay(ctx, changes)),
   };
+}
+
+/**
+ * No event reports that a parent has created or dropped a child, that a set has stored a preview, or that a Release of
+ * another shard has rendered. Most of these waits are short, so the delay grows with the wait.
+ */
+function getPollDelay(
+  { release, pruneCache: { handover }, now }: PruneContext,
+  changes: ChangeSet,
+): number | undefined {
+  const isUnsure = changes.values().some((change) => change.action === "Wait" && change.reason === "MayBeClaimed");
+  if (!handover || !(isUnsure || release.spec.hub)) return undefined;
+  return Math.min(POLL_MS, MIN_POLL_MS + (now - handover.since) / 2);
 }
 
 /** Emits one event for a long wait for other Releases. Returns the delay until the event is due, in ms. */
@@ -111,6 +123,7 @@ async function pruneWithBackoff(
     metadata.generation,
     metadata.annotations?.[SYNC_REQUESTED_AT],
     entries.length,
+    ...new Set(changes.values().map((change) => change.action === "Wait" && change.reason)),
     changes.size,
   ]
     .join();

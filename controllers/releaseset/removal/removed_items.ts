@@ -9,6 +9,7 @@ import {
   type GitRepository,
   type Release,
   type ReleaseSet,
+  REMOVED,
   SET_REVISION,
   SET_UPDATED_AT,
 } from "../../../shared/api/mod.ts";
@@ -23,9 +24,6 @@ import { releaseName } from "../../../shared/releaseset/names.ts";
 import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
 import type { Removal } from "../../../shared/releaseset/removal/removal.ts";
 import { checkSuccessor } from "../../../shared/releaseset/removal/successors.ts";
-
-/** Replaces the digest in the annotation of a marked Release. If the item returns, the set's update removes the mark. */
-export const REMOVED = "removed";
 
 /** The reasons of the `DeletionPending` condition, most urgent first. */
 const REASONS = ["WaitingForSuccessor", "ReleaseHeld", "DeletionDelay", "DeletionPaused", "WaitingForStep"] as const;

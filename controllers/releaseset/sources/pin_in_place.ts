@@ -10,6 +10,7 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   type ReleaseSet,
+  REMOVED,
   SET_REVISION,
 } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
@@ -19,7 +20,6 @@ import { getSourceObject } from "../../../shared/hub/source_use/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { amendRelease } from "../members.ts";
 import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
-import { REMOVED } from "../removal/removed_items.ts";
 import { listValuesContents, resolveCommits } from "./commits.ts";
 import { pinDependencies } from "./dependencies.ts";
 import { resolveImages } from "./images.ts";

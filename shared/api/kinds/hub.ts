@@ -28,3 +28,9 @@ export const hub = z.object({
 export function goesToHub(release: HubUser, group: string | undefined): boolean {
   return release.spec.hub !== undefined && (group === GROUP || isHubOnly(release));
 }
+
+export const RELEASE_SCOPE_KINDS: ReadonlySet<string> = new Set([
+  ...["Release", "GitRepository", "HelmRegistry", "OCIRegistry"].map((kind) => `${GROUP}/${kind}`),
+  "/ConfigMap",
+  "/Secret",
+]);

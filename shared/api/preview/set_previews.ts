@@ -166,7 +166,7 @@ export async function listSetPreviews(
   return { revisions, problems, findings, unfinished };
 }
 
-/** A set makes previews only while its rollout waits. */
+/** A set previews all Releases of a step only while its rollout waits. */
 export function makesPreviews({ status }: ReleaseSet, { state }: StepStatus): boolean {
   if (state !== "Pending") return state === "WaitingForApproval" || state === "Waiting";
   return status?.conditions?.find(({ type }) => type === "RolloutSucceeded")?.reason !== "Progressing";

@@ -65,3 +65,8 @@ export function recordReferences(
   if (groups.size === 0) return undefined;
   return [...groups].map(([supplier, versions]) => ({ ...supplier && { supplier }, versions }));
 }
+
+/** Whether no Release applies the object with this version, so that any Release can start to. */
+export function isVacant(version: string): version is "Missing" | "Unmanaged" {
+  return version === "Missing" || version === "Unmanaged";
+}

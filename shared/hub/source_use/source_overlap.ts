@@ -73,7 +73,7 @@ export function isPartial(release: Release, sources: SourceDeps): boolean {
   return release.spec.source.git !== undefined && (!found || Boolean(found.spec.include || found.spec.exclude));
 }
 
-interface ArtifactId {
+export interface ArtifactId {
   digest?: string | undefined;
   revision?: string | undefined;
 }

@@ -74,9 +74,15 @@ function hasAppliedFiles(repositories: Repositories, release: Release): boolean 
   if (spec.pin || status.next || status.approval || status.remediation || status.freeze?.override) return false;
   const request = metadata.annotations?.[SYNC_REQUESTED_AT];
   if (getRestoreState(release) || (request && request !== status.handledSyncRequest)) return false;
-  return listGitInputs(release).every((input) =>
-    arePathsUnchanged(repositories.get(sourceObjectKey(input.use)), input.paths, input)
-  );
+  return hasSameFiles(repositories, release);
+}
+
+/** Whether the fetched commits have changed none of the files of the applied Render. */
+export function hasSameFiles(repositories: Repositories, release: Release): boolean {
+  return release.status?.source?.reads !== undefined &&
+    listGitInputs(release).every((input) =>
+      arePathsUnchanged(repositories.get(sourceObjectKey(input.use)), input.paths, input)
+    );
 }
 
 /**

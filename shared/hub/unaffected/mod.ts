@@ -3,7 +3,7 @@
  * Release lists the paths that it read, so every reader can decide this before the controller has recorded the commit.
  * @module
  */
-export { carryRevisions, hasRecordedCommits, hasUnchangedFiles } from "./carry_revisions.ts";
+export { carryRevisions, hasRecordedCommits, hasSameFiles, hasUnchangedFiles } from "./carry_revisions.ts";
 export { addChanges, isFetched, mayChangeFiles, summarizePaths } from "./changed_paths.ts";
 export { addEqualRevisions } from "./equal_revisions.ts";
 export { type Carry, type KnownObjects, loadCarried, readCarried, withCarriedRevisions } from "./read_carried.ts";

@@ -88,6 +88,10 @@ function mayAddPeers({ metadata, spec }: Unstructured, release: Release): boolea
   return getField(spec, "hub", "scope") === "Fleet" || getField(spec, "cluster", "name") === release.spec.cluster.name;
 }
 
+function sharesHub(manifest: Unstructured, release: Release): boolean {
+  return Boolean(release.spec.hub && getField(manifest, "spec", "hub"));
+}
+
 async function listUnapplied(
   ctx: Context,
   parent: Release,
@@ -96,7 +100,8 @@ async function listUnapplied(
 ): Promise<(Release | undefined)[]> {
   const { release, peers } = ctx;
   const futures: Release[] = [];
-  for (const child of children.filter(({ metadata }) => metadata.namespace === release.metadata.namespace)) {
+  for (const child of children) {
+    if (child.metadata.namespace !== release.metadata.namespace && !sharesHub(child, release)) continue;
     const found = child.kind === "ReleaseSet"
       ? await readSet(ctx, child)
       : await readRelease(ctx, child, existing.get(keyOf(child)));
@@ -117,7 +122,7 @@ async function readRelease(
   known?: Release,
 ): Promise<Release[] | undefined> {
   const isNear = getField(manifest["spec"], "cluster", "name") === release.spec.cluster.name ||
-    mayAddPeers(manifest, release);
+    mayAddPeers(manifest, release) || sharesHub(manifest, release);
   if (!isNear || known === release) return [];
   const spec = releaseSpec.safeParse(manifest["spec"]).data;
   if (!spec) return undefined;

@@ -1,7 +1,8 @@
 /** Decides which stale objects are handed over to other Releases, and which must wait for them. @module */
-import type { Peer, PeerDelayReason } from "../peers/peers.ts";
-import { type Release, RELEASE_SET, type ReleaseSet } from "../../api/mod.ts";
-import { activePin, isCurrent, listSteps } from "../../api/state/mod.ts";
+import type { Peer } from "../peers/peers.ts";
+import type { PeerDelayReason } from "../peers/recorded_render.ts";
+import { goesToHub, GROUP, type Release, RELEASE_SET, type ReleaseSet } from "../../api/mod.ts";
+import { activePin, isCurrent, listSteps, reasonHas } from "../../api/state/mod.ts";
 import { keyOf, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -18,9 +19,12 @@ import { readAwaitedRevision } from "../../api/preview/mod.ts";
 import { RenderStoreError } from "../../render/pipeline/mod.ts";
 import { getInstallPreviews, getInstallRender } from "../diff/mod.ts";
 
-/** The objects that another Release on the same cluster claims. */
+/** The objects that another Release claims. */
 export interface PeerClaims {
   name: string;
+  /** Undefined if it does not exist yet. */
+  release?: Release;
+  set?: ReleaseSet | undefined;
   /** The entry IDs of the peer's active Render. */
   ids: Iterable<string>;
   /** Whether the peer is about to read the revision that removed the objects. */
@@ -67,11 +71,16 @@ export function planHandover(
 
 export type Revision = Pick<Rendered, "digest" | "revision">;
 
-function* listEntryIds({ entries }: Peer): Generator<string> {
-  for (const entry of entries()) yield entryId(entry);
+function* listEntryIds(peer: Peer): Generator<string> {
+  for (const entry of selectShared(peer, peer.entries())) yield entryId(entry);
 }
 
-export type HandoverInputs = Uses<"release" | "peers" | "client" | "rendered"> & {
+function selectShared<T extends EntryKey>({ sharedIds }: Peer, keys: readonly T[]): readonly T[] {
+  return sharedIds ? keys.filter((key) => sharedIds.has(entryId(key))) : keys;
+}
+
+export type HandoverInputs = Uses<"release" | "peers" | "client"> & {
+  rendered: Revision;
   artifacts: Pick<ArtifactStore, "files">;
 };
 
@@ -82,15 +91,8 @@ export type HandoverInputs = Uses<"release" | "peers" | "client" | "rendered"> &
 export async function decideHandovers(ctx: HandoverInputs, stale: readonly ManagedEntry[]): Promise<ChangeSet> {
   const { release, peers, rendered } = ctx;
   const waits = release.spec.pruneHandover === "Wait" && rendered.digest !== undefined && stale.length > 0;
-  const existing: PeerClaims[] = [];
-  for (const peer of peers.list(release)) {
-    existing.push({
-      name: keyOf(peer.release),
-      ids: listEntryIds(peer),
-      ...waits && await findPendingClaims(ctx, peer, stale),
-    });
-  }
-  const others = [...existing, ...waits ? await listFutureClaims(ctx, stale) : []];
+  const others = await listClaims(ctx, stale, waits);
+  const existing = others.filter((one) => one.release);
   const decisions = planHandover(new Set(stale.map(entryId)), others, waits);
   const isBehind = existing.some(({ behind }) => behind);
   const awaited = existing.filter(({ behind, next }) => isBehind ? behind : next?.ids.size);
@@ -104,6 +106,29 @@ export async function decideHandovers(ctx: HandoverInputs, stale: readonly Manag
   return changes;
 }
 
+/** @param includesPending whether to include what the Releases may claim later */
+export async function listClaims(
+  ctx: HandoverInputs,
+  entries: readonly ManagedEntry[],
+  includesPending = true,
+): Promise<PeerClaims[]> {
+  const claims: PeerClaims[] = [];
+  for (const peer of await ctx.peers.listReceivers(ctx.release, entries)) {
+    const { release } = peer;
+    const isRemoved = goesToHub(ctx.release, GROUP) &&
+      entries.some((entry) => entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(release));
+    const pending = includesPending && !isRemoved && await findPendingClaims(ctx, peer, selectShared(peer, entries));
+    claims.push({
+      name: keyOf(release),
+      release,
+      set: ctx.peers.sets?.findSet(release),
+      ids: listEntryIds(peer),
+      ...pending,
+    });
+  }
+  return includesPending ? [...claims, ...await listFutureClaims(ctx, entries)] : claims;
+}
+
 /** Determines what an existing peer claims with a revision that it has not rolled out. */
 async function findPendingClaims(
   ctx: HandoverInputs,
@@ -114,7 +139,9 @@ async function findPendingClaims(
   const { release: other, lastRendered, plannedEntries } = peer;
   const overlap = await findOverlap(ctx, other);
   if (!overlap || (peers.awaitsPrune(other) && !peers.sets?.findSet(other))) return {};
-  if (plannedEntries) return { next: { ids: new Set(plannedEntries.map(entryId)), reason: "Held", isCertain: true } };
+  if (plannedEntries) {
+    return { next: { ids: new Set(selectShared(peer, plannedEntries).map(entryId)), reason: "Held", isCertain: true } };
+  }
   if (isSameRevision(lastRendered, rendered) || (overlap !== "object" && await peers.hasCaughtUp(peer, release))) {
     const { next } = lastRendered!;
     const objects = next && await loadStoredObjects(next.renderRef, other, client);
@@ -164,7 +191,7 @@ async function listFutureClaims(ctx: HandoverInputs, stale: readonly ManagedEntr
     const next: PeerClaims["next"] = preview
       ? claimObjects(preview.release, preview.objects, stale, "NotCreated")
       : { ids: await estimateClaims(ctx, future, stale), reason: "NotCreated" };
-    claims.push({ name: keyOf(set), ids: [], next });
+    claims.push({ name: keyOf(set), set, ids: [], next });
   }
   for (const { parent, future } of await listFutureSiblings(ctx)) {
     const ids = await estimateClaims(ctx, future, stale);
@@ -235,11 +262,11 @@ function mayAwaitParent(release: Release, overlap: SourceOverlap): boolean {
     findCondition(release.status?.conditions, "Applied")?.reason === "WaitingForDependency";
 }
 
-/** Whether a pin, a suspension or a failure may keep the Release from reading a new revision. */
+/** Whether a pin, a hold or a failure may keep the Release from reading a new revision. A hold hides render errors. */
 function isStuck(release: Release): boolean {
-  const { spec, status } = release;
-  return activePin(release) !== undefined || spec.suspend ||
-    findCondition(status?.conditions, "Applied")?.status === "False";
+  const { status, reason } = findCondition(release.status?.conditions, "Applied") ?? {};
+  if (activePin(release) || release.spec.suspend || status === "False") return true;
+  return reasonHas(reason, "holdsRender") && !reasonHas(reason, "waitsForReleases");
 }
 
 /** Determines from its spec and status why a Release has not read the revision. */
@@ -248,9 +275,7 @@ function getDelayReason(release: Release): PeerDelayReason {
   if (activePin(release)) return "Pinned";
   if (spec.suspend) return "Suspended";
   const applied = findCondition(status?.conditions, "Applied");
-  return applied?.status === "False" && isCurrent(applied, { metadata })
-    ? applied.reason as PeerDelayReason
-    : "NotReadYet";
+  return applied && isCurrent(applied, { metadata }) ? applied.reason as PeerDelayReason : "NotReadYet";
 }
 
 const DELAY_MESSAGES: Partial<Record<PeerDelayReason, string>> = {
@@ -262,12 +287,16 @@ const DELAY_MESSAGES: Partial<Record<PeerDelayReason, string>> = {
   Held: "it has a hold",
 };
 
+export function describeDelay(name: string, reason: PeerDelayReason): { kind: string; title: string; cause: string } {
+  const kind = reason === "NotCreated" ? "ReleaseSet" : "Release";
+  return { kind, title: `${kind} ${name}`, cause: DELAY_MESSAGES[reason] ?? `it reports ${reason}` };
+}
+
 function toChange(decision: HandoverDecision, isClaimed: boolean, revision: string): ObjectChange {
   if ("to" in decision) return { action: "HandOver", ...decision };
   const { waitsFor, reason } = decision;
-  const cause = DELAY_MESSAGES[reason] ?? `it reports ${reason}`;
-  const kind = reason === "NotCreated" ? "ReleaseSet" : "Release";
-  const message = `waits for ${kind} ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
+  const { kind, title, cause } = describeDelay(waitsFor, reason);
+  const message = `waits for ${title} to take it over or proceed without it at ${revision} (${cause})`;
   if (reason === "NotReadYet") return { action: "Wait", reason, message };
   if (isClaimed) return { action: "Wait", reason: "Claimed", message };
   const fix =
@@ -288,9 +317,9 @@ export async function findClaims(
   objects: readonly EntryKey[],
   includesNext = true,
 ): Promise<Map<string, string>> {
-  const others = peers.list(release);
+  const others = await peers.listReceivers(release, objects);
   const claims: PeerClaims[] = others.map((peer) => ({ name: keyOf(peer.release), ids: listEntryIds(peer) }));
-  for (const { release: other, plannedEntries } of includesNext ? others : []) {
+  for (const { release: other, plannedEntries } of includesNext ? peers.list(release) : []) {
     if (plannedEntries) claims.push({ name: keyOf(other), ids: plannedEntries.map(entryId) });
     const next = other.status?.next && await loadStoredObjects(other.status.next.renderRef, other, client);
     if (next) {

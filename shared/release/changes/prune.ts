@@ -1,5 +1,6 @@
 /** Decides what happens to the objects that were removed from a Render. @module */
-import { waitForPendingSuccessors } from "./pending_successors.ts";
+import { waitForOwnRender } from "./restored_objects.ts";
+import { waitForSuccessorsOfChildren } from "./successors.ts";
 import { formatObjectRef, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
@@ -40,16 +41,18 @@ export function findPruneObstacle(
 
 /** Decides from the hub alone. {@link checkPruneLimit} and the deletion guard can still stop a deletion. */
 export async function decidePrune(
-  ctx: HandoverInputs & Uses<"status" | "inventory">,
+  ctx: HandoverInputs & Uses<"status" | "inventory" | "rendered">,
   stale: readonly ManagedEntry[],
 ): Promise<ChangeSet> {
   const obstacle = findPruneObstacle(ctx);
   if (obstacle) return new Map(stale.map((entry) => [entry, obstacle]));
-  const handovers: ChangeSet = new Map([
-    ...await waitForPendingSuccessors(ctx, stale),
-    ...await waitForUnfinishedSets(ctx, stale),
-    ...await decideHandovers(ctx, stale),
-  ]);
+  const handovers: ChangeSet = new Map();
+  // The first decision counts, except that a lasting one replaces a brief wait.
+  for (const find of [decideHandovers, waitForUnfinishedSets, waitForSuccessorsOfChildren, waitForOwnRender]) {
+    const open = stale.filter((entry) => isUndecided(handovers.get(entry)));
+    const found = await find(ctx, stale);
+    for (const entry of open.filter((entry) => found.has(entry))) handovers.set(entry, found.get(entry)!);
+  }
   const waiting = selectEntries(handovers, "Wait");
   // A Namespace or a CRD waits with its contents.
   const decide = (entry: ManagedEntry): ObjectChange | undefined =>
@@ -57,18 +60,29 @@ export async function decidePrune(
   return new Map(stale.map((entry) => [entry, decide(entry) ?? { action: "Delete" }]));
 }
 
-/** Returns the hold if deleting the entries exceeds `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed. */
+function isUndecided(change: ObjectChange | undefined): boolean {
+  return !change || (change.action === "Wait" && change.reason === "NotReadYet");
+}
+
+/**
+ * Returns the hold if deleting the entries may exceed `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed.
+ * It has `blocked` if it needs that confirmation.
+ */
 export async function checkPruneLimit(
   ctx: RemoveContext & Uses<"status" | "rendered" | "inventory">,
   decided: ChangeSet,
   options: RemoveOptions,
   entries: readonly ManagedEntry[] = selectEntries(decided, "Delete"),
-): Promise<{ blocked: Blocked; changes: ChangeSet } | undefined> {
+): Promise<{ blocked?: Blocked; changes: ChangeSet } | undefined> {
   const { release, status, rendered } = ctx;
   const { maxPrune } = release.spec;
-  const before = Math.max(options.manifests.count, entries.length);
+  // Deletions that are only delayed count too, or a commit could pass the limit in parts.
+  const delayed = [...decided].flatMap(([entry, change]) =>
+    change.action === "Wait" && ["MayBeClaimed", "NotReadYet"].includes(change.reason) ? entry : []
+  );
+  const before = Math.max(options.manifests.count, entries.length + delayed.length);
   const isFleet = (entry: ManagedEntry): boolean => isFleetObject(release, entry);
-  const mayExceed = entries.some(isFleet) || isOverLimit(entries.length, before, maxPrune);
+  const mayExceed = entries.some(isFleet) || isOverLimit(entries.length + delayed.length, before, maxPrune);
   if (!mayExceed || isConfirmed(release, status)) return undefined;
   const outcomes = await previewRemoval(ctx, entries, options);
   const deleted = entries.filter((e) => ["deletable", "wait", "failed"].includes(outcomes.get(e)!.kind));
@@ -76,14 +90,14 @@ export async function checkPruneLimit(
   const changes: ChangeSet = new Map(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
   );
-  // Deletions that are only delayed count too, or a commit could pass the limit in parts.
-  const delayed = [...decided].flatMap(([entry, change]) =>
-    change.action === "Wait" && change.reason === "MayBeClaimed" ? entry : []
-  );
   const counted = deleted.some(isFleet) ? [...deleted, ...delayed].filter(isFleet) : [];
   const fleet = checkFleetLimit(ctx, "delete", counted, managedEntries(ctx.inventory()));
   if (fleet) return { blocked: fleet, changes };
-  if (!isOverLimit(deleted.length, before, maxPrune)) return undefined;
+  if (deleted.length === 0 || !isOverLimit(deleted.length + delayed.length, before, maxPrune)) return undefined;
+  if (!isOverLimit(deleted.length, before, maxPrune)) {
+    const message = "waits for the other removed objects, which exceed spec.maxPrune unless they are handed over";
+    return { changes: new Map(deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message }])) };
+  }
   const message = `${rendered.revision} would delete ${deleted.length} of ${formatCount(before, "object")}, ` +
     `more than spec.maxPrune: ${maxPrune} allows: ${
       formatList(deleted.map(formatObjectRef))

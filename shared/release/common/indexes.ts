@@ -6,6 +6,7 @@ import { sourceKey } from "../../hub/source_use/mod.ts";
 const BY_CLUSTER = "release-by-cluster";
 const BY_TENANT = "release-by-tenant";
 const LATER_WAVES = "release-in-later-wave-by-tenant";
+const PARENTS = "parent-by-namespace";
 const BY_DEPENDENCY = "release-by-dependency";
 const BY_GENERATOR = "release-by-generator";
 const BY_SOURCE = "release-by-source";
@@ -15,6 +16,7 @@ export function addIndexes(releases: Informer<Release>): void {
   releases.addIndex(BY_CLUSTER, (release) => [clusterKey(release)]);
   releases.addIndex(BY_TENANT, (release) => [tenantKey(release)]);
   releases.addIndex(LATER_WAVES, (release) => release.spec.clusterWave > 0 ? [tenantKey(release)] : []);
+  releases.addIndex(PARENTS, ({ metadata, spec }) => spec.hub ? [metadata.namespace ?? ""] : []);
   releases.addIndex(BY_DEPENDENCY, dependencyKeys);
   releases.addIndex(BY_GENERATOR, (release) => listGeneratorNames(release).map((name) => dependencyKey(release, name)));
   releases.addIndex(BY_SOURCE, (release) => [...new Set(listAllUses(release).map(sourceKey))]);
@@ -25,11 +27,15 @@ export function releasesOnCluster(releases: Informer<Release>, key: string): Rel
 }
 
 /**
- * Returns the Releases with the same namespace and Cluster, including this one. Cluster waves and handovers apply only
- * within this group.
+ * Returns the Releases with the same namespace and Cluster, including this one. Cluster waves, and handovers outside
+ * the hub, apply only within this group.
  */
 export function releasesOfTenant(releases: Pick<Informer<Release>, "byIndex">, release: Release): Release[] {
   return releases.byIndex(BY_TENANT, tenantKey(release));
+}
+
+export function parentsInNamespace(releases: Pick<Informer<Release>, "byIndex">, namespace: string): Release[] {
+  return releases.byIndex(PARENTS, namespace);
 }
 
 /** Returns those of {@link releasesOfTenant} whose `spec.clusterWave` is greater than 0. */

@@ -121,9 +121,9 @@ export const RETIREMENT_GATES = {
    */
   Freeze: checkFrozenUninstall,
   /**
-   * A manifest retires it, and a ReleaseSet or another child may take over its objects.
+   * A manifest retires it, and a ReleaseSet or another Release may take over its objects.
    * @reason Deleting
-   * @end That set or the parent continues. `pruneHandover: None` deletes them instead, with their data.
+   * @end That one renders the commit. `pruneHandover: None` deletes them instead, with their data.
    */
   Successor: checkRetirementSuccessors,
 } satisfies Record<string, Gate<unknown>>;
@@ -148,9 +148,9 @@ export const DELETION_GATES = {
    */
   Dependents: checkDependents,
   /**
-   * A ReleaseSet or another child may take over its objects.
+   * A ReleaseSet or another Release may take over its objects.
    * @reason Deleting
-   * @end That set or the parent continues. `pruneHandover: None` deletes them instead, with their data.
+   * @end That one renders the commit. `pruneHandover: None` deletes them instead, with their data.
    */
   Successor: checkWaitingSuccessors,
 } satisfies Record<string, Gate<unknown>>;

@@ -1,5 +1,13 @@
 /** Rejects a Render whose hub objects exceed `spec.hub.scope`. The API server decides everything else. @module */
-import { getClusterRef, goesToHub, GROUP, isHubOnly, type Release, releaseSpec } from "../../api/mod.ts";
+import {
+  getClusterRef,
+  goesToHub,
+  GROUP,
+  isHubOnly,
+  type Release,
+  RELEASE_SCOPE_KINDS,
+  releaseSpec,
+} from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
@@ -11,11 +19,6 @@ import { formatObjectRef } from "../../status/inventory/mod.ts";
  * The kinds that `spec.hub.scope: Release` allows. Only for these can the controller check that an object stays within
  * the permissions of the Release that applies it.
  */
-const RELEASE_SCOPE_KINDS: ReadonlySet<string> = new Set([
-  ...["Release", "GitRepository", "HelmRegistry", "OCIRegistry"].map((kind) => `${GROUP}/${kind}`),
-  "/ConfigMap",
-  "/Secret",
-]);
 
 /**
  * Returns `Blocked` for the first object that the Release may not apply to the hub.

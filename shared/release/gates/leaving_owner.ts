@@ -1,5 +1,6 @@
 /** Holds a Release back while objects move between it and a ReleaseSet or a parent that is not ready for that. @module */
-import { listPendingSuccessors } from "../changes/pending_successors.ts";
+import { findParentWait } from "../../hub/parent/mod.ts";
+import { describeSuccessorWait, findSuccessorWait } from "../changes/successors.ts";
 import { entryKey, managedEntries } from "../../status/inventory/mod.ts";
 import type { GateContext } from "../context.ts";
 import type { PendingRollout } from "../desired/mod.ts";
@@ -9,10 +10,11 @@ import { isContainerKind } from "../../cluster/deletion/mod.ts";
 import { selectManagedObjects } from "../../render/pipeline/mod.ts";
 import { formatObjectRef } from "../../base/format/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
-import { clusterKey, type Release, type ReleaseSet } from "../../api/mod.ts";
+import { clusterKey, type ReleaseSet } from "../../api/mod.ts";
 import { selectsCluster } from "../../api/releaseset/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { loadSetPreview } from "../changes/handover.ts";
+
+const BRIEF_POLL_MS = 500;
 
 /** A rollout that started earlier would fail with an ownership conflict, or time out while the set waits. */
 export async function checkLeavingOwners(
@@ -53,29 +55,10 @@ function describeEnd({ metadata: { name }, spec, status }: ReleaseSet): string {
   return needsApproval ? `"convoy approve ${name} --deletion"` : "its spec.deletionDelay";
 }
 
-/** Keeps an uninstall from deleting what a set or the child of a parent is going to take over. */
+/** Keeps an uninstall from deleting what another Release may take over. */
 export async function checkWaitingSuccessors(ctx: GateContext): Promise<Blocked | undefined> {
-  const { release, peers, peers: { sets }, client, inventory } = ctx;
-  if (release.spec.pruneHandover !== "Wait" || !sets) return undefined;
-  const isOther = (set: ReleaseSet): boolean => set !== sets.findSet(release) && !set.spec.items?.pullRequests;
-  const future = await sets.listFutureReleases(release, peers.listAll(release), isOther);
-  const candidates = [
-    ...future.map(({ set, name = "" }) => ({ set, member: name })),
-    ...peers.list(release).map(({ release: member }) => ({ set: sets.findSet(member), member })),
-  ];
-  for (const { set, member } of candidates) {
-    if (!set || !isOther(set)) continue;
-    const preview = await loadSetPreview(client, set, member);
-    const objects = preview?.objects.filter((object) => !isContainerKind(object)) ?? [];
-    const find = createManifestFinder(objects, preview?.release ?? release);
-    // Without a preview, the spec still shows a Release that continues the application.
-    const { spec } = !preview && future.find(({ name }) => name === member) || {};
-    const isCopy = spec && isSameApplication(release, spec);
-    if (!isCopy && !managedEntries(inventory()).map(entryKey).some(find)) continue;
-    return waitForSuccessor(`ReleaseSet ${set.metadata.name} is going to take over objects of this Release`);
-  }
-  const [pending] = managedEntries(inventory()).length > 0 ? await listPendingSuccessors(ctx) : [];
-  return pending ? waitForSuccessor(`${pending} has yet to apply a Release that may take over objects`) : undefined;
+  const wait = await findSuccessorWait(ctx, managedEntries(ctx.inventory()));
+  return wait && new Blocked("Deleting", describeSuccessorWait(wait), wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS);
 }
 
 /** A retirement that a user requests is not part of a commit that moves objects. */
@@ -83,17 +66,17 @@ export async function checkRetirementSuccessors(ctx: GateContext): Promise<Block
   const { release, inventory } = ctx;
   const { desiredState, lifecycle } = release.spec;
   const isDeclared = desiredState === "Retired" && lifecycle?.action !== "Retire";
-  return isDeclared && managedEntries(inventory()).length > 0 ? await checkWaitingSuccessors(ctx) : undefined;
+  if (!isDeclared || managedEntries(inventory()).length === 0) return undefined;
+  return await checkWaitingSuccessors(ctx) ?? await checkRevertedRetirement(ctx);
 }
 
-function waitForSuccessor(cause: string): Blocked {
-  const fix =
-    "Let it continue, or set spec.pruneHandover: None to uninstall the application, which can destroy its data";
-  return new Blocked("Deleting", `${cause}. ${fix}`, FAST_POLL_MS);
-}
-
-function isSameApplication({ spec }: Release, other: Release["spec"]): boolean {
-  const identify = ({ source: { git, chart, oci }, render }: Release["spec"]): string =>
-    [git?.path, chart?.name, oci?.repository, render?.targetNamespace].join();
-  return identify(spec) === identify(other);
+/** The commit that ends the wait for a successor can be a revert, which reaches this Release only through its parent. */
+async function checkRevertedRetirement(ctx: GateContext): Promise<Blocked | undefined> {
+  const { release, peers } = ctx;
+  const hasWaited = findCondition(release.status?.conditions, "Applied")?.reason === "Deleting";
+  if (!hasWaited || release.spec.pruneHandover !== "Wait") return undefined;
+  const reads = [{ use: release, revision: peers.findHead(release)?.revision }];
+  const child = { kind: "Release", object: release, readerUid: release.metadata.uid, reads } as const;
+  const wait = await findParentWait({ ...peers.sources, ...ctx }, child);
+  return wait && new Blocked("Deleting", wait.message, wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS);
 }

@@ -7,7 +7,11 @@
  *
  * @module
  */
+import { readRecordedRender, type RenderedRevision } from "./recorded_render.ts";
+import { canTakeOver, listTrustedNamespaces } from "./sharing.ts";
+import { parseReleaseKey } from "../../hub/mod.ts";
 import {
+  type ArtifactId,
   getSourceArtifact,
   getSourceObject,
   isPartial,
@@ -18,6 +22,7 @@ import {
   sourceOverlap,
 } from "../../hub/source_use/mod.ts";
 import {
+  findHeadArtifact,
   type Followed,
   getFollowed,
   getsSameRevisions,
@@ -29,52 +34,36 @@ import {
   activeRender,
   getRestoreState,
   type GitRepository,
+  goesToHub,
   listAllUses,
   listGenerators,
   matchesRevision,
   parseCommit,
   type Release,
+  RELEASE_INVENTORIES,
+  RELEASE_SET,
   type ReleaseInventory,
+  RELEASES,
+  tenantKey,
 } from "../../api/mod.ts";
 import { canonicalJson } from "../../base/json/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { type Informer, keyOf } from "../../kube/client/mod.ts";
+import { ifReadable, type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
+import { entryId, type EntryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { WriteThroughCache } from "../../status/release/mod.ts";
-import { isDeletedOrRetired, releasesOfTenant } from "../common/mod.ts";
+import { isDeletedOrRetired, parentsInNamespace, releasesOfTenant } from "../common/mod.ts";
 import {
   activePin,
-  type AppliedReason,
   type Input,
   isCurrent,
   listFetchedRevisions,
   listInputs,
   readFetch,
+  reasonHas,
   type Revisions,
 } from "../../api/state/mod.ts";
-import { carryRevisions, type CommitLookup } from "../../hub/unaffected/mod.ts";
-
-/** The reason why a peer has not rolled out a revision. Only `NotReadYet` is expected to resolve within moments. */
-export type PeerDelayReason =
-  | "NotReadYet"
-  | "OtherRevision"
-  | "NotCreated"
-  | "ChildNotCreated"
-  | "Pinned"
-  | "Held"
-  | AppliedReason;
-
-/** The source revision that a Release rendered last. */
-export interface RenderedRevision {
-  /** The Release's generation at the time of the render. */
-  generation?: number | undefined;
-  digest: string | undefined;
-  revision?: string;
-  renderRef: string;
-  /** A newer Render that cannot be rolled out yet, and the reason. */
-  next?: { renderRef: string; reason: PeerDelayReason };
-}
+import { carryRevisions, type CommitLookup, hasSameFiles } from "../../hub/unaffected/mod.ts";
 
 export interface Peer {
   release: Release;
@@ -85,18 +74,22 @@ export interface Peer {
   /** In a plan, whether it is not going to roll the change out by itself. `plannedEntries` are then its later objects. */
   isHeld?: boolean | undefined;
   plannedEntries?: ManagedEntry[];
+  /** The entry IDs that it can take over, if it is a parent with another namespace or Cluster. */
+  sharedIds?: ReadonlySet<string>;
 }
 
 /** Bounds the memory use when one commit makes all Releases of a cluster wait for each other. */
 const MAX_TRACKED_PEERS = 16;
 
-interface PeerDeps {
+export interface PeerDeps {
   releases: Pick<Informer<Release>, "byIndex" | "get">;
   inventories: Pick<Informer<ReleaseInventory>, "get">;
   writeCache: WriteThroughCache;
   sources: SourceDeps;
   /** Omitted in a preview. */
   sets?: SetOrder;
+  /** Set if the caches have only some Clusters' Releases and inventories. */
+  uncached?: KubeClient | undefined;
 }
 
 /** Tracks the rendered revisions of all Releases and the waits between them. Keys are `namespace/name`. */
@@ -117,6 +110,10 @@ export class PeerReleases {
     return { releases: this.deps.releases, repositories: this.deps.sources.repositories };
   }
 
+  get sources(): SourceDeps {
+    return this.deps.sources;
+  }
+
   get sets(): SetOrder | undefined {
     return this.deps.sets;
   }
@@ -130,19 +127,96 @@ export class PeerReleases {
     return releasesOfTenant(this.deps.releases, release)
       .filter((other) => keyOf(other) !== own && (includeUninstalling || !isDeletedOrRetired(other)))
       .filter((other) => !other.spec.observeOnly)
-      .map((other) => {
-        const key = keyOf(other);
-        const last = this.#lastRendered.get(key);
-        const isOld = (last?.generation ?? 0) < (other.metadata.generation ?? 0);
-        const read = () => last && !isOld ? this.#carry(other, last) : undefined;
-        return {
-          release: other,
-          get lastRendered() {
-            return read();
-          },
-          entries: () => this.#activeEntries(key, other, last),
-        };
-      });
+      .map((other) => this.toPeer(other));
+  }
+
+  /** Returns the peers, and the parents with another namespace or Cluster that can take over some of the objects. */
+  async listReceivers(release: Release, objects: readonly EntryKey[]): Promise<Peer[]> {
+    const receivers = this.list(release);
+    const inHub = objects.filter(({ group }) => goesToHub(release, group));
+    if (inHub.length === 0) return receivers;
+    const children = new Map<EntryKey, Release | undefined>();
+    for (const key of inHub.filter(({ kind }) => kind === "Release")) {
+      children.set(key, await this.readRelease(keyOf({ metadata: key })));
+    }
+    for (
+      const namespace of new Set([
+        ...listTrustedNamespaces(release),
+        ...inHub.flatMap((key) => key.namespace || []),
+      ])
+    ) {
+      for (const other of await this.#listParents(namespace)) {
+        if (tenantKey(other) === tenantKey(release) || isDeletedOrRetired(other) || other.spec.observeOnly) continue;
+        const shared = inHub.filter((key) => canTakeOver(other, release, key, children.get(key)));
+        if (shared.length > 0) {
+          receivers.push({ ...await this.readPeer(other), sharedIds: new Set(shared.map(entryId)) });
+        }
+      }
+    }
+    return receivers;
+  }
+
+  async #listParents(namespace: string): Promise<Release[]> {
+    const { releases, uncached } = this.deps;
+    if (!uncached) return parentsInNamespace(releases, namespace);
+    const list = await ifReadable(uncached.list<Release>(RELEASES, { namespace, labelSelector: `!${RELEASE_SET}` }));
+    return list?.items.filter(({ spec }) => spec.hub) ?? [];
+  }
+
+  /** Whether the Release with this key, its inventory and its peers are in the caches, if they exist. */
+  isCached(key: string): boolean {
+    return !this.deps.uncached || this.deps.releases.get(key) !== undefined;
+  }
+
+  async readRelease(name = ""): Promise<Release | undefined> {
+    const key = parseReleaseKey(name);
+    if (!key || this.isCached(name)) return this.deps.releases.get(name);
+    return await ifReadable(this.deps.uncached!.get<Release>(RELEASES, key));
+  }
+
+  /** Includes the stale entries. */
+  async readEntries(name = ""): Promise<ManagedEntry[]> {
+    const { inventories, writeCache, uncached } = this.deps;
+    const cached = writeCache.latest("ReleaseInventory", name, inventories.get(name));
+    const key = parseReleaseKey(name);
+    if (!key || !uncached || (cached && this.isCached(name))) return managedEntries(cached);
+    return managedEntries(await ifReadable(uncached.get<ReleaseInventory>(RELEASE_INVENTORIES, key)));
+  }
+
+  async readPeer(other: Release): Promise<Peer> {
+    if (this.isCached(keyOf(other))) return this.toPeer(other);
+    const entries = (await this.readEntries(keyOf(other))).filter(({ stale }) => !stale);
+    return { release: other, lastRendered: this.readRecord(other), entries: () => entries };
+  }
+
+  protected readRecord(other: Release): RenderedRevision | undefined {
+    const { digest, revision } = getSourceArtifact(other, this.deps.sources) ?? {};
+    const record = readRecordedRender(carryRevisions(this.hub, other), revision);
+    if (!record || !revision) return record;
+    // A held Release records no commit that leaves its Render as it is.
+    const isHeld = activePin(other) ||
+      reasonHas(findCondition(other.status?.conditions, "Applied")?.reason, "holdsRender");
+    const isUnaffected = isHeld && !record.next && hasSameFiles(this.hub.repositories, other);
+    return record.revision === revision || isUnaffected ? { ...record, digest, revision } : record;
+  }
+
+  protected toPeer(other: Release): Peer {
+    const key = keyOf(other);
+    const last = this.#lastRendered.get(key);
+    const isOld = (last?.generation ?? 0) < (other.metadata.generation ?? 0);
+    const read = () => last && !isOld ? this.#carry(other, last) : undefined;
+    return {
+      release: other,
+      get lastRendered() {
+        return read();
+      },
+      entries: () => this.#activeEntries(key, other, last),
+    };
+  }
+
+  /** Returns the newest artifact of what the Release follows, even if its set holds it at an earlier one. */
+  findHead(release: Release): ArtifactId | undefined {
+    return findHeadArtifact(this.deps.sources, getFollowed(this.deps.sources, release));
   }
 
   /** Counts the commits that do not affect a Release as rendered. */
@@ -242,10 +316,10 @@ export class PeerReleases {
   }
 
   /**
-   * Returns a second GitRepository of the Release's branch through which `other` has yet to get the rendered commit.
+   * Returns a second GitRepository of the Release's branch through which `other` has yet to get the rendered or newest commit.
    * A paused one fixes the revision, like a pin.
    */
-  findUnfetched(other: Release, release: Release, rendered: Revisions): GitRepository | undefined {
+  findUnfetched(other: Release, release: Release, rendered?: Revisions): GitRepository | undefined {
     const { releases, sources } = this.deps;
     const followed = listInputs(other, releases).map(({ use }) => getFollowed(sources, use));
     for (const { use, read } of listInputs(release, releases)) {

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import type { Release, ReleaseInventory } from "../../api/mod.ts";
 import type { Informer } from "../../kube/client/mod.ts";
 import { WriteThroughCache } from "../../status/release/mod.ts";
-import { PeerReleases, type RenderedRevision } from "./peers.ts";
+import { PeerReleases } from "./peers.ts";
+import type { RenderedRevision } from "./recorded_render.ts";
 import { type SourceDeps, sourceOverlap } from "../../hub/source_use/mod.ts";
 
 const release = (name: string, spec: object = {}) =>

@@ -1,15 +1,17 @@
 /** Gives a preview the controller's view of the other Releases, from what the hub has stored. @module */
+import { type PeerDelayReason, type RenderedRevision, UNRENDERED } from "./recorded_render.ts";
 import {
   ignoreNotFound,
   type Informer,
   InformerCache,
+  keyOf,
   type KubeClient,
   type KubeObject,
   type ListOptions,
   type Resource,
 } from "../../kube/client/mod.ts";
 import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts";
-import { type Peer, type PeerDelayReason, PeerReleases } from "./peers.ts";
+import { type Peer, type PeerDeps, PeerReleases } from "./peers.ts";
 import {
   type Cluster,
   CLUSTERS,
@@ -42,17 +44,17 @@ export const NO_ARTIFACTS: Pick<ArtifactStore, "files"> = {
 
 /** Assumes that each peer has rendered the newest revision of its source, unless its status shows that it cannot. */
 export class StoredPeers extends PeerReleases {
-  override list(release: Release, includeUninstalling?: boolean): Peer[] {
-    return super.list(release, includeUninstalling).map((peer) => {
-      const { conditions, source, next, pin, renderRef = "" } = peer.release.status ?? {};
-      const { reason } = findCondition(conditions, "Applied") ?? {};
-      const isStuck = !next &&
-        ["SourceFailed", "RenderFailed", "NotGranted", "WaitingForDependency"].includes(reason ?? "");
-      const { digest, revision = "" } = (isStuck ? source : this.findArtifact(peer.release)) ?? {};
-      const pending = next &&
-        { next: { renderRef: next.renderRef, reason: pin ? "Pinned" : reason as PeerDelayReason } };
-      return { ...peer, lastRendered: { digest, revision, renderRef, ...pending } };
-    });
+  protected override toPeer(other: Release): Peer {
+    return { ...super.toPeer(other), lastRendered: this.readRecord(other) };
+  }
+
+  protected override readRecord(other: Release): RenderedRevision {
+    const { conditions, source, next, pin, renderRef = "" } = other.status ?? {};
+    const { reason = "" } = findCondition(conditions, "Applied") ?? {};
+    const isStuck = !next && UNRENDERED.includes(reason);
+    const { digest, revision = "" } = (isStuck ? source : this.findArtifact(other)) ?? {};
+    const pending = next && { next: { renderRef: next.renderRef, reason: pin ? "Pinned" : reason as PeerDelayReason } };
+    return { digest, revision, renderRef, ...pending };
   }
 
   /** The digest is empty if the source cannot be read. */
@@ -60,6 +62,23 @@ export class StoredPeers extends PeerReleases {
     const { digest = "", revision = "" } = getSourceArtifact(release, this.deps.sources) ?? {};
     return { digest, revision };
   }
+}
+
+/** Counts only what the status of a peer shows, because a deletion follows from it. */
+export class RecordedPeers extends PeerReleases {
+  protected override toPeer(other: Release): Peer {
+    return { ...super.toPeer(other), lastRendered: this.readRecord(other) };
+  }
+}
+
+/** Returns the peers of a Release that may be in another shard. */
+export async function readPeersOf(
+  { peers, client }: { peers: PeerReleases; client: KubeClient },
+  release: Release,
+): Promise<PeerReleases> {
+  if (peers.isCached(keyOf(release))) return peers;
+  const { deps } = await readHub(client, release, true);
+  return peers instanceof StoredPeers ? new StoredPeers(deps) : new RecordedPeers(deps);
 }
 
 export interface Surroundings {
@@ -79,6 +98,15 @@ export async function readSurroundings(
   release: Release,
   needsObjects = true,
 ): Promise<Surroundings> {
+  const { hub, deps } = await readHub(client, release, needsObjects);
+  return { ...hub, peers: new StoredPeers(deps) };
+}
+
+async function readHub(
+  client: KubeClient,
+  release: Release,
+  needsObjects: boolean,
+): Promise<{ hub: Omit<Surroundings, "peers">; deps: PeerDeps }> {
   const { namespace = "" } = release.metadata;
   const { name, namespace: clusterNamespace = namespace } = release.spec.cluster;
   const list = async <T extends KubeObject>(resource: Resource, options: ListOptions): Promise<Informer<T>> => {
@@ -111,7 +139,7 @@ export async function readSurroundings(
   };
   addIndexes(hub.releases);
   const sets = new SetOrder({ ...hub, client, artifacts: NO_ARTIFACTS, listGrants: () => [] });
-  return { ...hub, peers: new StoredPeers({ ...hub, sets, sources: hub, writeCache: new WriteThroughCache() }) };
+  return { hub, deps: { ...hub, sets, sources: hub, writeCache: new WriteThroughCache(), uncached: client } };
 }
 
 /** Returns an informer whose objects never change. A later object replaces an earlier one with its name. */

@@ -60,7 +60,8 @@ export async function previewPrune(
   };
   const limit = await checkPruneLimit(ctx, changes, options);
   await addProtections(ctx, changes, options);
-  const holds = [...describeWaits(changes).held, ...limit ? [limit.blocked.message] : []];
+  const holds = describeWaits(changes).held;
+  if (limit) holds.push(...limit.blocked ? [limit.blocked.message] : describeWaits(limit.changes).held);
   if (selectEntries(changes, "Delete").length > 0) holds.push(...describeEditedSets(input, items));
   return { changes: new Map([...changes, ...limit?.changes ?? []]), holds };
 }

@@ -76,6 +76,7 @@ export interface Upcoming extends PinnedRelease {
   revision: string | undefined;
   /** Set if the Release does not exist yet. */
   newName?: string;
+  member?: Release;
 }
 
 export class Deliveries {
@@ -287,7 +288,11 @@ export class Deliveries {
     if (wanted && announced === wanted && !preview) return { state: "Waiting", reason: "its preview is not ready" };
     const renderRef = preview?.setRevision === wanted && preview?.complete ? preview.renderRef : undefined;
     return isReachedBySet(member)
-      ? { ...this.#describeSet(set), renderRef, upcoming: content && [{ set, revision: wanted, item, content }] }
+      ? {
+        ...this.#describeSet(set),
+        renderRef,
+        upcoming: content && [{ set, revision: wanted, item, content, member }],
+      }
       : { state: "Held", reason: "its ReleaseSet skips it", renderRef };
   }
 

@@ -18,6 +18,7 @@ import {
 import type { Clock } from "../../base/runtime/mod.ts";
 import {
   getRolloutCondition,
+  isVacant,
   listFetchedRevisions,
   listFileInputs,
   listReferences,
@@ -38,7 +39,7 @@ import {
 import { getFollowed, getItemsSource } from "../../releaseset/order/mod.ts";
 import { type BranchCommit, getMemberSetKey, getSetKey } from "./branch_inputs.ts";
 import type { SupplyHub } from "./deliveries.ts";
-import { isVacant, SupplyCheck, type SupplyLag } from "./supply_check.ts";
+import { SupplyCheck, type SupplyLag } from "./supply_check.ts";
 
 /** Each selection makes the API server scan all Releases, so more Clusters are read with one list. */
 const MAX_SELECTED_CLUSTERS = 10;

@@ -13,13 +13,10 @@ import { getInstallPreviews } from "../diff/mod.ts";
 import type { CommitRenders } from "./commit_renders.ts";
 import type { SupplyHub, Upcoming } from "./deliveries.ts";
 
-/**
- * - `Previewing`: the answer is about to be known.
- * - `Unlikely`: the same files lack the object on another cluster, which can have other values.
- */
+/** `Previewing` means that the answer is about to be known. */
 export type Forecast = typeof LIKELIEST_FIRST[number];
 
-const LIKELIEST_FIRST = ["Rendered", "Previewing", "Unknown", "Unlikely", "Absent"] as const;
+const LIKELIEST_FIRST = ["Rendered", "Previewing", "Unknown", "Absent"] as const;
 
 export class SetForecast {
   readonly #examples = new Map<ReleaseSet, Map<string, Release>>();
@@ -38,11 +35,12 @@ export class SetForecast {
     return LIKELIEST_FIRST.find((one) => results.has(one)) ?? "Unknown";
   }
 
-  async #readPreview({ set, revision, newName }: Upcoming, key: EntryKey): Promise<Forecast | undefined> {
+  async #readPreview({ set, revision, newName, member }: Upcoming, key: EntryKey): Promise<Forecast | undefined> {
     const { client } = this.hub;
-    if (!newName || revision !== set.status?.revision) return undefined;
-    const preview = await loadSetPreview(client, set, newName);
+    if (revision !== set.status?.revision) return undefined;
+    const preview = await loadSetPreview(client, set, member ?? newName!);
     if (preview) return createManifestFinder(preview.objects, preview.release)(key) ? "Rendered" : "Absent";
+    if (member) return undefined;
     for (const { pending } of listSteps(set).filter((step) => makesPreviews(set, step))) {
       const { previewRef, installs = 0 } = pending ?? {};
       const listed = previewRef
@@ -62,7 +60,7 @@ export class SetForecast {
     const isRendered = example && await this.renders.rendersObject(example, key);
     if (isRendered === undefined) return "Unknown";
     if (isRendered) return "Rendered";
-    return equal && !equal.status?.references ? "Absent" : "Unlikely";
+    return equal && !equal.status?.references ? "Absent" : "Unknown";
   }
 
   #indexExamples(set: ReleaseSet): Map<string, Release> {

@@ -10,6 +10,7 @@ import { clusterKey, GROUP, isHubOnly, type Release, type ReleaseSet } from "../
 import { CommitRenders } from "./commit_renders.ts";
 import {
   getRolloutCondition,
+  isVacant,
   listFileInputs,
   listReferences,
   listSuppliers,
@@ -241,14 +242,13 @@ export class SupplyCheck {
     if (forecast === "Absent") return;
     if (forecast === "Previewing") return yield { ...lag, state: "Waiting", reason: "its preview is not ready" };
     const isRendered = forecast === "Rendered";
-    const isLikely = isRendered || (vacancy === "Missing" && forecast === "Unknown");
     const isPossible = vacancy === "Missing";
     const isRecent = this.snapshot.now < (changedAt ?? 0) + STALL_MS;
     const states: Record<Delivery["state"], SupplyLag["state"] | false> = {
       Reading: "Waiting",
-      Waiting: isLikely || isRecent ? "Waiting" : "Behind",
+      Waiting: "Waiting",
       Stalled: isRecent ? "Waiting" : "Behind",
-      Verifying: isLikely ? "Verifying" : "Behind",
+      Verifying: "Verifying",
       Held: isRendered ? "Held" : isPossible && "Behind",
       Failed: isRendered ? "Failed" : isPossible && "Behind",
       Superseded: false,
@@ -267,10 +267,6 @@ function mayReach({ kind, spec }: Unstructured, clusters: ReadonlySet<string>): 
   if (kind === "ReleaseSet") return clusters.size > 0;
   const { hub, cluster } = (spec ?? {}) as Partial<Release["spec"]>;
   return kind === "Release" && (hub !== undefined || clusters.has(cluster?.name ?? ""));
-}
-
-export function isVacant(version: string): version is "Missing" | "Unmanaged" {
-  return version === "Missing" || version === "Unmanaged";
 }
 
 /** Names only what the reader's own status names, and the objects of its namespace. */

@@ -75,6 +75,7 @@ export interface ObserveInput {
   /** Finds a Release in the set's namespace, whether or not it belongs to the set. */
   release(name: string): Release | undefined;
   inventory?(release: Release): ReleaseInventory | undefined;
+  hasUnsuppliedReader?(cluster: string): boolean;
   /** Returns why a Release may not use its Cluster. */
   checkGrant(release: Release): string | undefined;
   written: Map<string, RecentWrite>;

@@ -13,7 +13,7 @@ import {
   type ReleaseSet,
   type ReleaseSetStatus,
 } from "../../api/mod.ts";
-import type { SourceDeps } from "../../hub/source_use/mod.ts";
+import type { ArtifactId, SourceDeps } from "../../hub/source_use/mod.ts";
 import { listFileInputs } from "../../api/state/mod.ts";
 
 /** An entry of a set's `status.sources`, with its namespace. */
@@ -68,10 +68,14 @@ export function listReadSources(set: ReleaseSet): Followed[] {
 }
 
 /** Returns the newest revision that has been fetched. */
-export function readHead({ repositories, registries }: SourceDeps, source: Followed): string | undefined {
+export function readHead(sources: SourceDeps, source: Followed): string | undefined {
+  return findHeadArtifact(sources, source)?.revision;
+}
+
+export function findHeadArtifact({ repositories, registries }: SourceDeps, source: Followed): ArtifactId | undefined {
   const { kind, namespace, name, artifact = "", reference = "" } = source;
   const key = `${namespace}/${name}`;
   return kind === "GitRepository"
-    ? repositories.get(key)?.status?.artifact?.revision
-    : findArtifactEntry(registries[kind].get(key)?.status, { name: artifact, reference })?.revision;
+    ? repositories.get(key)?.status?.artifact
+    : findArtifactEntry(registries[kind].get(key)?.status, { name: artifact, reference });
 }

@@ -196,10 +196,10 @@ for (const [title, fields] of Object.entries(SETS)) {
       expected: WITHOUT_WARNING,
       isGreen: true,
     },
-    [`passes with a warning while a set that ${title} is slow with other objects`]: {
+    [`passes while a set that ${title} is slow with other objects`]: {
       ...withFiles(configSet({}, {}, fields)),
       commits: [app("config", "2-start-500s")],
-      expected: /rolled out.*warning: .*config-c1/s,
+      expected: WITHOUT_WARNING,
     },
     [`passes once a slow set that ${title} has added the values`]: {
       ...withFiles(configSet({}, {}, fields)),
@@ -285,3 +285,18 @@ testFleet(
     assert.doesNotMatch(await fleet.output("retire web --dry-run"), /values/);
   },
 );
+
+/** Only the reader's cluster, which the set reaches last, gets the object under the name that the reader needs. */
+const NAMED = withSubstitution({ variables: { NAME: "${{ cluster.name == 'c1' ? 'values' : 'unused' }}" } });
+const NAMED_VALUES = { "config/values.yaml": onCluster("two")["config/values.yaml"]!.replace(/\bvalues\b/, "${NAME}") };
+for (const isNew of [true, false]) {
+  testCommitCases({
+    [`passes once a slow ${isNew ? "new " : ""}set has added the values to one cluster only`]: {
+      ...withFiles(isNew ? {} : configSet({}, {}, NAMED)),
+      timeout: 180,
+      commits: [{ ...configSet({}, {}, NAMED), ...app("config", "2-start-60s"), ...NAMED_VALUES }],
+      expected: WITHOUT_WARNING,
+      deployed: { chart: "two -" },
+    },
+  });
+}

@@ -22,7 +22,7 @@ import {
 import { findPinnedRender } from "../../../../shared/release/desired/mod.ts";
 import { unlessForbidden } from "../../../../shared/cluster/deletion/mod.ts";
 import { type HoldContext, listRolloutHolds } from "../../../../shared/release/preview/preview_holds.ts";
-import { readSurroundings } from "../../../../shared/release/peers/stored_peers.ts";
+import { NO_ARTIFACTS, readSurroundings } from "../../../../shared/release/peers/stored_peers.ts";
 import { formatPlanText } from "../../../../shared/api/plan/mod.ts";
 import { readReview, reportSync } from "../../../../shared/api/preview/mod.ts";
 import { createDiffReader } from "./await_previews.ts";
@@ -172,6 +172,7 @@ export async function readHolds(
     release,
     wallTime: clock.now(),
     inventory: () => undefined,
+    artifacts: NO_ARTIFACTS,
     signal: new AbortController().signal,
   };
   try {

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { findBlockingChildren } from "./children.ts";
 import { desiredObject, impersonation, sendApply } from "../../../../shared/cluster/apply/mod.ts";
 import { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
@@ -46,10 +47,13 @@ export async function pruneBlockers(
   if (entries.length === 0 || findPruneObstacle(ctx)) return undefined;
   const ids = new Set(awaited.map(entryId));
   const reader = new ClusterReader(ctx.target, ctx.signal);
-  const blocked = new Map<ApplyItem, ManagedEntry[]>();
+  const candidates = items.filter(({ id, resource }) => resource && ids.has(id));
+  const blocked = await findBlockingChildren(ctx, candidates, entries);
   const workloads = entries.filter(isWorkload);
-  let requeueAfter: number | undefined;
-  for (const item of items.filter(({ id, resource }) => resource && ids.has(id))) {
+  // No watch reports that a child has claimed an object.
+  const hasRemovedChild = ctx.release.spec.hub && entries.some(({ kind }) => kind === "Release");
+  let requeueAfter = hasRemovedChild ? requeueDelay(pruneCache.blockerPolls++, POLL_MS) : undefined;
+  for (const item of candidates) {
     const isStarting = applyCache.isAccepted(item.id) && isWorkload(item) && workloads.length > 0;
     // No watch reports that a pod has become unschedulable.
     if (isStarting) requeueAfter ??= requeueDelay(pruneCache.blockerPolls++, POLL_MS / 3);
@@ -133,7 +137,7 @@ async function removeBlockers(
   items: readonly ApplyItem[],
   stale: readonly ManagedEntry[],
   blocked: ReadonlyMap<ApplyItem, ManagedEntry[]>,
-): Promise<{ notes: string[]; limit?: Blocked }> {
+): Promise<{ notes: string[]; limit?: Blocked | undefined }> {
   const { release, client, events, applyCache } = ctx;
   const notes: string[] = [];
   const options: RemoveOptions = {

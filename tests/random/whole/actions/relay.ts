@@ -36,6 +36,7 @@ export const RELAY: Record<string, Action> = {
       const statuses = world.counts[STATUSES] ?? 0;
       const waits = world.counts[WAITS] ?? 0;
       const relayed = `${RELAY_SUPPLIERS[waits % RELAY_SUPPLIERS.length]}-${world.createToken()}`;
+      const uids = due ? await readMovingUids(world, app) : [];
       await publishDraft(
         world,
         { contents: new Map([[app, { ...app.head.value, relayed }]]), values: new Map() },
@@ -59,9 +60,19 @@ export const RELAY: Record<string, Action> = {
       if (code !== 0 || !isGreen) {
         world.report({ rule: "root/waits", message: `The wait or the status failed: ${err}` });
       }
+      const kept = await readMovingUids(world, app);
+      if (uids.some((uid) => !kept.includes(uid))) {
+        world.report({ rule: "root/relay", message: `A moving object was deleted for ${relayed}` });
+      }
     },
   }),
 };
+
+async function readMovingUids(world: World, { name, clusters }: App): Promise<string[]> {
+  const { items } = await world.platform.clusters[clusters[0]!]!.client.list(CONFIG_MAPS, { namespace: "default" });
+  const names = [`relay-${name}-input`, `relay-${name}-moved`];
+  return items.flatMap(({ metadata }) => names.includes(metadata.name) ? metadata.uid! : []);
+}
 
 /** Checks a request of the notifier, if it reports that the newest commit has succeeded in a relay. */
 export async function checkRelayStatus(world: World, { path, text }: { path: string; text: string }): Promise<void> {

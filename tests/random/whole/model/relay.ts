@@ -5,11 +5,8 @@ import type { App, Content } from "./app.ts";
 export const RELAY_SOURCE = "fixed";
 export const RELAY_PARENT = { cluster: { name: "convoy-hub" }, hub: { scope: "Fleet", maxDelete: 1 } };
 
-/**
- * A value starts with the folder that has it: that of a Release, of a set, or of a temporary Release. That one stays for
- * another commit, because a removed child hands its objects over only when it is deleted.
- */
-export const RELAY_SUPPLIERS = ["supplier", "fleet", "fleet", "guest", "supplier-after-guest"];
+/** A value starts with the folder that has it: that of a Release, of a set, or of a Release that exists for one commit. */
+export const RELAY_SUPPLIERS = ["supplier", "fleet", "fleet", "guest", "supplier"];
 
 export function buildRelay({ name, clusters }: App, { relayed }: Content, branch: string): Record<string, string> {
   const id = `relay-${name}`;
@@ -44,7 +41,15 @@ export function buildRelay({ name, clusters }: App, { relayed }: Content, branch
       clusters: { names: clusters.slice(0, 1) },
       template: { spec: { source: source(branch, "fleet") } },
     }),
-    ...relayed?.includes("guest") && { "top/guest": own("Release", "guest", supplier("guest")) },
+    ...folder === "guest" && { "top/guest": own("Release", "guest", supplier("guest")) },
+    // A child moves between the top parent and one on the cluster.
+    "top/local": own("Release", "local", { cluster, source: source(branch, "local"), hub: { maxDelete: 1 } }),
+    [folder === "fleet" ? "local/moved" : "top/moved"]: own("Release", "moved", {
+      cluster,
+      source: source(branch, "moved"),
+    }),
+    "local/marker": map(`${id}-local`),
+    "moved/marker": map(`${id}-moved`),
     "team/reader": own("Release", "reader", {
       cluster,
       source: source(branch, "reader"),

@@ -1,0 +1,36 @@
+/** Finds the removed children whose objects another child waits for, as after a rename. @module */
+import { GROUP } from "../../../../shared/api/mod.ts";
+import { getOwner } from "../../../../shared/cluster/target/mod.ts";
+import { findClaims } from "../../../../shared/release/changes/handover.ts";
+import { listRemovedChildren } from "../../../../shared/release/changes/successors.ts";
+import type { ApplyItem } from "../../../../shared/release/desired/mod.ts";
+import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import type { ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
+import type { PruneContext } from "../prune.ts";
+
+/** Several applications can contain these, so a claim does not show that one continues another. */
+const SHARED_KINDS = ["Namespace", "CustomResourceDefinition"];
+
+export async function findBlockingChildren(
+  ctx: PruneContext,
+  awaited: readonly ApplyItem[],
+  stale: readonly ManagedEntry[],
+): Promise<Map<ApplyItem, ManagedEntry[]>> {
+  const blocked = new Map<ApplyItem, ManagedEntry[]>();
+  const children = new Map(
+    awaited.filter(({ group }) => group === GROUP).map((item) => [`${item.kind} ${keyOf({ metadata: item })}`, item]),
+  );
+  if (children.size === 0) return blocked;
+  for await (const { entry, child, objects } of listRemovedChildren(ctx, stale)) {
+    const claims = await findClaims(child, objects.filter(({ kind }) => !SHARED_KINDS.includes(kind)), false);
+    for (const name of new Set(claims.values())) {
+      const receiver = await child.peers.readRelease(name);
+      if (!receiver) continue;
+      const object = child.peers.sets?.findSet(receiver) ?? receiver;
+      const item = children.get(`${object.kind} ${keyOf(object)}`) ??
+        children.get(`Release ${getOwner(object)?.release}`);
+      if (item) blocked.getOrInsert(item, []).push(entry);
+    }
+  }
+  return blocked;
+}

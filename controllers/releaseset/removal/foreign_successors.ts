@@ -1,0 +1,31 @@
+/** Delays the deletions that would wait at their gate, because a revert cannot bring a terminating Release back. @module */
+import type { Release } from "../../../shared/api/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { findSuccessorWait } from "../../../shared/release/changes/successors.ts";
+import { addIndexes, isOrphaned } from "../../../shared/release/common/mod.ts";
+import { RecordedPeers } from "../../../shared/release/peers/stored_peers.ts";
+import { SetOrder } from "../../../shared/releaseset/order/mod.ts";
+import type { SetDeps } from "../deps.ts";
+import { type ItemRemovalPlan, summarizeWaits, type Wait } from "./removed_items.ts";
+
+export async function waitForForeignSuccessors(deps: SetDeps, plan: ItemRemovalPlan): Promise<ItemRemovalPlan> {
+  const candidates = plan.delete.flatMap(({ releases, claimants }) => claimants ? [] : releases)
+    .filter((release) => !isOrphaned(release) && !release.metadata.deletionTimestamp);
+  if (candidates.length === 0) return plan;
+  addIndexes(deps.releases);
+  const peers = new RecordedPeers({ ...deps, sources: deps, sets: new SetOrder(deps) });
+  const waits = new Map<Release, Wait>();
+  for (const release of candidates) {
+    const wait = await findSuccessorWait({ ...deps, peers, release }, await peers.readEntries(keyOf(release)));
+    if (!wait) continue;
+    const message = `The deletion of ${release.metadata.name} waits because ${wait.message}`;
+    waits.set(release, { reason: "WaitingForSuccessor", message });
+  }
+  if (waits.size === 0) return plan;
+  const groups = plan.delete.map((group) => ({ ...group, releases: group.releases.filter((one) => !waits.has(one)) }));
+  return {
+    ...plan,
+    delete: groups.filter(({ releases }) => releases.length > 0),
+    pending: summarizeWaits([...waits.values()]),
+  };
+}

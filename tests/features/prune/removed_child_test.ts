@@ -1,0 +1,275 @@
+/** A commit removes a child, or moves it to another parent. What it moves keeps its UID, and the rest is deleted. */
+import assert from "node:assert/strict";
+import { CONFIG_MAPS, GIT_REPOSITORIES, NAMESPACES, RELEASES } from "../../../shared/api/mod.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { BROKEN, child, type Files, installRoot, manifest, set } from "../reporting/commit_cases.ts";
+
+const marker = (folder: string): Files => ({ [`${folder}/marker.yaml`]: versioned(`in-${folder}`, "1") });
+const FILES = {
+  ...marker("hub"),
+  ...marker("a"),
+  ...marker("b"),
+  ...child("a"),
+  "a/store.yaml": versioned("store", "1"),
+};
+const MOVE = { "a/store.yaml": undefined, "b/store.yaml": versioned("store", "2") };
+const REMOVE = { "hub/a.yaml": undefined };
+const BREAK = { "b/bad.yaml": BROKEN };
+const REPAIR = { "b/bad.yaml": undefined };
+const key = (name: string) => ({ namespace: "default", name });
+const readUid = async (fleet: SimulatedFleet) =>
+  (await fleet.platform.clusters["c1"]!.client.get(CONFIG_MAPS, key("store"))).metadata.uid;
+const untilSucceeded = (fleet: SimulatedFleet) =>
+  fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded(?!.*not pruned)/);
+
+function testWithShards(title: string, files: Files, run: (fleet: SimulatedFleet) => Promise<void>): void {
+  testFleet(title, files, run);
+  testFleet(`${title}, with shards`, files, (fleet) => {
+    fleet.convoy.killProcess("manager");
+    for (const shard of [0, 1, 2]) fleet.convoy.startProcess("manager", {}, shard);
+    return run(fleet);
+  });
+}
+
+const RECEIVERS: Record<string, { files?: Files; hold?: string; change?: Files }> = {
+  "cannot render": { change: BREAK },
+  "is a sibling that cannot render": { files: child("b"), change: BREAK },
+  "is pinned and cannot render": { hold: "pin b", change: BREAK },
+  "its set skips": { files: set("b"), hold: "pause b-c1" },
+};
+
+for (const [verb, removal] of Object.entries({ removed: REMOVE, retired: child("a", { desiredState: "Retired" }) })) {
+  for (const [title, { files, hold, change }] of Object.entries(RECEIVERS)) {
+    testWithShards(`a ${verb} child waits for a receiver that ${title}`, { ...FILES, ...files }, async (fleet) => {
+      if (!files) await fleet.applyRelease("b", "c1", inGit("b"));
+      await installRoot(fleet);
+      const uid = await readUid(fleet);
+      if (hold) await fleet.cli(...hold.split(" "));
+      await fleet.commit({ ...MOVE, ...removal, ...change });
+      await fleet.run(150);
+      assert.equal(await readUid(fleet), uid);
+      if (change) await fleet.commit(REPAIR);
+      if (hold) await fleet.cli(...`un${hold}`.split(" "));
+      await fleet.until(async () => `${await fleet.read("store")} ${await fleet.read("in-a")}`, /^2 . - -/);
+      assert.equal(await readUid(fleet), uid);
+      await untilSucceeded(fleet);
+    });
+  }
+
+  testWithShards(`a revert restores a ${verb} child whose receiver cannot render`, FILES, async (fleet) => {
+    await fleet.applyRelease("b", "c1", inGit("b"));
+    await installRoot(fleet);
+    const uid = await readUid(fleet);
+    await fleet.commit({ ...MOVE, ...removal, ...BREAK });
+    await fleet.run(40);
+    await fleet.commit({ ...FILES, ...REPAIR, "b/store.yaml": undefined });
+    await fleet.run(60);
+    assert.equal(await readUid(fleet), uid);
+    assert.match(await fleet.describe(RELEASES, "a", "Applied"), /^Applied/);
+  });
+
+  testWithShards(`a ${verb} child ignores a broken neighbor whose files lack its objects`, FILES, async (fleet) => {
+    await fleet.applyRelease("b", "c1", inGit("b"));
+    await installRoot(fleet);
+    await fleet.commit({ ...removal, ...BREAK });
+    await fleet.run(20);
+    assert.equal(await fleet.read("store"), "- -");
+  });
+
+  const inSlow = (path: string) => ({ source: { git: { repository: "slow", path } } });
+  testFleet(`a ${verb} child waits until the GitRepository of its neighbors has the commit`, {
+    ...FILES,
+    ...child("a", inSlow("a")),
+    ...child("b", inSlow("b")),
+  }, async (fleet) => {
+    await fleet.apply(GIT_REPOSITORIES, "slow", { spec: { ...fleet.platform.sources.specs.git, interval: "2m" } });
+    await installRoot(fleet);
+    const uid = await readUid(fleet);
+    await fleet.commit({
+      ...MOVE,
+      ...verb === "removed" ? REMOVE : child("a", { ...inSlow("a"), desiredState: "Retired" }),
+    });
+    await fleet.run(120);
+    await fleet.expect({ store: "2 -", "in-a": "- -" });
+    assert.equal(await readUid(fleet), uid);
+  });
+}
+
+const TEMPLATED = { render: { substitute: { variables: { A: "1" } } } };
+for (const command of ["", "pause", "pin"]) {
+  testWithShards(`a child is removed as planned next to a Release with templates ${command}`.trim(), {
+    ...FILES,
+    ...child("b", TEMPLATED),
+  }, async (fleet) => {
+    await installRoot(fleet);
+    if (command) await fleet.cli(command, "b");
+    await fleet.run(5);
+    assert.doesNotMatch(JSON.stringify(await fleet.plan(REMOVE)), /take over|take it over/);
+    await fleet.commit(REMOVE);
+    await fleet.run(20);
+    assert.equal(await fleet.read("store"), "- -", await fleet.describe(RELEASES, "root", "Applied"));
+  });
+}
+
+const parent = (name: string, cluster: string, scope = "Release"): Files => ({
+  ...child(name, { cluster: { name: cluster }, hub: { scope, maxDelete: 1 } }),
+  ...marker(name),
+});
+
+testWithShards("paused children that two parents remove do not wait for each other", {
+  ...FILES,
+  ...child("a", TEMPLATED),
+  ...parent("team", "convoy-hub", "Fleet"),
+  ...child("b", TEMPLATED, "team"),
+}, async (fleet) => {
+  await installRoot(fleet);
+  for (const name of ["a", "b"]) await fleet.cli("pause", name);
+  await fleet.commit({ ...REMOVE, "team/b.yaml": undefined });
+  await fleet.run(120);
+  await fleet.expect({ "in-a": "- -", "in-b": "- -" });
+});
+
+testWithShards("one commit renames a child", FILES, async (fleet) => {
+  await installRoot(fleet);
+  const uid = await readUid(fleet);
+  const revision = await fleet.commit({ ...REMOVE, ...child("new", inGit("a")) });
+  assert.doesNotMatch(await fleet.output(`wait root --revision ${revision}`), /error|warning/);
+  assert.equal(await readUid(fleet), uid);
+  await assert.rejects(fleet.convoy.client.get(RELEASES, key("a")), /not found/);
+});
+
+const TEAM = parent("team", "c1");
+const OPS = parent("ops", "c2", "Fleet");
+/** The parents before the commit, the folders that the child moves between, and what else the commit changes. */
+const PARENTS: Record<string, [Files, string, string, Files?]> = {
+  "from the root to a parent on a cluster": [TEAM, "hub", "team"],
+  "from the root to a new parent": [{}, "hub", "team", TEAM],
+  "from a parent on a cluster to the root": [TEAM, "team", "hub"],
+  "between parents on two clusters": [{ ...TEAM, ...OPS }, "ops", "team"],
+  "to a new parent on another cluster": [OPS, "ops", "team", TEAM],
+  "to a parent that cannot render": [{ ...TEAM, ...OPS }, "ops", "team", { "team/bad.yaml": BROKEN }],
+};
+
+for (const [title, [files, from, to, more = {}]] of Object.entries(PARENTS)) {
+  testWithShards(
+    `a child moves ${title}`,
+    { ...FILES, ...REMOVE, ...files, ...child("a", {}, from) },
+    async (fleet) => {
+      await installRoot(fleet);
+      const read = async () => (await fleet.convoy.client.get(RELEASES, key("a"))).metadata;
+      const uids = [(await read()).uid, await readUid(fleet)];
+      const change = { [`${from}/a.yaml`]: undefined, ...child("a", {}, to), ...more };
+      const isBroken = "team/bad.yaml" in more;
+      if (!isBroken) {
+        assert.doesNotMatch(JSON.stringify((await fleet.plan(change)).releases), /"(Reject|Delete|Uninstall)/);
+      }
+      let revision = await fleet.commit(change);
+      if (isBroken) {
+        await fleet.run(60);
+        revision = await fleet.commit({ "team/bad.yaml": undefined });
+      }
+      assert.doesNotMatch(await fleet.output(`wait root --revision ${revision}`), /error/);
+      await fleet.run(40);
+      const { uid, annotations } = await read();
+      assert.deepEqual([uid, await readUid(fleet)], uids);
+      assert.equal(annotations!["convoy.kumodo.io/release"], `default/${to === "hub" ? "root" : to}`);
+    },
+  );
+}
+
+testWithShards("a broken parent of another cluster holds nothing that it cannot own", {
+  ...FILES,
+  ...REMOVE,
+  ...TEAM,
+  ...child("a", {}, "team"),
+  "team/old.yaml": versioned("old", "1"),
+  ...manifest("Release", "b", { ...inGit("b"), ...TEMPLATED, cluster: { name: "c2" }, hub: {} }),
+}, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit({ ...BREAK, "team/a.yaml": undefined, "team/old.yaml": undefined });
+  await fleet.expect({ store: "- -", old: "- -" });
+});
+
+testFleet("held deletions count toward spec.maxPrune, and moves do not", {
+  ...FILES,
+  "a/old.yaml": versioned("old", "1"),
+}, async (fleet) => {
+  await fleet.applyRelease("a", "c1", { ...inGit("a"), maxPrune: 1 });
+  await fleet.applyRelease("b", "c1", inGit("b"));
+  await fleet.expect({ store: "1 -", "in-b": "1 -" });
+  const uid = await readUid(fleet);
+  await fleet.commit({ ...MOVE, ...BREAK, "a/old.yaml": undefined });
+  await fleet.run(40);
+  assert.equal(await fleet.read("old"), "1 -");
+  assert.match(await fleet.describe(RELEASES, "a", "Applied"), /^Applied/);
+  await fleet.commit({ ...REPAIR, "b/store.yaml": undefined });
+  await fleet.until(() => fleet.describe(RELEASES, "a", "Applied"), /^PruneBlocked.*would delete 2/);
+  await fleet.commit(MOVE);
+  await fleet.expect({ store: "2 -", old: "- -" });
+  assert.equal(await readUid(fleet), uid);
+});
+
+const giverSet = (names: string[], strategy: object = {}): Files =>
+  manifest("ReleaseSet", "a", {
+    clusters: { names },
+    template: { spec: inGit("a") },
+    strategy,
+    onUnmatch: "Delete",
+    deletionDelay: "1s",
+    maxDelete: 1,
+  });
+const SLOW = { steps: [{ clusters: { names: ["c2"] }, soak: "40s" }, { clusters: { names: ["c1"] } }] };
+/** The giver, and what the commit changes about it. */
+const LATE_GIVERS: Record<string, [Files, Files]> = {
+  "a set that reaches the cluster last": [giverSet(["c1", "c2"], SLOW), {}],
+  "a set that has left the cluster": [giverSet(["c1", "c2"]), giverSet(["c2"])],
+};
+
+for (const [title, [files, change]] of Object.entries(LATE_GIVERS)) {
+  for (const reverts of [true, false]) {
+    const outcome = reverts ? "keeps it after a revert" : "deletes it once the receiver renders without it";
+    testFleet(`${title} holds an object, and ${outcome}`, { ...FILES, ...files }, async (fleet) => {
+      await fleet.applyRelease("b", "c1", inGit("b"));
+      await installRoot(fleet);
+      await fleet.expect({ store: "1 1" });
+      const uid = await readUid(fleet);
+      await fleet.commit({ ...MOVE, ...change, ...BREAK });
+      await fleet.run(120);
+      assert.equal(await readUid(fleet), uid);
+      await fleet.commit({ ...reverts && { ...FILES, ...files }, ...REPAIR, "b/store.yaml": undefined });
+      await fleet.run(120);
+      if (reverts) assert.equal(await readUid(fleet), uid);
+      else assert.equal(await fleet.read("store"), "- -");
+    });
+  }
+}
+
+const SERVICE_ACCOUNTS = { ...CONFIG_MAPS, kind: "ServiceAccount", plural: "serviceaccounts" };
+const inTeam = (apiVersion: string, kind: string): string =>
+  JSON.stringify({ apiVersion, kind, metadata: { namespace: "team", name: "store" } });
+
+testWithShards("a parent in a team's namespace takes over a ConfigMap from the root, but keeps no ServiceAccount", {
+  ...marker("hub"),
+  "team/marker.yaml": inTeam("v1", "Secret"),
+  "hub/map.yaml": inTeam("v1", "ConfigMap"),
+  "hub/account.yaml": inTeam("v1", "ServiceAccount"),
+}, async (fleet) => {
+  const { client } = fleet.convoy;
+  const stored = { namespace: "team", name: "store" };
+  const { url } = fleet.platform.sources.specs.git as { url: string };
+  await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
+  await fleet.cli(...`bootstrap team -n team --git ${url} --branch main --path team --no-wait`.split(" "));
+  await installRoot(fleet);
+  const { uid } = (await client.get(CONFIG_MAPS, stored)).metadata;
+  await client.get(SERVICE_ACCOUNTS, stored);
+  await fleet.commit({
+    "hub/map.yaml": undefined,
+    "hub/account.yaml": undefined,
+    "team/map.yaml": inTeam("v1", "ConfigMap"),
+    "team/account.yaml": inTeam("v1", "ServiceAccount"),
+  });
+  await fleet.run(120);
+  const { metadata } = await client.get(CONFIG_MAPS, stored);
+  assert.deepEqual([metadata.uid, metadata.annotations!["convoy.kumodo.io/release"]], [uid, "team/team"]);
+  await assert.rejects(client.get(SERVICE_ACCOUNTS, stored), /not found/);
+});
