@@ -10,15 +10,8 @@ import {
 } from "../../shared/api/mod.ts";
 import { deploysCommits } from "../../shared/release/supply/mod.ts";
 import { activePin, isCurrent, listInputs, readSelectedProgress } from "../../shared/api/state/mod.ts";
-import {
-  type Commit,
-  type CommitInputs,
-  type CommitSummary,
-  type Progress,
-  readCommitProgress,
-  summarizeIncomplete,
-  summarizeProgress,
-} from "./commit_state.ts";
+import { type CommitInputs, type Progress, readCommitProgress } from "./commit_progress.ts";
+import { type Commit, type CommitSummary, summarizeIncomplete, summarizeProgress } from "./commit_state.ts";
 import { maySelect, type MemberInputs, outlineSet } from "./set_outline.ts";
 import { readSignals } from "./signals.ts";
 import { ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";

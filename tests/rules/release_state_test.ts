@@ -9,7 +9,8 @@ import { allConditionsTrue } from "../../cli/demo/live_table.ts";
 import { evaluateRolloutWait } from "../../cli/wait/evaluate.ts";
 import { readSources } from "../../cli/wait/sources.ts";
 import { exportReleaseConditions } from "../../controllers/common/mod.ts";
-import { type CommitInputs, planCommitStatus } from "../../controllers/notifier/commit_state.ts";
+import type { CommitInputs } from "../../controllers/notifier/commit_progress.ts";
+import { planCommitStatus } from "../../controllers/notifier/commit_state.ts";
 import { readMemberState } from "../../shared/releaseset/members/member_state.ts";
 import { API_VERSION, type Notification, type Release, releaseSpec, RESTORED } from "../../shared/api/mod.ts";
 import {

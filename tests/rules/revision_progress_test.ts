@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { evaluateRolloutWait } from "../../cli/wait/evaluate.ts";
 import { readSources } from "../../cli/wait/sources.ts";
-import { type CommitInputs, planCommitStatus } from "../../controllers/notifier/commit_state.ts";
+import type { CommitInputs } from "../../controllers/notifier/commit_progress.ts";
+import { planCommitStatus } from "../../controllers/notifier/commit_state.ts";
 import { type Notification, type Release, releaseSpec, requestedImage } from "../../shared/api/mod.ts";
 import {
   describeNotReady,

@@ -1,4 +1,5 @@
 /** Decides which stale objects are handed over to other Releases, and which must wait for them. @module */
+import { listReceivers } from "../peers/sharing.ts";
 import type { Peer } from "../peers/peers.ts";
 import type { PeerDelayReason } from "../peers/recorded_render.ts";
 import { goesToHub, GROUP, type Release, RELEASE_SET, type ReleaseSet } from "../../api/mod.ts";
@@ -113,7 +114,7 @@ export async function listClaims(
   includesPending = true,
 ): Promise<PeerClaims[]> {
   const claims: PeerClaims[] = [];
-  for (const peer of await ctx.peers.listReceivers(ctx.release, entries)) {
+  for (const peer of await listReceivers(ctx.peers, ctx.release, entries)) {
     const { release } = peer;
     const isRemoved = goesToHub(ctx.release, GROUP) &&
       entries.some((entry) => entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(release));
@@ -317,7 +318,7 @@ export async function findClaims(
   objects: readonly EntryKey[],
   includesNext = true,
 ): Promise<Map<string, string>> {
-  const others = await peers.listReceivers(release, objects);
+  const others = await listReceivers(peers, release, objects);
   const claims: PeerClaims[] = others.map((peer) => ({ name: keyOf(peer.release), ids: listEntryIds(peer) }));
   for (const { release: other, plannedEntries } of includesNext ? peers.list(release) : []) {
     if (plannedEntries) claims.push({ name: keyOf(other), ids: plannedEntries.map(entryId) });

@@ -8,7 +8,6 @@
  * @module
  */
 import { readRecordedRender, type RenderedRevision } from "./recorded_render.ts";
-import { canTakeOver, listTrustedNamespaces } from "./sharing.ts";
 import { parseReleaseKey } from "../../hub/mod.ts";
 import {
   type ArtifactId,
@@ -34,7 +33,6 @@ import {
   activeRender,
   getRestoreState,
   type GitRepository,
-  goesToHub,
   listAllUses,
   listGenerators,
   matchesRevision,
@@ -44,13 +42,12 @@ import {
   RELEASE_SET,
   type ReleaseInventory,
   RELEASES,
-  tenantKey,
 } from "../../api/mod.ts";
 import { canonicalJson } from "../../base/json/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { entryId, type EntryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
+import { managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { WriteThroughCache } from "../../status/release/mod.ts";
 import { isDeletedOrRetired, parentsInNamespace, releasesOfTenant } from "../common/mod.ts";
 import {
@@ -130,33 +127,7 @@ export class PeerReleases {
       .map((other) => this.toPeer(other));
   }
 
-  /** Returns the peers, and the parents with another namespace or Cluster that can take over some of the objects. */
-  async listReceivers(release: Release, objects: readonly EntryKey[]): Promise<Peer[]> {
-    const receivers = this.list(release);
-    const inHub = objects.filter(({ group }) => goesToHub(release, group));
-    if (inHub.length === 0) return receivers;
-    const children = new Map<EntryKey, Release | undefined>();
-    for (const key of inHub.filter(({ kind }) => kind === "Release")) {
-      children.set(key, await this.readRelease(keyOf({ metadata: key })));
-    }
-    for (
-      const namespace of new Set([
-        ...listTrustedNamespaces(release),
-        ...inHub.flatMap((key) => key.namespace || []),
-      ])
-    ) {
-      for (const other of await this.#listParents(namespace)) {
-        if (tenantKey(other) === tenantKey(release) || isDeletedOrRetired(other) || other.spec.observeOnly) continue;
-        const shared = inHub.filter((key) => canTakeOver(other, release, key, children.get(key)));
-        if (shared.length > 0) {
-          receivers.push({ ...await this.readPeer(other), sharedIds: new Set(shared.map(entryId)) });
-        }
-      }
-    }
-    return receivers;
-  }
-
-  async #listParents(namespace: string): Promise<Release[]> {
+  async listParents(namespace: string): Promise<Release[]> {
     const { releases, uncached } = this.deps;
     if (!uncached) return parentsInNamespace(releases, namespace);
     const list = await ifReadable(uncached.list<Release>(RELEASES, { namespace, labelSelector: `!${RELEASE_SET}` }));

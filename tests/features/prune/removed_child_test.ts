@@ -273,3 +273,23 @@ testWithShards("a parent in a team's namespace takes over a ConfigMap from the r
   assert.deepEqual([metadata.uid, metadata.annotations!["convoy.kumodo.io/release"]], [uid, "team/team"]);
   await assert.rejects(client.get(SERVICE_ACCOUNTS, stored), /not found/);
 });
+
+for (const [waiter, removal] of Object.entries({ root: REMOVE, a: child("a", { desiredState: "Retired" }) })) {
+  testFleet(
+    `a plan and the status of ${waiter} name the broken neighbor that holds an uninstall`,
+    FILES,
+    async (fleet) => {
+      await fleet.applyRelease("b", "c1", { ...inGit("b"), ...TEMPLATED });
+      await installRoot(fleet);
+      await fleet.commit(BREAK);
+      await fleet.run(20);
+      const hold = /default\/b may take over its objects \(it reports RenderFailed/;
+      assert.match(JSON.stringify(await fleet.plan(removal)), hold);
+      await fleet.commit(removal);
+      await fleet.expect({ store: "1 -" }, 40);
+      assert.match(await fleet.output(`status ${waiter}`), hold);
+      await fleet.convoy.client.patch(RELEASES, key("a"), { type: "merge", body: { spec: { pruneHandover: "None" } } });
+      await fleet.expect({ store: "- -" });
+    },
+  );
+}
