@@ -1,6 +1,7 @@
 /** The ServiceAccount, bindings and token that give Convoy access to a target cluster. @module */
 import {
   ignoreNotFound,
+  ignoreReasons,
   keyOf,
   type KubeClient,
   type KubeObject,
@@ -66,7 +67,9 @@ export async function planTarget(
     annotations: { "kubernetes.io/service-account.name": metadata.name },
   };
 
-  const writeNamespace = planWrite(client, NAMESPACES, { metadata: { name: NAMESPACE } }, namespace);
+  const { summary, send } = planWrite(client, NAMESPACES, { metadata: { name: NAMESPACE } }, namespace);
+  // All registrations of a cluster share the namespace, so another command may create it first.
+  const writeNamespace: Change = { summary, send: (dryRun) => ignoreReasons(send(dryRun), "AlreadyExists") };
   const writeAccount = planWrite(client, SERVICE_ACCOUNTS, { metadata, automountServiceAccountToken: false }, account);
   const bindings = await planBindings(client, metadata, permissions);
   const writeToken = planWrite(client, SECRETS, { metadata: tokenSecret, type: TOKEN_TYPE }, secret);

@@ -1,4 +1,5 @@
 /** Waits until a revision of a ReleaseSet has passed a step, or has reached all of its clusters. @module */
+import { describeDeletions } from "../wait/family.ts";
 import {
   type GitRepository,
   type HelmRegistry,
@@ -85,7 +86,9 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     if (supplied.length > 0) await waitForMembers(client, result.set, supplied, options, undefined);
     for (const text of listHealthWarnings(relevant)) options.report(`warning: ${text}`);
   }
-  for (const text of new Set(result.warnings)) options.report(`warning: ${text}`);
+  for (const text of new Set([...result.warnings, ...describeDeletions(result.set)])) {
+    options.report(`warning: ${text}`);
+  }
   const held = relevant.filter((release) => !isReachedBySet(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0) {
     options.report(

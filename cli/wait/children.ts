@@ -123,6 +123,7 @@ class FamilyCheck {
   }
 
   async run(): Promise<Family | Progress<never>> {
+    this.#waits.push(...this.descendants.uninstalls);
     let failure: Failure | undefined;
     for (const set of this.descendants.sets) failure = await this.#checkSet(set) ?? failure;
     for (const child of this.descendants.releases) {

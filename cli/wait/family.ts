@@ -1,4 +1,5 @@
 /** Lists the Releases and ReleaseSets below a parent. @module */
+import { findCondition } from "../../shared/kube/controller/mod.ts";
 import {
   GROUP,
   listGeneratorNames,
@@ -39,6 +40,8 @@ export interface Descendants {
   releases: (Descendant<Release> & { isExcused: boolean })[];
   /** Without sets of pull requests. */
   sets: (Descendant<ReleaseSet> & { members: Release[] })[];
+  /** Describes the uninstalls that have not finished. */
+  uninstalls: string[];
 }
 
 /**
@@ -46,7 +49,7 @@ export interface Descendants {
  * @throws Error if the user may not read a child
  */
 export async function listDescendants(client: KubeClient, root: Release, signal: AbortSignal): Promise<Descendants> {
-  const found: Descendants = { releases: [], sets: [] };
+  const found: Descendants = { releases: [], sets: [], uninstalls: [] };
   const parents = new Map([[keyOf(root), root]]);
   try {
     for (const parent of parents.values()) {
@@ -59,12 +62,13 @@ export async function listDescendants(client: KubeClient, root: Release, signal:
       for (const [namespace, listed] of Map.groupBy(entries, (entry) => entry.namespace)) {
         const hasSets = listed.some(({ kind }) => kind === RELEASE_SETS.kind);
         const neighbors = await listNeighbors(client, namespace, hasSets, signal);
-        const { releases, sets } = selectChildren(
+        const { releases, sets, uninstalls } = selectChildren(
           parent,
           new Set(listed.map(({ kind, name }) => `${kind}/${name}`)),
           neighbors,
         );
         found.sets.push(...sets);
+        found.uninstalls.push(...uninstalls);
         for (const child of releases.filter(({ object }) => !parents.has(keyOf(object)))) {
           found.releases.push(child);
           if (child.object.spec.hub) parents.set(keyOf(child.object), child.object);
@@ -121,7 +125,30 @@ function selectChildren(parent: Release, names: ReadonlySet<string>, neighbors: 
       excused.set(member, awaitsSet || !isReachedBySet(member));
     }
   }
-  return { sets, releases: [...excused].map(([release, isExcused]) => ({ ...describe(release), isExcused })) };
+  const retired = neighbors.releases.filter(({ metadata, spec }) =>
+    spec.desiredState === "Retired" && names.has(`Release/${metadata.name}`)
+  );
+  const uninstalls = [
+    ...retired.flatMap(describeRetirement),
+    ...sets.flatMap(({ object }) => describeDeletions(object)),
+  ];
+  return {
+    sets,
+    uninstalls,
+    releases: [...excused].map(([release, isExcused]) => ({ ...describe(release), isExcused })),
+  };
+}
+
+function describeRetirement(release: Release): string[] {
+  const applied = findCondition(release.status?.conditions, "Applied");
+  return applied?.reason === "Deleting" ? [`Release ${keyOf(release)} still waits: ${applied.message}`] : [];
+}
+
+export function describeDeletions(set: ReleaseSet): string[] {
+  const conditions = ["DeletionBlocked", "DeletionPending"].map((type) => findCondition(set.status?.conditions, type));
+  return conditions.flatMap((one) =>
+    one?.status === "True" ? `ReleaseSet ${keyOf(set)} still waits: ${one.message}` : []
+  );
 }
 
 function bypassesSteps(member: Release, { spec }: ReleaseSet): boolean {

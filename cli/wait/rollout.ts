@@ -103,7 +103,10 @@ export async function waitForRollout(
   return release;
 }
 
-function listReaders(root: Release, { releases, sets }: Descendants = { releases: [], sets: [] }): Release[] {
+function listReaders(
+  root: Release,
+  { releases, sets }: Descendants = { releases: [], sets: [], uninstalls: [] },
+): Release[] {
   const children = releases.map(({ object }) => object).filter((child) => !hasIgnoredHealth(child));
   return [
     ...new Set([

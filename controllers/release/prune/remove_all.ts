@@ -40,8 +40,14 @@ export async function removeAll(
   }
   const { ids } = pruneCache.removed;
   const remaining = () => all.filter((entry) => !ids.has(entryId(entry)));
-  // Objects in the hub stay, with their owner labels, so that recreating or resuming the Release adopts them again.
-  const changes = decideUninstall(release, remaining(), false);
+  // Look for pending peers before the handover. A peer that renders between the two steps is then either still awaited
+  // or receives its objects. In the opposite order, both steps could miss it.
+  const awaited = findPendingPeers(ctx);
+  const handover = await handOver(ctx, remaining(), true);
+  for (const id of handover.ids) ids.add(id);
+  const unclaimed = () => remaining().filter((entry) => !handover.handoverErrors.has(entryId(entry)));
+  // The other objects in the hub stay, with their owner labels, so that recreating or resuming the Release adopts them again.
+  const changes = decideUninstall(release, unclaimed(), false);
   for (
     const [reason, kept] of Map.groupBy(selectEntries(changes, "Keep"), (entry) => explainKept(changes.get(entry)!))
   ) {
@@ -53,18 +59,13 @@ export async function removeAll(
       `Did not delete ${formatList(kept.map(formatObjectRef))}: ${reason}`,
     );
   }
-  // Look for pending peers before the handover. A peer that renders between the two steps is then either still awaited
-  // or receives its objects. In the opposite order, both steps could miss it.
-  const awaited = findPendingPeers(ctx);
-  const handover = await handOver(ctx, remaining(), true);
-  for (const id of handover.ids) ids.add(id);
   if (awaited.length > 0 && ids.size < all.length) {
     return {
       pending: [`${formatList(awaited)} may take over objects, and has yet to read its source`],
       requeueAfter: 500,
     };
   }
-  const entries = remaining().filter((entry) => !handover.handoverErrors.has(entryId(entry)));
+  const entries = unclaimed();
   const manifests = await loadLastManifests(entries, release, client);
   const removal = await removeEntries(ctx, entries, { cause: "uninstall", manifests });
   for (const entry of removal.done) ids.add(entryId(entry));

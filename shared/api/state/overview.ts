@@ -182,8 +182,11 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
       );
     case "Stopped":
       return explain("Workloads are scaled to zero by convoy suspend", `resume ${name}`, "start the workloads");
-    case "Retired":
-      return explain("The objects are removed from the cluster", `resume ${name}`, "install it again");
+    case "Retired": {
+      const applied = state.conditions.Applied.current;
+      const text = applied?.reason === "Deleting" ? applied.message : "The objects are removed from the cluster";
+      return explain(text, `resume ${name}`, "install it again");
+    }
     case "Pinned":
       return explain(describePin(state), `unpin ${name}`, "follow the source again");
     case "Mutated": {

@@ -111,7 +111,7 @@ async function listUnapplied(
   return futures.filter(({ spec }) => !spec.source.chart).flatMap((future) => {
     // Expressions in a set's template can select any source, folder and namespace.
     if (hasExpression(future.spec.source.oci ?? getSourceRef(future))) return [undefined];
-    if (!peers.sourceOverlap(release, future)) return [];
+    if (!peers.sourceOverlap(release, future)) return peers.lacksRepository(future, release) ? [future] : [];
     return future.spec.hub || hasExpression(describeSearch(future)) ? [undefined] : [future];
   });
 }

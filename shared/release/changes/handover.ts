@@ -1,4 +1,5 @@
 /** Decides which stale objects are handed over to other Releases, and which must wait for them. @module */
+import { NO_ARTIFACTS } from "../peers/stored_peers.ts";
 import { listReceivers } from "../peers/sharing.ts";
 import type { Peer } from "../peers/peers.ts";
 import type { PeerDelayReason } from "../peers/recorded_render.ts";
@@ -102,7 +103,7 @@ export async function decideHandovers(ctx: HandoverInputs, stale: readonly Manag
   for (const entry of stale) {
     const decision = decisions.get(entryId(entry));
     const isClaimed = others.some(({ next }) => next?.isCertain && next.ids.has(entryId(entry)));
-    if (decision) changes.set(entry, toChange(decision, isClaimed, rendered.revision));
+    if (decision) changes.set(entry, toChange(ctx, decision, isClaimed));
   }
   return changes;
 }
@@ -139,6 +140,9 @@ async function findPendingClaims(
   const { release, peers, client, rendered } = ctx;
   const { release: other, lastRendered, plannedEntries } = peer;
   const overlap = await findOverlap(ctx, other);
+  if (!overlap && peers.lacksRepository(other, release)) {
+    return { next: { ids: await estimateClaims(ctx, other, stale), reason: "SourceFailed" } };
+  }
   if (!overlap || (peers.awaitsPrune(other) && !peers.sets?.findSet(other))) return {};
   if (plannedEntries) {
     return { next: { ids: new Set(selectShared(peer, plannedEntries).map(entryId)), reason: "Held", isCertain: true } };
@@ -253,6 +257,10 @@ async function estimateClaims(
 ): Promise<Set<string>> {
   if (!other || peers.isPartial(release)) return new Set(stale.map(entryId));
   const source = await readSourceText(other, { digest, revision, lastUpdateTime: "" }, artifacts);
+  // A folder that has never existed is a mistyped one. The intended folder can have any object.
+  const isNewSpec = !other.status || other.status.appliedGeneration !== other.metadata.generation;
+  const isSameBranch = (peers.sourceOverlap(release, other) ?? "remote") !== "remote";
+  if (source?.text === "" && isNewSpec && isSameBranch) return new Set(stale.map(entryId));
   return new Set(stale.filter((entry) => mightRender(other, entryKey(entry), source, literalOnly)).map(entryId));
 }
 
@@ -293,16 +301,22 @@ export function describeDelay(name: string, reason: PeerDelayReason): { kind: st
   return { kind, title: `${kind} ${name}`, cause: DELAY_MESSAGES[reason] ?? `it reports ${reason}` };
 }
 
-function toChange(decision: HandoverDecision, isClaimed: boolean, revision: string): ObjectChange {
+/** A dry run must not promise a wait that the controller may find unnecessary. */
+export function qualifyEstimate({ artifacts }: Pick<HandoverInputs, "artifacts">, message: string): string {
+  if (artifacts !== NO_ARTIFACTS) return message;
+  return `${message}, but only if its files may contain the objects, which a dry run cannot check`;
+}
+
+function toChange(ctx: HandoverInputs, decision: HandoverDecision, isClaimed: boolean): ObjectChange {
   if ("to" in decision) return { action: "HandOver", ...decision };
   const { waitsFor, reason } = decision;
   const { kind, title, cause } = describeDelay(waitsFor, reason);
-  const message = `waits for ${title} to take it over or proceed without it at ${revision} (${cause})`;
+  const message = `waits for ${title} to take it over or proceed without it at ${ctx.rendered.revision} (${cause})`;
   if (reason === "NotReadYet") return { action: "Wait", reason, message };
   if (isClaimed) return { action: "Wait", reason: "Claimed", message };
   const fix =
     `if that ${kind} is stuck, fix or resume it, or set spec.pruneHandover: None to delete the object and any data in it`;
-  return { action: "Wait", reason: "MayBeClaimed", message: `${message}: ${fix}` };
+  return { action: "Wait", reason: "MayBeClaimed", message: `${qualifyEstimate(ctx, message)}: ${fix}` };
 }
 
 /** Whether the two Releases explicitly name the same Helm release. */

@@ -23,7 +23,14 @@ import { entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
 import { readPeersOf } from "../peers/stored_peers.ts";
 import type { ChangeSet } from "./change_set.ts";
-import { describeDelay, type HandoverInputs, listClaims, loadSetPreview, type PeerClaims } from "./handover.ts";
+import {
+  describeDelay,
+  type HandoverInputs,
+  listClaims,
+  loadSetPreview,
+  type PeerClaims,
+  qualifyEstimate,
+} from "./handover.ts";
 
 type Context = Omit<HandoverInputs, "rendered">;
 
@@ -106,27 +113,41 @@ async function findPendingClaim(
     const isUnknown = behind || (next && !next.isCertain && next.ids.size > 0);
     // A set orders the removal of its own Releases.
     if (!isUnknown || (set && (set === own || set.spec.items?.pullRequests))) continue;
-    if (other && (removed.has(name) || await isRemoved(ctx, other))) continue;
+    if (await awaitsRemoval(ctx, claim, removed)) continue;
     if (other) peers.onAwaited(name);
-    waits.push(toWait(claim));
+    waits.push(toWait(ctx, claim));
   }
   return waits.find(({ isBrief }) => isBrief) ?? waits[0];
 }
 
-function toWait({ name, release, behind = false, next }: PeerClaims): SuccessorWait {
+function toWait(ctx: Context, { name, release, behind = false, next }: PeerClaims): SuccessorWait {
   const { title, cause } = describeDelay(name, next?.reason ?? "NotReadYet");
   const { reason = "Progressing" } = findCondition(release?.status?.conditions, "Applied") ?? {};
   return {
     isBrief: behind && (reason === "Applied" || reason === "Progressing"),
-    message: `${title} may take over its objects (${cause})`,
+    message: qualifyEstimate(ctx, `${title} may take over its objects (${cause})`),
   };
 }
 
-async function isRemoved({ peers }: Context, child: Release): Promise<boolean> {
-  const set = peers.sets?.findSet(child);
-  if (set) return peers.sets!.excludes(set, child) || child.metadata.annotations?.[SET_REVISION] === REMOVED;
-  const entries = await peers.readEntries(getOwner(child)?.release);
-  return entries.some((entry) => entry.stale && isChild(entry) && keyOf({ metadata: entry }) === keyOf(child));
+/** Whether the claimant or one of its ancestors is about to be deleted. It reads no commit before that. */
+async function awaitsRemoval(
+  { peers }: Context,
+  { name, release, set }: PeerClaims,
+  removed: ReadonlySet<string>,
+): Promise<boolean> {
+  if (
+    set && release && (peers.sets!.excludes(set, release) || release.metadata.annotations?.[SET_REVISION] === REMOVED)
+  ) return true;
+  const lineage = new Set([set ? getOwner(set)?.release : name]);
+  for (const key of lineage) {
+    const child = await peers.readRelease(key);
+    if (!child || isDeletedOrRetired(child)) break;
+    const parent = getOwner(child)?.release;
+    const isStale = (entry: ManagedEntry) => entry.stale && isChild(entry) && keyOf({ metadata: entry }) === key;
+    if (removed.has(key!) || (await peers.readEntries(parent)).some(isStale)) return true;
+    lineage.add(parent);
+  }
+  return false;
 }
 
 function isChild({ group, kind }: ManagedEntry): boolean {

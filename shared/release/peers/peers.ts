@@ -31,7 +31,9 @@ import {
 } from "../../releaseset/order/mod.ts";
 import {
   activeRender,
+  getEnvironment,
   getRestoreState,
+  getSourceRef,
   type GitRepository,
   listAllUses,
   listGenerators,
@@ -264,6 +266,15 @@ export class PeerReleases {
 
   sourceOverlap(a: Release, b: Release): SourceOverlap | undefined {
     return sourceOverlap(a, b, this.deps.sources);
+  }
+
+  /** Whether `other` names a GitRepository that is mistyped or not created yet, and so may have the Release's address. */
+  lacksRepository(other: Release, release: Release): boolean {
+    if (!other.spec.source.git || !release.spec.source.git || getEnvironment(other) !== getEnvironment(release)) {
+      return false;
+    }
+    if (getSourceRef(other).namespace !== getSourceRef(release).namespace) return false;
+    return !getSourceObject(this.sources, other) && getSourceObject(this.sources, release) !== undefined;
   }
 
   /**

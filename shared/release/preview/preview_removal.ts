@@ -10,7 +10,7 @@ import { previewRemoval, type RemoveContext, type RemoveOptions } from "../chang
 import { createManifestFinder, loadLastManifests } from "../../hub/mod.ts";
 import { getGroupVersionKind } from "../../render/pipeline/mod.ts";
 import type { RenderHook } from "../diff/mod.ts";
-import { Blocked } from "../common/mod.ts";
+import { Blocked, isOrphaned } from "../common/mod.ts";
 import type { Denial } from "../../cluster/deletion/mod.ts";
 import type { Uses } from "../context.ts";
 import { findClaims } from "../changes/handover.ts";
@@ -90,8 +90,8 @@ export async function previewUninstall(
   const { release, client, peers } = ctx;
   const changes = decideUninstall(release, managedEntries(ctx.inventory()), isDeletion);
   const entries = selectEntries(changes, "Delete");
-  const claims = await findClaims(ctx, entries);
-  for (const entry of entries) {
+  const claims = await findClaims(ctx, isDeletion && isOrphaned(release) ? [] : [...changes.keys()]);
+  for (const entry of changes.keys()) {
     const to = claims.get(entryId(entry));
     if (to) changes.set(entry, { action: "HandOver", to });
   }

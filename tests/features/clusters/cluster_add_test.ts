@@ -28,3 +28,12 @@ Deno.test("convoy cluster add registers none of several contexts if the list has
     assert.deepEqual([code > 0, out], [true, ""]);
   }
 });
+
+Deno.test("concurrent registrations of one cluster share its new namespace", async () => {
+  await using system = await startSystem();
+  const file = join(system.dir, "target.kubeconfig");
+  await Deno.writeTextFile(file, system.cluster("c1").kubeconfig());
+  const add = (name: string) =>
+    runConvoy(system.ready.kubeconfig!, "cluster", "add", "c1", "--target-kubeconfig", file, "--name", name);
+  for (const { code, err } of await Promise.all(["a", "b", "c"].map(add))) assert.equal(code, 0, err);
+});

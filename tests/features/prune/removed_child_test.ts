@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, GIT_REPOSITORIES, NAMESPACES, RELEASES } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { BROKEN, child, type Files, installRoot, manifest, set } from "../reporting/commit_cases.ts";
+import { BROKEN, child, type Files, inOther, installRoot, manifest, set } from "../reporting/commit_cases.ts";
 
 const marker = (folder: string): Files => ({ [`${folder}/marker.yaml`]: versioned(`in-${folder}`, "1") });
 const FILES = {
@@ -293,3 +293,93 @@ for (const [waiter, removal] of Object.entries({ root: REMOVE, a: child("a", { d
     },
   );
 }
+
+const RETIRE = child("a", { desiredState: "Retired" });
+const TYPOS = { path: inGit("bb"), repository: { source: { git: { repository: "aps", path: "b" } } } };
+for (const [field, typo] of Object.entries(TYPOS)) {
+  for (const [title, removal] of Object.entries({ stays: {}, "is removed": REMOVE, "is retired": RETIRE })) {
+    testFleet(
+      `a child that ${title} waits for a receiver with a mistyped ${field}, whose repair has a good plan`,
+      FILES,
+      async (fleet) => {
+        await installRoot(fleet);
+        const uid = await readUid(fleet);
+        await fleet.commit({ ...MOVE, ...removal, ...child("b", typo) });
+        await fleet.run(150);
+        assert.equal(await readUid(fleet), uid);
+        assert.doesNotMatch(JSON.stringify((await fleet.plan(child("b"))).releases), /Reject/);
+        await fleet.commit(child("b"));
+        await fleet.expect({ store: "2 -" });
+        assert.equal(await readUid(fleet), uid);
+      },
+    );
+  }
+}
+
+testFleet("a Release with a mistyped repository and other files holds nothing", FILES, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.applyRelease("b", "c1", TYPOS.repository);
+  await fleet.applyRelease("c", "c1", inOther("elsewhere"));
+  await fleet.commit({ "a/store.yaml": undefined });
+  await fleet.expect({ store: "- -" });
+});
+
+for (const cluster of ["c1", "convoy-hub"]) {
+  const renamed = child("new", { ...inGit("team"), cluster: { name: cluster }, hub: { scope: "Fleet" } });
+  for (const [owner, change] of Object.entries({ root: { "team/a.yaml": undefined, ...child("a") }, new: renamed })) {
+    testFleet(`a removed parent on ${cluster} hands its child over to the ${owner} parent`, {
+      ...FILES,
+      ...REMOVE,
+      ...parent("team", cluster, "Fleet"),
+      ...child("a", {}, "team"),
+    }, async (fleet) => {
+      await installRoot(fleet);
+      const uid = await readUid(fleet);
+      const revision = await fleet.commit({ "hub/team.yaml": undefined, ...change });
+      assert.doesNotMatch(await fleet.output(`wait root --revision ${revision}`), /error/);
+      const { annotations } = (await fleet.convoy.client.get(RELEASES, key("a"))).metadata;
+      assert.deepEqual([annotations!["convoy.kumodo.io/release"], await readUid(fleet)], [`default/${owner}`, uid]);
+    });
+  }
+}
+
+const UNFINISHED: Record<string, [Files, Files]> = {
+  retirement: [{}, RETIRE],
+  "deletion by a set": [giverSet(["c1", "c2"]), giverSet(["c2"])],
+};
+for (const [title, [files, change]] of Object.entries(UNFINISHED)) {
+  testFleet(`a wait for the root warns of an unfinished ${title}`, { ...FILES, ...files }, async (fleet) => {
+    await fleet.applyRelease("b", "c1", inGit("b"));
+    await installRoot(fleet);
+    const revision = await fleet.commit({ ...MOVE, ...BREAK, ...change });
+    await fleet.run(40);
+    assert.match(
+      await fleet.output(`wait root --revision ${revision}`),
+      /warning: .* still waits: .*default\/b may take/,
+    );
+  });
+}
+
+testWithShards("a removed parent does not wait for the children that wait for it", {
+  ...FILES,
+  ...REMOVE,
+  ...parent("team", "c1", "Fleet"),
+  ...child("a", TEMPLATED, "team"),
+  "team/b.yaml": set("b")["hub/b.yaml"],
+}, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit({ "hub/team.yaml": undefined });
+  await fleet.expect({ "in-team": "- -", "in-a": "1 -", "in-b": "1 1" });
+  await untilSucceeded(fleet);
+});
+
+testFleet("a removed parent is uninstalled although the commit also removes the files of its child", {
+  ...FILES,
+  ...REMOVE,
+  ...TEAM,
+  ...child("a", TEMPLATED, "team"),
+}, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit({ "hub/team.yaml": undefined, "a/store.yaml": undefined, "a/marker.yaml": undefined });
+  await fleet.expect({ "in-team": "- -", "in-a": "1 -" });
+});

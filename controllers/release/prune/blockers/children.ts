@@ -1,4 +1,4 @@
-/** Finds the removed children whose objects another child waits for, as after a rename. @module */
+/** Finds the removed children whose objects the parent or another child waits for, as after a rename. @module */
 import { GROUP } from "../../../../shared/api/mod.ts";
 import { getOwner } from "../../../../shared/cluster/target/mod.ts";
 import { findClaims } from "../../../../shared/release/changes/handover.ts";
@@ -20,9 +20,10 @@ export async function findBlockingChildren(
   const children = new Map(
     awaited.filter(({ group }) => group === GROUP).map((item) => [`${item.kind} ${keyOf({ metadata: item })}`, item]),
   );
-  if (children.size === 0) return blocked;
   for await (const { entry, child, objects } of listRemovedChildren(ctx, stale)) {
     const claims = await findClaims(child, objects.filter(({ kind }) => !SHARED_KINDS.includes(kind)), false);
+    const taken = awaited.find(({ id }) => claims.get(id) === keyOf(ctx.release));
+    if (taken) blocked.getOrInsert(taken, []).push(entry);
     for (const name of new Set(claims.values())) {
       const receiver = await child.peers.readRelease(name);
       if (!receiver) continue;
