@@ -3,7 +3,6 @@
  * the same edits as in the round before.
  * @module
  */
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { listNewCycles, listOrderNotes, listUnpinnedEdits } from "./order_notes.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
@@ -280,11 +279,14 @@ export class Planner {
   #listHubPeers(parent: Release): PlannedPeer[] {
     return [...this.#parents.values()].map(({ subject, rendered }) => toPeer(subject, rendered))
       .filter(({ release }) => this.view.locate(release) !== this.view.locate(parent))
-      .map((peer) => {
-        const isShared = (object: Unstructured): boolean =>
-          [parent, peer.release].every((release) => goesToHub(release, getGroupVersionKind(object).group));
-        return { ...peer, before: peer.before?.filter(isShared), objects: peer.objects?.filter(isShared) };
-      });
+      .map((peer) => ({
+        ...peer,
+        before: undefined,
+        foreignBase: peer.before,
+        objects: peer.objects?.filter((object) =>
+          [parent, peer.release].every((release) => goesToHub(release, getGroupVersionKind(object).group))
+        ),
+      }));
   }
 
   #load(subject: Subject): Promise<Candidate> {

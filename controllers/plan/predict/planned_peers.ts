@@ -83,7 +83,7 @@ export class PlannedPeers {
 
   /** Returns the manifest that the Release with this key has at the base. */
   findBase(owner: string, object: EntryKey): Partial<Record<keyof BaseRender, Unstructured | undefined>> {
-    const { release, before } = this.#find(owner) ?? {};
+    const { release, foreignBase, before = foreignBase } = this.#find(owner) ?? {};
     if (!release || !before) return {};
     return {
       shown: findManifest(before, release, object),

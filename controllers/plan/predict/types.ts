@@ -65,6 +65,8 @@ export interface ClusterEdits {
 /** Another Release of the plan on the same cluster. It can take over or give up objects, and create namespaces and CRDs. */
 export interface PlannedPeer {
   release: Release;
+  /** Replaces `before` for a parent on another cluster, whose removals do not concern this one. */
+  foreignBase?: readonly Unstructured[] | undefined;
   /** Its objects after the merge: empty if it is uninstalled, and unset if they are unknown. */
   objects: readonly Unstructured[] | undefined;
   /** The `before` of its {@link RenderedChange}. */

@@ -161,7 +161,7 @@ for (const [title, [files, from, to, more = {}]] of Object.entries(PARENTS)) {
       const change = { [`${from}/a.yaml`]: undefined, ...child("a", {}, to), ...more };
       const isBroken = "team/bad.yaml" in more;
       if (!isBroken) {
-        assert.doesNotMatch(JSON.stringify((await fleet.plan(change)).releases), /"(Reject|Delete|Uninstall)/);
+        assert.doesNotMatch(JSON.stringify(await fleet.plan(change)), /"(Reject|Delete|Uninstall)|may be secret/);
       }
       let revision = await fleet.commit(change);
       if (isBroken) {
