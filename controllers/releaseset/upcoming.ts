@@ -11,7 +11,7 @@ const MAX_NAMES = 20;
 /** A Release, compared with the revision that it gets next. */
 interface Upcoming extends StepRevision {
   member: ObservedMember;
-  /** Whether the rollout has stopped to wait, or a reader waits for a later step. Only then is a preview made. */
+  /** Whether the rollout has stopped to wait, or another Release waits for a later step. Only then is a preview made. */
   waits: boolean;
 }
 
@@ -22,9 +22,10 @@ export interface PendingInstall extends Upcoming {
 function listUpcoming(fleet: Fleet, plan: Plan): Upcoming[] {
   return [...plan.assignments].flatMap(([cluster, { step, revision, next = revision, isStepRunning }]) => {
     const { state } = plan.progress.steps[step - 1]!;
-    const waits = state === "Pending"
-      ? plan.reason !== "Progressing" || fleet.hasUnsuppliedReader(cluster)
-      : !isStepRunning || next !== revision;
+    // The deletions of two sets can each wait for what the other renders in a later step.
+    const isNeeded = plan.reason !== "Progressing" || fleet.removal.delete.length > 0 ||
+      fleet.hasUnsuppliedReader(cluster);
+    const waits = state === "Pending" ? isNeeded : !isStepRunning || next !== revision;
     return fleet.find(next, cluster)!.members.map((member) => ({ member, revision: next, step, waits }));
   });
 }

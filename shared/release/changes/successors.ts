@@ -13,6 +13,7 @@ import {
   type ReleaseSet,
   REMOVED,
   SET_REVISION,
+  SET_ROLLOUT,
 } from "../../api/mod.ts";
 import { isContainerKind } from "../../cluster/deletion/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
@@ -42,10 +43,11 @@ export interface SuccessorWait {
 
 /** @param removed the keys of other Releases that are about to be uninstalled */
 export async function findSuccessorWait(
-  ctx: Context,
+  base: Context,
   all: readonly ManagedEntry[],
   removed: ReadonlySet<string> = new Set(),
 ): Promise<SuccessorWait | undefined> {
+  const ctx = { ...base, release: withoutPosition(base.release) };
   const { release, peers } = ctx;
   if (release.spec.pruneHandover !== "Wait") return undefined;
   const entries = all.filter(({ group }) => !goesToHub(release, group));
@@ -57,6 +59,12 @@ export async function findSuccessorWait(
   const parent = await peers.readRelease(getOwner(own ?? release)?.release);
   if (!parent && !own?.spec.items?.git) return undefined;
   return findPendingFetch(ctx, parent) ?? await findPendingClaim(ctx, entries, removed);
+}
+
+/** A removed Release of a set stays at its old revision, but the other sets must be compared with the newest one. */
+function withoutPosition(release: Release): Release {
+  const { [SET_ROLLOUT]: _, ...annotations } = release.metadata.annotations ?? {};
+  return { ...release, metadata: { ...release.metadata, annotations } };
 }
 
 /** Returns a set of any source that is known to continue the application. */

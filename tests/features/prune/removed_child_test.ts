@@ -1,6 +1,6 @@
 /** A commit removes a child, or moves it to another parent. What it moves keeps its UID, and the rest is deleted. */
 import assert from "node:assert/strict";
-import { CONFIG_MAPS, GIT_REPOSITORIES, NAMESPACES, RELEASES } from "../../../shared/api/mod.ts";
+import { CONFIG_MAPS, GIT_REPOSITORIES, NAMESPACES, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { BROKEN, child, type Files, inOther, installRoot, manifest, set } from "../reporting/commit_cases.ts";
 
@@ -383,3 +383,38 @@ testFleet("a removed parent is uninstalled although the commit also removes the 
   await fleet.commit({ "hub/team.yaml": undefined, "a/store.yaml": undefined, "a/marker.yaml": undefined });
   await fleet.expect({ "in-team": "- -", "in-a": "1 -" });
 });
+
+for (const moves of [false, true]) {
+  testFleet(`two sets with opposite steps remove items, and ${moves ? "keep a moved" : "delete an"} object`, {
+    "a/x/store.yaml": versioned("store", "1"),
+    ...Object.fromEntries(
+      ["a/x", "a/y", "b/x", "b/y"].map((path) => [`${path}/map.yaml`, versioned(path.replace("/", ""), "1")]),
+    ),
+  }, async (fleet) => {
+    for (const [name, names] of Object.entries({ a: ["c1", "c2"], b: ["c2", "c1"] })) {
+      await fleet.apply(RELEASE_SETS, name, {
+        spec: {
+          clusters: { names },
+          items: { git: { repository: "apps", directories: [`${name}/*`] } },
+          template: { spec: inGit("${{ item.path }}") },
+          strategy: { steps: names.map((one) => ({ clusters: { names: [one] } })) },
+          onUnmatch: "Delete",
+          deletionDelay: "1s",
+          maxDelete: 2,
+        },
+      });
+    }
+    await fleet.expect({ ax: "1 1", bx: "1 1" }, 20);
+    const uid = await readUid(fleet);
+    await fleet.commit({
+      "a/x/map.yaml": undefined,
+      "a/x/store.yaml": undefined,
+      "b/x/map.yaml": undefined,
+      ...moves && { "b/y/store.yaml": versioned("store", "2") },
+      "a/y/map.yaml": versioned("ay", "2"),
+      "b/y/map.yaml": versioned("by", "2"),
+    });
+    await fleet.expect({ store: moves ? "2 2" : "- -", bx: "- -", ay: "2 2", by: "2 2" });
+    if (moves) assert.equal(await readUid(fleet), uid);
+  });
+}
