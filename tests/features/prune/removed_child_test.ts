@@ -385,19 +385,21 @@ testFleet("a removed parent is uninstalled although the commit also removes the 
 });
 
 for (const moves of [false, true]) {
-  testFleet(`two sets with opposite steps remove items, and ${moves ? "keep a moved" : "delete an"} object`, {
+  testFleet(`two sets remove items, ${moves ? "and an object moves to the slower one" : "with opposite steps"}`, {
     "a/x/store.yaml": versioned("store", "1"),
     ...Object.fromEntries(
       ["a/x", "a/y", "b/x", "b/y"].map((path) => [`${path}/map.yaml`, versioned(path.replace("/", ""), "1")]),
     ),
   }, async (fleet) => {
-    for (const [name, names] of Object.entries({ a: ["c1", "c2"], b: ["c2", "c1"] })) {
+    for (const [name, names] of Object.entries({ a: moves ? ["c2", "c1"] : ["c1", "c2"], b: ["c2", "c1"] })) {
       await fleet.apply(RELEASE_SETS, name, {
         spec: {
           clusters: { names },
           items: { git: { repository: "apps", directories: [`${name}/*`] } },
           template: { spec: inGit("${{ item.path }}") },
-          strategy: { steps: names.map((one) => ({ clusters: { names: [one] } })) },
+          strategy: {
+            steps: names.map((one) => ({ clusters: { names: [one] }, ...moves && name === "b" && { soak: "15s" } })),
+          },
           onUnmatch: "Delete",
           deletionDelay: "1s",
           maxDelete: 2,
@@ -416,5 +418,22 @@ for (const moves of [false, true]) {
     });
     await fleet.expect({ store: moves ? "2 2" : "- -", bx: "- -", ay: "2 2", by: "2 2" });
     if (moves) assert.equal(await readUid(fleet), uid);
+  });
+}
+
+for (const seconds of [15, 44]) {
+  testFleet(`a set keeps an object whose move is reverted ${seconds} seconds into its rollout`, {
+    ...FILES,
+    ...giverSet(["c1", "c2"], SLOW),
+  }, async (fleet) => {
+    await fleet.applyRelease("b", "c1", inGit("b"));
+    await installRoot(fleet);
+    await fleet.expect({ store: "1 1" });
+    const uid = await readUid(fleet);
+    await fleet.commit(MOVE);
+    await fleet.run(seconds);
+    await fleet.commit({ "a/store.yaml": FILES["a/store.yaml"], "b/store.yaml": undefined });
+    await fleet.run(150);
+    assert.equal(await readUid(fleet), uid);
   });
 }
