@@ -421,17 +421,17 @@ for (const moves of [false, true]) {
   });
 }
 
-for (const seconds of [15, 44]) {
-  testFleet(`a set keeps an object whose move is reverted ${seconds} seconds into its rollout`, {
+for (const onChange of ["Restart", "Queue"]) {
+  testFleet(`a set with ${onChange} keeps an object whose move is reverted during its rollout`, {
     ...FILES,
-    ...giverSet(["c1", "c2"], SLOW),
+    ...giverSet(["c1", "c2"], { ...SLOW, onChange }),
   }, async (fleet) => {
     await fleet.applyRelease("b", "c1", inGit("b"));
     await installRoot(fleet);
     await fleet.expect({ store: "1 1" });
     const uid = await readUid(fleet);
     await fleet.commit(MOVE);
-    await fleet.run(seconds);
+    await fleet.run(15);
     await fleet.commit({ "a/store.yaml": FILES["a/store.yaml"], "b/store.yaml": undefined });
     await fleet.run(150);
     assert.equal(await readUid(fleet), uid);
