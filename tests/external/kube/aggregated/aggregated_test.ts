@@ -71,9 +71,7 @@ async function deploy({ create, exists, client, plane, repository }: Host, names
 ownControlPlane.test("aggregated mode", async (t) => {
   await using stack = new AsyncDisposableStack();
   const host = await startHost(stack);
-  const { client, kubectl, create, exists } = host;
-  const untilDeleted = (...args: Parameters<Host["exists"]>) =>
-    until(`the deletion of ${args[0].kind} ${args[1]}`, async () => !await exists(...args));
+  const { client, kubectl, create, exists, untilDeleted } = host;
   await t.step(
     "backup and restore work through the aggregator, and name the host's objects",
     () => testBackup(host),

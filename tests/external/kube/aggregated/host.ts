@@ -8,6 +8,7 @@ import {
   apiVersionOf,
   createKubeClient,
   hasReason,
+  ignoreNotFound,
   kubeconfigFileTransport,
   type KubeObject,
   parseKubeconfig,
@@ -171,6 +172,21 @@ export async function startHost(stack: AsyncDisposableStack) {
     kubectl,
     create,
     exists,
+    /** Waits until no object has the name. A timeout shows whether the object is blocked or was recreated. */
+    async untilDeleted(resource: Resource, name: string, namespace = ""): Promise<void> {
+      await until(`the deletion of ${resource.kind} ${name}`, async () => {
+        const object = await ignoreNotFound(
+          client.get<KubeObject & { status?: { conditions?: unknown } }>(resource, { namespace, name }),
+        );
+        if (!object) return true;
+        const { creationTimestamp, deletionTimestamp = null, finalizers } = object.metadata;
+        const conditions = object.status?.conditions ?? [];
+        throw new Error(JSON.stringify({ creationTimestamp, deletionTimestamp, finalizers, conditions }));
+      }).catch(async (error) => {
+        const isRegistered = await exists(API_SERVICES, API_SERVICE).catch(String);
+        throw new Error(`${error.message}; APIService exists: ${isRegistered}`, { cause: error });
+      });
+    },
     /** Deletes a namespace without waiting for the namespace controller. */
     async removeNamespace(name: string): Promise<void> {
       await client.delete(NAMESPACES, { name });
