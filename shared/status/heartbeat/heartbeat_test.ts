@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { BUCKETS, clusterBucket, type Release } from "../../api/mod.ts";
 import { createMetrics, silentLogger as logger } from "../../base/runtime/mod.ts";
-import type { KubeClient, ObjectKey } from "../../kube/client/mod.ts";
+import { failure, type KubeClient, type ObjectKey, type Resource } from "../../kube/client/mod.ts";
 import type { Lease } from "../../kube/controller/mod.ts";
 import { HeartbeatMonitor, HeartbeatSender } from "./mod.ts";
 
@@ -247,3 +247,23 @@ for (const [direction, ms] of [["back", -3_600_000], ["forward", 3_600_000]] as 
     assert.ok(sinceRecovery >= 0 && sinceRecovery <= 10_000, `recovered ${sinceRecovery} ms ago`);
   });
 }
+
+Deno.test("a loop creates a missing system namespace, but does not recreate a deleted one", async () => {
+  const clock = new FakeClock();
+  const objects = new Map<string, unknown>();
+  const store = async ({ kind }: Resource, object: unknown) => {
+    if (kind === "Lease" && !objects.has("Namespace")) throw failure(404, "NotFound", 'namespaces "system" not found');
+    objects.set(kind, object);
+  };
+  const get = async ({ kind }: Resource) => objects.get(kind);
+  const client = { get, create: store, update: store } as unknown as KubeClient;
+  const deps = { client, clock, logger, metrics: createMetrics(), reassessAll() {}, isConnected: () => true };
+  const sender = new HeartbeatSender({ ...deps, loop: "health", namespace: "system", identity: "observer" });
+  sender.run(new AbortController().signal);
+  const kindsAfterMinute = () => clock.advance(60_000).then(() => [...objects.keys()]);
+  assert.deepEqual(await kindsAfterMinute(), ["Namespace", "Lease"]);
+  objects.clear();
+  assert.deepEqual(await kindsAfterMinute(), []);
+  objects.set("Namespace", {});
+  assert.deepEqual(await kindsAfterMinute(), ["Namespace", "Lease"]);
+});

@@ -49,6 +49,7 @@ export class HeartbeatSender {
   /** The monotonic time since which each Release has needed an assessment, by key. */
   readonly #dueSince = new Map<string, number>();
   #hasAssessed = false;
+  #hasWritten = false;
 
   constructor(private readonly options: HeartbeatSenderOptions) {}
 
@@ -92,6 +93,7 @@ export class HeartbeatSender {
       if (isDue && isConnected() && (this.#hasAssessed || keys.length === 0)) {
         try {
           await this.#write(acquireTime, report, signal);
+          this.#hasWritten = true;
           sent = report;
           counter.inc({ loop });
         } catch (error) {
@@ -128,7 +130,8 @@ export class HeartbeatSender {
     };
     if (stored) return void await client.update(LEASES, lease, { signal });
     await client.create(LEASES, lease, { signal }).catch(async (error) => {
-      if (!hasReason(error, "NotFound")) throw error;
+      // A namespace that is missing after a successful write was deleted, and must not be recreated.
+      if (!hasReason(error, "NotFound") || this.#hasWritten) throw error;
       // If Convoy's kinds are CRDs, no API server role has created the system namespace.
       await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }, {
         signal,
