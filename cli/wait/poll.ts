@@ -7,6 +7,8 @@ import type { WaitContext } from "../common/target_action.ts";
 import { startTimeout } from "../common/timeout.ts";
 
 const POLL_MS = 250;
+/** A check can make the API server scan all Releases, so the delay grows up to this while nothing changes. */
+const MAX_POLL_MS = 1_000;
 /** The time limit of the single check that runs after a shared time limit has passed. */
 const LAST_CHECK_MS = 5_000;
 /** The longest delay that a timer supports. */
@@ -53,6 +55,8 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
   const { signal } = timeout;
   let pending = "the API server did not respond";
   let lastingChecks = 0;
+  let delayMs = POLL_MS;
+  const lastCheckAt = clock.monotonic() + remaining - POLL_MS;
   while (!signal.aborted) {
     const progress = await check(signal).catch((error): Progress<T> => {
       if (signal.aborted) return { pending };
@@ -64,9 +68,11 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
     lastingChecks = progress.failsIfLasting ? lastingChecks + 1 : 0;
     if (lastingChecks >= LASTING_CHECKS) throw new Error(progress.failsIfLasting);
     if (progress.pending !== pending) options.onProgress?.(progress.pending);
+    const isIdle = progress.pending === pending && lastingChecks === 0;
+    delayMs = isIdle ? Math.min(delayMs * 1.25, MAX_POLL_MS, lastCheckAt - clock.monotonic()) : POLL_MS;
     pending = progress.pending;
     if (isLate) break;
-    await sleep(clock, POLL_MS);
+    await sleep(clock, Math.max(Math.floor(delayMs), POLL_MS));
   }
   const note = options.timeoutNote ? `. ${options.timeoutNote}` : "";
   throw new Error(`${options.timeoutMessage} within ${options.timeoutMs / 1000} s: ${pending}${note}`);

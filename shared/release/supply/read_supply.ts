@@ -218,9 +218,10 @@ class StoredHub implements SupplyHub {
   /** Lists all namespaces, or only that of the readers if the client may not. */
   async #list<T extends KubeObject>(resource: Resource, fieldSelector = ""): Promise<T[]> {
     const { client, namespace, signal } = this;
-    const all = await ignoreForbidden(client.list<T>(resource, { fieldSelector, signal }));
+    const options = { fieldSelector, signal, dropManagedFields: true };
+    const all = await ignoreForbidden(client.list<T>(resource, options));
     this.isPartial ||= !all && resource !== CLUSTERS;
-    return (all ?? await client.list<T>(resource, { namespace, fieldSelector, signal })).items;
+    return (all ?? await client.list<T>(resource, { ...options, namespace })).items;
   }
 
   /** Adds the object if it exists, and if the client may read it or must. */

@@ -181,7 +181,7 @@ export class HeartbeatMonitor {
         }
       }
       gauge.set(Number(this.isUp(loop)), { loop });
-      for (const bucket of state.buckets) {
+      for (const bucket of state.buckets.filter(({ previous }) => previous.length > 0)) {
         bucket.previous = bucket.previous.filter((heartbeat) => this.#age(heartbeat) < FAILOVER_MS);
       }
       const summary = this.#summarize(state);
@@ -199,7 +199,8 @@ export class HeartbeatMonitor {
   /** Returns a text that changes whenever a result of `describeStale` may have changed. */
   #summarize({ buckets }: LoopState): string {
     const overdue = new Set(buckets.map(({ last }) => last?.overdue));
-    const coverage = buckets.map((bucket) => this.#isCovered(bucket) ? bucket.previous.length : "down");
+    const now = this.options.clock.monotonic();
+    const coverage = buckets.map((bucket) => this.#isCovered(bucket, now) ? bucket.previous.length : "down");
     return [...coverage, ...[...overdue].flatMap((hashes) => [...hashes ?? []])].join();
   }
 
