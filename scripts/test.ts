@@ -11,7 +11,7 @@ import { Option } from "commander";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { findFiles, ROOT } from "./repository.ts";
 import { type Counts, type GroupResult, isolateEnvironment, runGroup, wantsReport } from "./test_process.ts";
-import { type Environment, groupTestFiles, listRotatedOut, selectPart, SUITES } from "./test_suites.ts";
+import { type Environment, groupTestFiles, isSimulated, listRotatedOut, selectPart, SUITES } from "./test_suites.ts";
 import { recordTimes } from "./test_times.ts";
 
 interface Options {
@@ -21,6 +21,7 @@ interface Options {
   countsTo?: string;
   record?: boolean;
   turn?: number;
+  simulated?: boolean;
 }
 
 /** The exports of the module `setup` in the folder of a suite. */
@@ -46,7 +47,9 @@ async function runTests(extra: readonly string[], options: Options): Promise<Cou
   const flags = extra.filter((a) => !named.includes(a));
   const candidates = named.length > 0
     ? [...new Set(named.flatMap(select))]
-    : all.filter(SUITES[options.suite]!.includes);
+    : all.filter(SUITES[options.suite]!.includes).filter((file) =>
+      options.simulated === undefined || options.simulated === isSimulated(file)
+    );
   const rotatedOut = options.turn === undefined ? [] : listRotatedOut(options.turn);
   const files = selectPart(candidates, options.part, options.parts).filter((file) => !rotatedOut.includes(file));
   const omitted = candidates.filter((file) => !files.includes(file));
@@ -111,6 +114,8 @@ if (import.meta.main) {
       "number that selects a third of the files that CI rotates (default: all run)",
       integerAtLeast(0),
     )
+    .option("--simulated", "run only the files that use neither real time nor other programs")
+    .option("--no-simulated", "omit those files")
     .option("--record", "write the time of each file to tests/times.json")
     .argument("[ARGUMENTS...]")
     .allowUnknownOption()

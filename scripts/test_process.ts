@@ -23,7 +23,7 @@ export interface GroupResult extends Counts {
  * use every core, so the garbage collector runs less often and on one thread.
  */
 export const V8_FLAGS = "--v8-flags=--wasm-tiering-budget=500000000,--invocation-count-for-turbofan=100000," +
-  "--no-flush-bytecode,--min-semi-space-size=16,--single-threaded-gc";
+  "--no-flush-bytecode,--min-semi-space-size=64,--max-semi-space-size=64,--initial-old-space-size=384,--single-threaded-gc";
 const LOOPBACK = "localhost,127.0.0.0/8,127.0.0.1,::1";
 
 /** Reads the counts from the last summary line of `deno test`; undefined when there is none. */

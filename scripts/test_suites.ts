@@ -51,6 +51,14 @@ export function listRestartModes(file: string, selected: string): string[] {
   return readSource(file).includes("RESTART_MODE") ? ["", selected] : [selected];
 }
 
+/** Whether the file's scenarios run only in virtual time and in memory, so that they pass however little CPU time they get. */
+export function isSimulated(file: string): boolean {
+  const source = readSource(file);
+  if (/\b(startSystem|startVirtualSystem|eventually|Deno\.(Command|serve|listen))\b/.test(source)) return false;
+  return inFolder("random/whole", "random/sequences")(file) ||
+    /\b(testFleet|testCommitCases|SimulatedSet)\b/.test(source);
+}
+
 const RESTART_MODE = Deno.env.get("CONVOY_RESTART") ?? "";
 
 export const SUITES: Record<string, Suite> = {

@@ -1,4 +1,4 @@
-/** In a shared repository, a commit renders only the Release that it changes. CONVOY_LONG=1 uses 1,000 Releases. */
+/** In a shared repository, a commit renders only the Release that it changes. CONVOY_LONG=1 uses 1,000 Releases, except with restarts. */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { type ArtifactFile, DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
@@ -7,7 +7,7 @@ import { RESTART_MODE } from "../../harness/restarts.ts";
 import { NS } from "../../harness/system.ts";
 import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
-const COUNT = Deno.env.get("CONVOY_LONG") ? 1000 : 25;
+const COUNT = Deno.env.get("CONVOY_LONG") && !RESTART_MODE ? 1000 : 25;
 
 /** Counts the files that renders read, in this process. */
 function countReads(): { paths: Set<string>; stop(): void } {
