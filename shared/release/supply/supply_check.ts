@@ -52,8 +52,8 @@ interface Need {
   hadOwner?: boolean;
   /** The other Releases that can apply objects in its place. */
   others: readonly Release[];
-  /** Set if any Release can start to apply it. */
-  vacancy?: "Missing" | "Unmanaged" | undefined;
+  /** Whether any Release can start to apply it. */
+  isVacant?: boolean;
   /** Whether the reader's status is current as soon as the owner has applied the object's wave. */
   isOrdered: boolean;
 }
@@ -156,8 +156,7 @@ export class SupplyCheck {
         listHubReferences(reader.spec).some((one) => one.kind === kind && one.name === name);
       const key = { group: "", kind, namespace: clusterNamespace ?? reader.metadata.namespace!, name };
       const others = clusterNamespace ? this.#byCluster.get(clusterKey(reader)) ?? [] : this.#inHub;
-      const vacancy = isVacant(version) ? version : undefined;
-      return { reader, key, owner, hadOwner: supplier !== "", others, isOrdered, vacancy };
+      return { reader, key, owner, hadOwner: supplier !== "", others, isOrdered, isVacant: isVacant(version) };
     });
   }
 
@@ -175,8 +174,8 @@ export class SupplyCheck {
 
   async *#check(recorded: Need): AsyncGenerator<Lag> {
     const { reader, owner, others, key } = recorded;
-    const isLeaving = owner !== undefined && !recorded.vacancy && await this.#renders.isRemoving(owner, key);
-    const need: Need = isLeaving && others.length > 0 ? { ...recorded, vacancy: "Missing" } : recorded;
+    const isLeaving = owner !== undefined && !recorded.isVacant && await this.#renders.isRemoving(owner, key);
+    const need: Need = isLeaving && others.length > 0 ? { ...recorded, isVacant: true } : recorded;
     for (const object of new Set([owner ?? [], others].flat())) {
       if (keyOf(object) === keyOf(reader)) continue;
       const delivery = await this.#deliveries.find(object);
@@ -186,7 +185,7 @@ export class SupplyCheck {
       } else if (object === owner || isApplied === false) yield* this.#judgeSupplier(object, delivery);
       else yield* this.#judgeCandidate(object, delivery, need);
     }
-    if (need.vacancy) yield* this.#checkCreators(need);
+    if (need.isVacant) yield* this.#checkCreators(need);
   }
 
   /** Most handovers take a moment, and the status does not show which ones need a user. */
@@ -230,27 +229,26 @@ export class SupplyCheck {
   async *#judgeCandidate(
     object: Release | ReleaseSet,
     { state, reason, upcoming = [] }: Delivery,
-    { reader, key, vacancy }: Need,
+    { reader, key, isVacant }: Need,
   ): AsyncGenerator<Lag> {
     const lag = { object, reason, isSupplier: false };
     const changedAt = this.#deliveries.findChangeTime(object);
     const sharesArtifact = reader.spec.source.oci && object.kind === "Release" &&
       sharesRevisions(reader, object as Release, this.#hub);
     if (changedAt === undefined && !sharesArtifact) return;
-    if (state !== "Reading" && !vacancy) return;
+    if (state !== "Reading" && !isVacant) return;
     const forecast = await this.#forecast.predict(upcoming, key);
     if (forecast === "Absent") return;
     if (forecast === "Previewing") return yield { ...lag, state: "Waiting", reason: "its preview is not ready" };
     const isRendered = forecast === "Rendered";
-    const isPossible = vacancy === "Missing";
     const isRecent = this.snapshot.now < (changedAt ?? 0) + STALL_MS;
     const states: Record<Delivery["state"], SupplyLag["state"] | false> = {
       Reading: "Waiting",
       Waiting: "Waiting",
       Stalled: isRecent ? "Waiting" : "Behind",
       Verifying: "Verifying",
-      Held: isRendered ? "Held" : isPossible && "Behind",
-      Failed: isRendered ? "Failed" : isPossible && "Behind",
+      Held: isRendered ? "Held" : "Behind",
+      Failed: isRendered ? "Failed" : "Behind",
       Superseded: false,
     };
     if (states[state]) yield { ...lag, state: states[state] };

@@ -148,11 +148,6 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
       before: [onCluster("bad")],
       commits: [onCluster("two")],
     },
-    "a neighbor cannot render, and no Release applies the values": {
-      ...withFiles(),
-      prepare: createValues,
-      commits: [app("web", BROKEN)],
-    },
     "a later wave cannot add values to the hub": {
       ...withFiles({}, {}),
       commits: [{ ...inSecondWave(sibling({})), ...stuck("first") }],
@@ -224,6 +219,13 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
     },
     [`passes for ${reader} with a warning if a neighbor, which may add its values, cannot render`]: {
       ...withFiles(),
+      commits: [app("web", BROKEN)],
+      expected: /rolled out.*warning: Release default\/web .*RenderFailed/s,
+      isGreen: false,
+    },
+    [`passes for ${reader} with a warning if a neighbor, which may adopt its values, cannot render`]: {
+      ...withFiles(),
+      prepare: createValues,
       commits: [app("web", BROKEN)],
       expected: /rolled out.*warning: Release default\/web .*RenderFailed/s,
       isGreen: false,
