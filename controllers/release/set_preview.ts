@@ -22,7 +22,7 @@ import type { Uses } from "./context.ts";
 import { deleteUnreferenced, storeRender } from "./retention.ts";
 import type { PreviewError, PreviewRequest } from "../../shared/release/render/preview_renderer.ts";
 
-type PreviewContext = Uses<"release" | "status" | "client" | "clusters" | "previews" | "setRevisions">;
+export type PreviewContext = Uses<"release" | "status" | "client" | "clusters" | "previews" | "setRevisions">;
 
 const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;
@@ -69,6 +69,15 @@ export async function reconcileSetPreview(ctx: PreviewContext): Promise<SetPrevi
   });
   previews.remove(key);
   return preview;
+}
+
+/** Returns the Release's objects at any revision of its set, or undefined if it cannot be rendered. Stores nothing. */
+export async function renderSetRevision(
+  ctx: PreviewContext & Uses<"signal">,
+  id: string,
+): Promise<readonly Unstructured[] | undefined> {
+  const result = await ctx.previews.render(() => loadRequest(ctx, id), ctx.signal);
+  return "error" in result ? undefined : result.objects;
 }
 
 /** Deletes the Render of the stored preview, unless something else refers to it. */

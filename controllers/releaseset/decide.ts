@@ -28,6 +28,7 @@ import { planRemoval, type Removal } from "../../shared/releaseset/removal/remov
 import type { ItemRemovalPlan } from "./removal/removed_items.ts";
 import { checkUninstalls } from "../../shared/releaseset/removal/uninstalls.ts";
 import type { CurrentInputs } from "./revisions/current_inputs.ts";
+import type { SetOrder } from "../../shared/releaseset/order/mod.ts";
 import { listUpdates } from "./writes.ts";
 
 /** What a reconcile reports and then executes. */
@@ -50,6 +51,7 @@ export async function decide(
   deps: SetDeps,
   pass: Pass,
   inputs: CurrentInputs | undefined,
+  order: SetOrder,
 ): Promise<Decision | undefined> {
   const { set, cache, now } = pass;
   const { heartbeats } = deps;
@@ -64,7 +66,11 @@ export async function decide(
   if (heartbeats && awaitsHeartbeat(heartbeats, set, plan, (id) => fleet.observe(id))) return undefined;
 
   const assigned = fleet.assign(plan);
-  const removals = await waitForForeignSuccessors(deps, fleet.findRemovedItems(assigned).plan(fleet.removal, plan));
+  const removals = await waitForForeignSuccessors(
+    deps,
+    order,
+    fleet.findRemovedItems(assigned).plan(fleet.removal, plan),
+  );
   const displaced = listDisplaced(set, fleet.members, assigned, deps.repositories);
   const isWindowOpen = fleet.ended.length > 0 && findNextWindow(set, now) === now;
   const ended = planEndedRemoval(set, fleet.ended, {

@@ -1,4 +1,5 @@
 /** The steps of one reconcile of a ReleaseSet, in order. @module */
+import { SetOrder } from "../../shared/releaseset/order/mod.ts";
 import { type GitRepository, pendingSetFetch, type ReleaseSet } from "../../shared/api/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
@@ -25,11 +26,13 @@ const IDLE_MS = 7_000;
 
 export class ReleaseSetReconciler {
   readonly #caches: SetCaches;
+  readonly #order: SetOrder;
   readonly #cycles: StepCycles;
 
   constructor(private readonly deps: SetDeps) {
     this.#caches = new SetCaches(deps);
-    this.#cycles = new StepCycles(deps);
+    this.#order = new SetOrder(deps);
+    this.#cycles = new StepCycles(deps, this.#order);
   }
 
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
@@ -51,7 +54,7 @@ export class ReleaseSetReconciler {
     if (inputs && pendingSetFetch(set) && hasUnlistedImage(set, inputs.sources.sources)) pass.sync = undefined;
     await pass.cache.store.include(pass.revisions, pass.selected);
 
-    const decision = await decide(deps, pass, inputs);
+    const decision = await decide(deps, pass, inputs, this.#order);
     if (!decision) return { after: BUSY_MS };
     const cycle = await this.#cycles.describe(set);
     if (cycle) decision.plan.message += `; ${cycle}`;

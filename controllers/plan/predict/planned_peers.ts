@@ -1,6 +1,7 @@
 /** The other Releases on a cluster, as a change leaves them. @module */
+import { isStaleChild } from "../../../shared/release/peers/peers.ts";
 import { canTakeOver } from "../../../shared/release/peers/sharing.ts";
-import { GROUP, type Release, tenantKey } from "../../../shared/api/mod.ts";
+import { type Release, tenantKey } from "../../../shared/api/mod.ts";
 import { getOwner, type Target } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -122,13 +123,9 @@ export class PlannedPeers {
     // The change does not affect the owner, but an earlier commit may have removed the object, or the owner itself.
     const release = this.ctx.releases.get(owner);
     if (!release || !canTakeOver(this.release, release, object)) return undefined;
-    const isStale = (manager: string, id: string): boolean =>
-      managedEntries(this.ctx.inventories.get(manager)).some((entry) => entry.stale && entryId(entry) === id);
-    const isRemoved = isStale(
-      getOwner(release)?.release ?? "",
-      entryId({ ...release.metadata, group: GROUP, kind: "Release" }),
-    );
-    return isRemoved || isDeletedOrRetired(release) || isStale(owner, entryId(object)) ? release : undefined;
+    const listEntries = (key = ""): ManagedEntry[] => managedEntries(this.ctx.inventories.get(key));
+    if (isDeletedOrRetired(release) || isStaleChild(listEntries(getOwner(release)?.release), release)) return release;
+    return listEntries(owner).some((entry) => entry.stale && entryId(entry) === entryId(object)) ? release : undefined;
   }
 
   /** Returns the peers in the form that gates and pruning read. Their objects after the merge need the `target`. */

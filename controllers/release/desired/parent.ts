@@ -20,14 +20,18 @@ import {
   type ParentDeps,
   type ParentWait,
 } from "../../../shared/hub/parent/mod.ts";
-import { Blocked, conditionStatus, FAST_POLL_MS, SLOW_POLL_MS } from "../../../shared/release/common/mod.ts";
+import {
+  Blocked,
+  BRIEF_POLL_MS,
+  conditionStatus,
+  FAST_POLL_MS,
+  SLOW_POLL_MS,
+} from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
 import { listFileInputs, type Revisions } from "../../../shared/api/state/mod.ts";
 import { sharesRevisions } from "../../../shared/hub/source_use/mod.ts";
 import { type Release, SET_REVISION } from "../../../shared/api/mod.ts";
-
-const BRIEF_POLL_MS = 500;
 
 export type ParentContext = ParentDeps & Uses<"release" | "status" | "referenceOwners"> & Partial<Uses<"peers">>;
 

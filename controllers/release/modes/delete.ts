@@ -41,6 +41,7 @@ import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
 import { removeNamespace, uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
 import { describeRecovery } from "../prune/remove_all.ts";
+import { findRestoringParent } from "../../../shared/release/changes/restored_objects.ts";
 import { findByOwnerLabel } from "../../../shared/release/changes/untracked.ts";
 import { orphanEntries } from "../prune/remove.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
@@ -148,7 +149,14 @@ async function removeObjects(
   inventory: ReleaseInventory | undefined,
   ctx: FinalizeContext,
 ): Promise<Blocked | undefined> {
-  const { release, writer } = ctx;
+  const { release, writer, events } = ctx;
+  const parent = await findRestoringParent(ctx);
+  if (parent instanceof Blocked) return parent;
+  if (parent) {
+    const message = `Did not delete the remaining objects, because Release ${keyOf(parent)} creates this Release again`;
+    events.event(release, "Normal", "KeptOnDeletion", message);
+    return undefined;
+  }
   const entries = inventory ? managedEntries(inventory) : await recoverEntries(ctx);
   if (entries instanceof Blocked) return entries;
   // An earlier process finished everything except removing the finalizer.

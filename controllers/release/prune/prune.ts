@@ -1,4 +1,5 @@
 /** Prunes the objects that were removed from the Render. @module */
+import { type PreviewContext, renderSetRevision } from "../set_preview.ts";
 import { durationMs, pruneToken, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
@@ -50,7 +51,7 @@ export type PruneContext =
  * @param handoverErrors why an object could not be handed over to the Release that claims it, by entry ID
  */
 export async function prune(
-  ctx: PruneContext,
+  ctx: PruneContext & PreviewContext,
   items: readonly ApplyItem[],
   stale: readonly ManagedEntry[],
   handoverErrors: ReadonlyMap<string, string>,
@@ -58,7 +59,10 @@ export async function prune(
   ctx.pruneCache.blockerPolls = 0;
   const blocked = checkAllowEmpty(ctx, items, stale);
   if (blocked) return { removed: new Set(), pending: [], held: [], blocked };
-  const changes = await decidePrune(ctx, stale.filter((entry) => !handoverErrors.has(entryId(entry))));
+  const changes = await decidePrune(
+    { ...ctx, renderSetRevision: (id) => renderSetRevision(ctx, id) },
+    stale.filter((entry) => !handoverErrors.has(entryId(entry))),
+  );
   const kept = selectEntries(changes, "Keep");
   await orphanEntries(kept, ctx);
   // A peer may have claimed objects since this reconcile started.

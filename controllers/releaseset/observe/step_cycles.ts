@@ -7,7 +7,7 @@
 import { type Release, type ReleaseSet, tenantKey } from "../../../shared/api/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { SetOrder, type SetOrderDeps } from "../../../shared/releaseset/order/mod.ts";
+import type { SetOrder, SetOrderDeps } from "../../../shared/releaseset/order/mod.ts";
 import { owningSetKey, setLabel } from "../../../shared/releaseset/names.ts";
 
 const BY_TENANT = "step-cycles-by-tenant";
@@ -27,8 +27,8 @@ interface Awaited {
 export class StepCycles {
   readonly #order: SetOrder;
 
-  constructor(private readonly deps: SetOrderDeps & { releases: Informer<Release> }) {
-    this.#order = new SetOrder(deps);
+  constructor(private readonly deps: SetOrderDeps & { releases: Informer<Release> }, order: SetOrder) {
+    this.#order = order;
     deps.releases.addIndex(BY_TENANT, (release) => [tenantKey(release)]);
     deps.releases.addIndex(WAITING, (release) => isWaiting(release) ? [owningSetKey(release) ?? ""] : []);
   }

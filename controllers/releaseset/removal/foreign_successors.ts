@@ -4,16 +4,20 @@ import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findSuccessorWait } from "../../../shared/release/changes/successors.ts";
 import { addIndexes, isOrphaned } from "../../../shared/release/common/mod.ts";
 import { RecordedPeers } from "../../../shared/release/peers/stored_peers.ts";
-import { SetOrder } from "../../../shared/releaseset/order/mod.ts";
+import type { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 import type { SetDeps } from "../deps.ts";
 import { type ItemRemovalPlan, summarizeWaits, type Wait } from "./removed_items.ts";
 
-export async function waitForForeignSuccessors(deps: SetDeps, plan: ItemRemovalPlan): Promise<ItemRemovalPlan> {
+export async function waitForForeignSuccessors(
+  deps: SetDeps,
+  sets: SetOrder,
+  plan: ItemRemovalPlan,
+): Promise<ItemRemovalPlan> {
   const candidates = plan.delete.flatMap(({ releases, claimants }) => claimants ? [] : releases)
     .filter((release) => !isOrphaned(release) && !release.metadata.deletionTimestamp);
   if (candidates.length === 0) return plan;
   addIndexes(deps.releases);
-  const peers = new RecordedPeers({ ...deps, sources: deps, sets: new SetOrder(deps) });
+  const peers = new RecordedPeers({ ...deps, sources: deps, sets });
   const waits = new Map<Release, Wait>();
   for (const release of candidates) {
     const wait = await findSuccessorWait({ ...deps, peers, release }, await peers.readEntries(keyOf(release)));

@@ -1,4 +1,5 @@
 /** Decides which stale objects are handed over to other Releases, and which must wait for them. @module */
+import { isDeletedOrRetired } from "../common/mod.ts";
 import { NO_ARTIFACTS } from "../peers/stored_peers.ts";
 import { listReceivers } from "../peers/sharing.ts";
 import type { Peer } from "../peers/peers.ts";
@@ -256,12 +257,19 @@ async function estimateClaims(
   literalOnly = false,
 ): Promise<Set<string>> {
   if (!other || peers.isPartial(release)) return new Set(stale.map(entryId));
-  const source = await readSourceText(other, { digest, revision, lastUpdateTime: "" }, artifacts);
-  // A folder that has never existed is a mistyped one. The intended folder can have any object.
-  const isNewSpec = !other.status || other.status.appliedGeneration !== other.metadata.generation;
   const isSameBranch = (peers.sourceOverlap(release, other) ?? "remote") !== "remote";
-  if (source?.text === "" && isNewSpec && isSameBranch) return new Set(stale.map(entryId));
+  const expectsFolder = isSameBranch && !await isAbandoned(peers, other);
+  const source = await readSourceText(other, { digest, revision, lastUpdateTime: "" }, artifacts, expectsFolder);
   return new Set(stale.filter((entry) => mightRender(other, entryKey(entry), source, literalOnly)).map(entryId));
+}
+
+/** Whether the Release has outlived its place in a set, or its parent. Its files are usually removed with those. */
+async function isAbandoned(peers: HandoverInputs["peers"], release: Release): Promise<boolean> {
+  if (await peers.sets?.isUnmatched(release)) return true;
+  const owner = getOwner(peers.sets?.findSet(release) ?? release);
+  if (!owner) return false;
+  const parent = await peers.readRelease(owner.release);
+  return !parent || isDeletedOrRetired(parent);
 }
 
 /** The Release of a set waits for the set's parent only if it follows the commits itself. */

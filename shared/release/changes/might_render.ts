@@ -21,16 +21,23 @@ interface SourceText {
   isTemplated: boolean;
 }
 
-/** Reads the Release's folder from the artifact. Returns undefined if it cannot be searched completely. */
+/**
+ * Reads the Release's folder from the artifact. Returns undefined if it cannot be searched completely.
+ * @param expectsFolder reads all files if the folder is missing, because it is then mistyped or has been renamed
+ */
 export async function readSourceText(
   { spec: { source, render } }: Release,
   artifact: ArtifactRef,
   artifacts: Pick<ArtifactStore, "files">,
+  expectsFolder = false,
 ): Promise<SourceText | undefined> {
   const folder = cleanPath((source.git ?? source.oci)?.path ?? ".");
   try {
-    const files = (await artifacts.files(artifact, ".", { linked: true }))
-      .filter(({ path }) => folder === "" || path === folder || path.startsWith(`${folder}/`));
+    const all = await artifacts.files(artifact, ".", { linked: true });
+    const own = all.filter(({ path }) => folder === "" || path === folder || path.startsWith(`${folder}/`));
+    const files = own.length === 0 && expectsFolder ? all : own;
+    const isTemplated = files.some(({ path }) => hasTemplates(render) || TEMPLATE_FILE.test(path));
+    if (isTemplated && files === all) return undefined;
     let text = "";
     for (const file of files) {
       const data = await file.read();
@@ -39,10 +46,7 @@ export async function readSourceText(
       if (text.length > MAX_SEARCHED_BYTES) return undefined;
     }
     if (ENCRYPTED_IDENTITY.test(text)) return undefined;
-    return {
-      text: text.toLowerCase(),
-      isTemplated: files.some(({ path }) => hasTemplates(render) || TEMPLATE_FILE.test(path)),
-    };
+    return { text: text.toLowerCase(), isTemplated };
   } catch (error) {
     if (error instanceof ArtifactError) return undefined;
     throw error;

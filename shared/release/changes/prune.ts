@@ -1,5 +1,5 @@
 /** Decides what happens to the objects that were removed from a Render. @module */
-import { waitForOwnRender } from "./restored_objects.ts";
+import { type OwnRenderInputs, waitForOwnRender } from "./restored_objects.ts";
 import { waitForSuccessorsOfChildren } from "./successors.ts";
 import { formatObjectRef, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
@@ -41,7 +41,7 @@ export function findPruneObstacle(
 
 /** Decides from the hub alone. {@link checkPruneLimit} and the deletion guard can still stop a deletion. */
 export async function decidePrune(
-  ctx: HandoverInputs & Uses<"status" | "inventory" | "rendered">,
+  ctx: HandoverInputs & OwnRenderInputs & Uses<"status" | "inventory">,
   stale: readonly ManagedEntry[],
 ): Promise<ChangeSet> {
   const obstacle = findPruneObstacle(ctx);

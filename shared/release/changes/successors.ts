@@ -3,6 +3,7 @@
  * uninstall, the prune of a parent and the deletions of a set all execute this decision.
  * @module
  */
+import { isStaleChild } from "../peers/peers.ts";
 import {
   activeRender,
   getPullRequestRef,
@@ -11,8 +12,6 @@ import {
   type Release,
   RELEASES,
   type ReleaseSet,
-  REMOVED,
-  SET_REVISION,
   SET_ROLLOUT,
 } from "../../api/mod.ts";
 import { isContainerKind } from "../../cluster/deletion/mod.ts";
@@ -143,16 +142,13 @@ async function awaitsRemoval(
   { name, release, set }: PeerClaims,
   removed: ReadonlySet<string>,
 ): Promise<boolean> {
-  if (
-    set && release && (peers.sets!.excludes(set, release) || release.metadata.annotations?.[SET_REVISION] === REMOVED)
-  ) return true;
+  if (release && set?.spec.onUnmatch === "Delete" && await peers.sets!.isUnmatched(release)) return true;
   const lineage = new Set([set ? getOwner(set)?.release : name]);
   for (const key of lineage) {
     const child = await peers.readRelease(key);
     if (!child || isDeletedOrRetired(child)) break;
     const parent = getOwner(child)?.release;
-    const isStale = (entry: ManagedEntry) => entry.stale && isChild(entry) && keyOf({ metadata: entry }) === key;
-    if (removed.has(key!) || (await peers.readEntries(parent)).some(isStale)) return true;
+    if (removed.has(key!) || isStaleChild(await peers.readEntries(parent), child)) return true;
     lineage.add(parent);
   }
   return false;

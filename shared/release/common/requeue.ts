@@ -9,6 +9,8 @@ export const POLL_MS = 30_000;
 export const SLOW_POLL_MS = 60_000;
 /** The poll interval while waiting for another Release, if no trigger reports the end of the wait. */
 export const FAST_POLL_MS = 5_000;
+/** For a wait that is expected to end within moments. */
+export const BRIEF_POLL_MS = 500;
 
 /** Returns 250 ms, doubled for each attempt up to `maxMs`, with ±10% jitter. */
 export function requeueDelay(attempts: number, maxMs: number): number {

@@ -15,7 +15,7 @@ import { checkGrantedObjects } from "./granted_objects.ts";
 import { checkClusterPause, checkPause, checkPin } from "./pause.ts";
 import { checkOrderIsPossible, checkPredecessors } from "./predecessors.ts";
 import { checkApproval } from "./manual_sync.ts";
-import { checkLeavingOwners, checkRetirementSuccessors, checkWaitingSuccessors } from "./leaving_owner.ts";
+import { checkDeletionSuccessors, checkLeavingOwners, checkRetirementSuccessors } from "./leaving_owner.ts";
 import type { PendingRollout } from "../desired/mod.ts";
 import { checkDependents, checkHigherWaves } from "./deletion_order.ts";
 
@@ -152,7 +152,7 @@ export const DELETION_GATES = {
    * @reason Deleting
    * @end That one renders the commit. `pruneHandover: None` deletes them instead, with their data.
    */
-  Successor: checkWaitingSuccessors,
+  Successor: checkDeletionSuccessors,
 } satisfies Record<string, Gate<unknown>>;
 
 /** Yields the holds in order. A gate is checked only when the next hold is requested. */

@@ -1,10 +1,11 @@
 /** Holds a Release back while objects move between it and a ReleaseSet or a parent that is not ready for that. @module */
+import { findRestoringParent } from "../changes/restored_objects.ts";
 import { findParentWait } from "../../hub/parent/mod.ts";
 import { describeSuccessorWait, findSuccessorWait } from "../changes/successors.ts";
 import { entryKey, managedEntries } from "../../status/inventory/mod.ts";
 import type { GateContext } from "../context.ts";
 import type { PendingRollout } from "../desired/mod.ts";
-import { Blocked, FAST_POLL_MS } from "../common/mod.ts";
+import { Blocked, BRIEF_POLL_MS, FAST_POLL_MS } from "../common/mod.ts";
 import { createManifestFinder } from "../../hub/mod.ts";
 import { isContainerKind } from "../../cluster/deletion/mod.ts";
 import { selectManagedObjects } from "../../render/pipeline/mod.ts";
@@ -13,8 +14,6 @@ import { keyOf } from "../../kube/client/mod.ts";
 import { clusterKey, type ReleaseSet } from "../../api/mod.ts";
 import { selectsCluster } from "../../api/releaseset/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-
-const BRIEF_POLL_MS = 500;
 
 /** A rollout that started earlier would fail with an ownership conflict, or time out while the set waits. */
 export async function checkLeavingOwners(
@@ -56,9 +55,15 @@ function describeEnd({ metadata: { name }, spec, status }: ReleaseSet): string {
 }
 
 /** Keeps an uninstall from deleting what another Release may take over. */
-export async function checkWaitingSuccessors(ctx: GateContext): Promise<Blocked | undefined> {
+async function checkWaitingSuccessors(ctx: GateContext): Promise<Blocked | undefined> {
   const wait = await findSuccessorWait(ctx, managedEntries(ctx.inventory()));
   return wait && new Blocked("Deleting", describeSuccessorWait(wait), wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS);
+}
+
+/** The commit that ends the wait for a successor can be a revert. */
+export async function checkDeletionSuccessors(ctx: GateContext): Promise<Blocked | undefined> {
+  const wait = await checkWaitingSuccessors(ctx) ?? await findRestoringParent(ctx);
+  return wait instanceof Blocked ? wait : undefined;
 }
 
 /** A retirement that a user requests is not part of a commit that moves objects. */

@@ -35,6 +35,7 @@ import {
   getRestoreState,
   getSourceRef,
   type GitRepository,
+  GROUP,
   listAllUses,
   listGenerators,
   matchesRevision,
@@ -227,9 +228,7 @@ export class PeerReleases {
     ofParent: ReleaseInventory | undefined = this.deps.inventories.get(getOwner(child)?.release ?? ""),
   ): boolean {
     return findCondition(child.status?.conditions, "Applied")?.reason === "WaitingForDependency" &&
-      managedEntries(ofParent).some((entry) =>
-        entry.stale && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(child)
-      );
+      isStaleChild(managedEntries(ofParent), child);
   }
 
   /** Whether the controller has not yet tried to render the newest revision of the Release's source. */
@@ -401,6 +400,13 @@ export class PeerReleases {
       this.enqueue(waiter);
     }
   }
+}
+
+/** Whether a parent's inventory shows that it no longer renders the child. */
+export function isStaleChild(ofParent: readonly ManagedEntry[], child: Release): boolean {
+  return ofParent.some((entry) =>
+    entry.stale && entry.group === GROUP && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(child)
+  );
 }
 
 /** Whether a ReleaseSet holds the Release's Git or OCI source at one revision. */

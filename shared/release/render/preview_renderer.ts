@@ -88,7 +88,7 @@ export class PreviewRenderer {
     const previous = job.result;
     try {
       const release = await this.#slots.acquire(signal, key.split("/")[0]);
-      job.result = await this.#render(job).catch(describeError).finally(release);
+      job.result = await this.render(job.getRequest, signal).finally(release);
     } catch (error) {
       if (signal.aborted) return;
       this.#deps.logger.error("Cannot render the preview of a ReleaseSet revision", error, { release: key });
@@ -105,7 +105,11 @@ export class PreviewRenderer {
   }
 
   /** Unlike a rollout, a preview waits for no parent Release, and the other Releases on the cluster do not see it. */
-  async #render({ getRequest, abort: { signal } }: Job): Promise<PreviewResult> {
+  render(getRequest: Job["getRequest"], signal: AbortSignal): Promise<PreviewResult> {
+    return this.#render(getRequest, signal).catch(describeError);
+  }
+
+  async #render(getRequest: Job["getRequest"], signal: AbortSignal): Promise<PreviewResult> {
     const request = await getRequest();
     if ("error" in request) return request;
     const release = await previewUpdate(this.#deps, request.current, request.content, signal);

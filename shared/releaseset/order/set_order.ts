@@ -196,6 +196,16 @@ export class SetOrder {
       !selectsCluster(clusters, cluster);
   }
 
+  /** Whether the newest revision of the Release's set is known not to have it. */
+  async isUnmatched(release: Release): Promise<boolean> {
+    const set = this.findSet(release);
+    if (!set) return false;
+    if (this.excludes(set, release)) return true;
+    const cluster = await this.#getCluster(release);
+    const desired = cluster && await this.#resolve(set, set.status?.revision ?? "", cluster);
+    return desired?.every(({ item }) => item !== release.metadata.labels?.[SET_ITEM]) ?? false;
+  }
+
   /** Like {@link listFutureReleases}, for those in a lower cluster wave. */
   async listFutureLowerWaves(release: Release, existing: readonly Release[]): Promise<FutureRelease[]> {
     const isLower = ({ clusterWave = 0 }: { clusterWave?: number | undefined }): boolean =>

@@ -437,3 +437,116 @@ for (const onChange of ["Restart", "Queue"]) {
     assert.equal(await readUid(fleet), uid);
   });
 }
+
+for (const restores of [true, false]) {
+  testFleet(`a set ${restores ? "keeps" : "deletes"} an object while two later revisions are queued`, {
+    ...FILES,
+    ...giverSet(["c1", "c2"], { ...SLOW, onChange: "Queue" }),
+  }, async (fleet) => {
+    await fleet.applyRelease("b", "c1", inGit("b"));
+    await installRoot(fleet);
+    await fleet.expect({ store: "1 1" });
+    const uid = await readUid(fleet);
+    const version = (text: string) => ({ "a/marker.yaml": versioned("in-a", text) });
+    await fleet.commit({ ...MOVE, ...version("2") });
+    await fleet.run(15);
+    await fleet.commit(version("3"));
+    await fleet.run(10);
+    await fleet.commit({
+      ...restores && { "a/store.yaml": FILES["a/store.yaml"] },
+      "b/store.yaml": undefined,
+      ...version("4"),
+    });
+    await fleet.expect({ "in-a": "2 4", store: restores ? "1 1" : "- -" }, 3);
+    await fleet.expect({ "in-a": "4 4" });
+    if (restores) assert.equal(await readUid(fleet), uid);
+  });
+}
+
+for (const [title, removal] of Object.entries({ stays: {}, "is removed": REMOVE })) {
+  testFleet(`a child that ${title} waits for a receiver whose folder was renamed`, FILES, async (fleet) => {
+    await fleet.applyRelease("b", "c1", inGit("b"));
+    await installRoot(fleet);
+    const uid = await readUid(fleet);
+    const renamed = { "b/marker.yaml": undefined, "new/store.yaml": MOVE["b/store.yaml"] };
+    await fleet.commit({ "a/store.yaml": undefined, ...renamed, ...removal });
+    await fleet.run(40);
+    await fleet.applyRelease("b", "c1", inGit("new"));
+    await fleet.expect({ store: "2 -" });
+    assert.equal(await readUid(fleet), uid);
+  });
+}
+
+testFleet("a neighbor whose folder was removed does not hold an object that no file names", FILES, async (fleet) => {
+  await fleet.applyRelease("b", "c1", inGit("b"));
+  await installRoot(fleet);
+  await fleet.commit({ "a/store.yaml": undefined, "b/marker.yaml": undefined });
+  await fleet.expect({ store: "- -" });
+});
+
+const FOLLOWS = { strategy: { commits: "Follow" } };
+
+testFleet("a removed item that its set keeps holds nothing", {
+  ...FILES,
+  "items/x/map.yaml": versioned("x", "1"),
+  "items/y/map.yaml": versioned("y", "1"),
+}, async (fleet) => {
+  const items = { git: { repository: "apps", directories: ["items/*"] } };
+  await fleet.applySet("b", inGit("${{ item.path }}"), { items, ...FOLLOWS });
+  await installRoot(fleet);
+  await fleet.commit({ "a/store.yaml": undefined, "items/x/map.yaml": undefined });
+  await fleet.expect({ store: "- -", x: "1 1" });
+});
+
+testFleet("a removed child waits for a receiver that its set keeps on an unmatched cluster", FILES, async (fleet) => {
+  await fleet.applySet("b", inGit("b"), FOLLOWS);
+  await installRoot(fleet);
+  await fleet.applySet("b", inGit("b"), { ...FOLLOWS, clusters: { names: ["c2"] } });
+  const uid = await readUid(fleet);
+  await fleet.commit({ ...MOVE, ...REMOVE, ...BREAK });
+  await fleet.run(40);
+  await fleet.commit(REPAIR);
+  await fleet.expect({ store: "2 2", "in-a": "- -" });
+  assert.equal(await readUid(fleet), uid);
+});
+
+const OWN_CHILD = { ...FILES, ...parent("a", "c1"), ...child("b", {}, "a") };
+
+for (const reverts of [true, false]) {
+  const title = `a removed parent moves an object to its broken child, and the commit is ${
+    reverts ? "reverted" : "repaired"
+  }`;
+  testWithShards(title, OWN_CHILD, async (fleet) => {
+    await installRoot(fleet);
+    const uid = await readUid(fleet);
+    await fleet.commit({ ...MOVE, ...REMOVE, ...BREAK });
+    await fleet.run(40);
+    await fleet.commit({ ...REPAIR, ...reverts && { ...OWN_CHILD, "b/store.yaml": undefined } });
+    await fleet.run(40);
+    assert.equal(await readUid(fleet), uid);
+    if (!reverts) return await fleet.expect({ store: "2 -", "in-a": "- -" });
+    await untilSucceeded(fleet);
+    assert.match(await fleet.describe(RELEASES, "a", "Applied"), /^Applied/);
+    assert.equal(await readUid(fleet), uid);
+  });
+}
+
+testFleet("a user's deletion of a nested parent uninstalls it", OWN_CHILD, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.cli("pause", "root");
+  await fleet.convoy.client.delete(RELEASES, key("a"));
+  await fleet.expect({ store: "- -" });
+});
+
+testFleet("a rollback of the root uninstalls a new nested parent", {
+  ...OWN_CHILD,
+  ...REMOVE,
+  ...child("c", inGit("c")),
+  ...marker("c"),
+}, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit(parent("a", "c1"));
+  await fleet.expect({ store: "1 -" }, 20);
+  await fleet.cli("rollback", "root");
+  await fleet.expect({ store: "- -" });
+});

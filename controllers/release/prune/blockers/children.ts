@@ -1,15 +1,13 @@
 /** Finds the removed children whose objects the parent or another child waits for, as after a rename. @module */
+import { isContainerKind } from "../../../../shared/cluster/deletion/mod.ts";
 import { GROUP } from "../../../../shared/api/mod.ts";
 import { getOwner } from "../../../../shared/cluster/target/mod.ts";
 import { findClaims } from "../../../../shared/release/changes/handover.ts";
 import { listRemovedChildren } from "../../../../shared/release/changes/successors.ts";
 import type { ApplyItem } from "../../../../shared/release/desired/mod.ts";
-import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import { apiVersionOf, keyOf } from "../../../../shared/kube/client/mod.ts";
 import type { ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
 import type { PruneContext } from "../prune.ts";
-
-/** Several applications can contain these, so a claim does not show that one continues another. */
-const SHARED_KINDS = ["Namespace", "CustomResourceDefinition"];
 
 export async function findBlockingChildren(
   ctx: PruneContext,
@@ -21,7 +19,11 @@ export async function findBlockingChildren(
     awaited.filter(({ group }) => group === GROUP).map((item) => [`${item.kind} ${keyOf({ metadata: item })}`, item]),
   );
   for await (const { entry, child, objects } of listRemovedChildren(ctx, stale)) {
-    const claims = await findClaims(child, objects.filter(({ kind }) => !SHARED_KINDS.includes(kind)), false);
+    // Several applications can contain a Namespace or a CRD, so its claim does not show that one continues another.
+    const exclusive = objects.filter(({ group, version = "", kind }) =>
+      !isContainerKind({ apiVersion: apiVersionOf({ group, version }), kind })
+    );
+    const claims = await findClaims(child, exclusive, false);
     const taken = awaited.find(({ id }) => claims.get(id) === keyOf(ctx.release));
     if (taken) blocked.getOrInsert(taken, []).push(entry);
     for (const name of new Set(claims.values())) {
