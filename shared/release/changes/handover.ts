@@ -258,18 +258,15 @@ async function estimateClaims(
 ): Promise<Set<string>> {
   if (!other || peers.isPartial(release)) return new Set(stale.map(entryId));
   const isSameBranch = (peers.sourceOverlap(release, other) ?? "remote") !== "remote";
-  const expectsFolder = isSameBranch && !await isAbandoned(peers, other);
+  const expectsFolder = isSameBranch && !await isAbandoned({ release, peers }, other);
   const source = await readSourceText(other, { digest, revision, lastUpdateTime: "" }, artifacts, expectsFolder);
   return new Set(stale.filter((entry) => mightRender(other, entryKey(entry), source, literalOnly)).map(entryId));
 }
 
-/** Whether the Release has outlived its place in a set, or its parent. Its files are usually removed with those. */
-async function isAbandoned(peers: HandoverInputs["peers"], release: Release): Promise<boolean> {
-  if (await peers.sets?.isUnmatched(release)) return true;
-  const owner = getOwner(peers.sets?.findSet(release) ?? release);
-  if (!owner) return false;
-  const parent = await peers.readRelease(owner.release);
-  return !parent || isDeletedOrRetired(parent);
+/** Whether `other` has outlived its place in a set, or is losing its parent. Its files are usually removed with those. */
+async function isAbandoned({ release, peers }: Uses<"release" | "peers">, other: Release): Promise<boolean> {
+  if (peers.isLeftFixed(other) || await peers.sets?.isUnmatched(other)) return true;
+  return isDeletedOrRetired(release) && getOwner(peers.sets?.findSet(other) ?? other)?.release === keyOf(release);
 }
 
 /** The Release of a set waits for the set's parent only if it follows the commits itself. */

@@ -22,6 +22,8 @@ export async function waitForOwnRender(ctx: OwnRenderInputs, stale: readonly Man
   const wasHeld = unpruned !== undefined && renderRef === rendered.renderRef;
   if (!wasHeld && !ctx.renderSetRevision) return new Map();
   if (release.spec.pruneHandover !== "Wait" || rendered.digest === undefined) return new Map();
+  // No commit moves the objects of a chart from a registry.
+  if (release.spec.source.chart || peers.isLeftFixed(release)) return new Map();
   const head = peers.findHead(release);
   if (!head || isSameRevision(rendered, head) || peers.sets?.isForced(release)) return new Map();
   const objects = await loadLaterObjects(ctx, head.revision);

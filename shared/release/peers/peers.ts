@@ -193,6 +193,11 @@ export class PeerReleases {
     return findHeadArtifact(this.deps.sources, getFollowed(this.deps.sources, release));
   }
 
+  /** Whether a ReleaseSet that no longer exists has left the Release at one revision. */
+  isLeftFixed(release: Release): boolean {
+    return !this.sets?.findSet(release) && isFixed(release, getFollowed(this.sources, release));
+  }
+
   /** Counts the commits that do not affect a Release as rendered. */
   #carry(release: Release, last: RenderedRevision): RenderedRevision {
     if (last.next || last.renderRef !== release.status?.renderRef) return last;

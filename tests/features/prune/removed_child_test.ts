@@ -550,3 +550,18 @@ testFleet("a rollback of the root uninstalls a new nested parent", {
   await fleet.cli("rollback", "root");
   await fleet.expect({ store: "- -" });
 });
+
+testFleet("the Releases of a deleted set hold nothing without their folder, and still prune", {
+  ...FILES,
+  "b/map.yaml": versioned("${NAME}", "1"),
+}, async (fleet) => {
+  const named = (NAME: string) => ({ render: { substitute: { variables: { NAME } } } });
+  await fleet.applySet("b", { ...inGit("b"), ...named("old") });
+  await installRoot(fleet);
+  await fleet.convoy.client.delete(RELEASE_SETS, key("b"));
+  await fleet.run(10);
+  await fleet.commit({ "a/store.yaml": undefined, "b/map.yaml": undefined, "b/marker.yaml": undefined });
+  await fleet.expect({ store: "- -" });
+  await fleet.convoy.client.patch(RELEASES, key("b-c1"), { type: "merge", body: { spec: named("new") } });
+  await fleet.expect({ old: "- 1", new: "1 -" });
+});
