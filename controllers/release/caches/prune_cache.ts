@@ -27,6 +27,8 @@ export interface PruneResult {
   pending: string[];
   /** Objects that a guard is holding, with the reason. The rollout succeeds without their deletion. */
   held: string[];
+  /** See `status.deferredPrune`. */
+  deferred?: string | undefined;
   /** Set if nothing can be deleted until a user confirms the prune or changes the source. */
   blocked?: Blocked | undefined;
   /** Requeue delay in ms. */

@@ -31,6 +31,7 @@ export interface RolloutResult {
   corrections?: ReleaseStatus["corrections"];
   /** The new `status.unpruned`. */
   unpruned?: string | undefined;
+  deferredPrune?: string | undefined;
   requeueAfter: number | undefined;
   /** Whether OnFailure hooks are still running, which a retry or a rollback must not cut short. */
   awaitsFailureHooks?: boolean;

@@ -104,6 +104,8 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
     completed: summary.complete ? { renderRef, source: isPruned ? source : withoutReads } : undefined,
     hooks: evaluateHooks(next, hooks.all),
     pruning,
+    // It lasts until the objects are gone, also while pruning is not due.
+    deferredPrune: pruned?.deferred ?? (pruning.pending.length > 0 ? status.deferredPrune : undefined),
     isTransient: summary.onlyTransient === true && cache.retry.attempts < MAX_TRANSIENT_ATTEMPTS,
     requeueAfter: isSettled ? untilDue : earliestRequeue(requeueAfter ?? POLL_MS, corrects ? untilDue : undefined),
   });

@@ -155,6 +155,7 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   const { waves, verdict, entries, completed, corrections } = rollout;
   status.waves = waves;
   status.unpruned = rollout.unpruned;
+  status.deferredPrune = rollout.deferredPrune;
   if (corrections && !equalJson(corrections, status.corrections)) {
     status.corrections = corrections;
     status.history = appendOperations(status.history, [{ trigger: "DriftCorrection" }], builder.now);

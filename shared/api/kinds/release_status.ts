@@ -142,6 +142,9 @@ export const releaseStatus = z.object({
     "Why the rollout has to start again when the Release continues.",
   ),
   unpruned: z.string().optional().describe("The objects whose deletion is held, and what each waits for."),
+  deferredPrune: z.string().optional().describe(
+    "A digest of the held deletions that keep a ReleaseSet's step from passing.",
+  ),
   degradedBeforeRollout: atomicList(z.string()).optional().describe(
     "Objects that were already degraded and that this rollout has not changed. They fail it only at its timeout.",
   ),

@@ -48,7 +48,9 @@ type Cause = Pick<Condition, "reason" | "message"> | undefined;
 
 /** The rollout state of a Release at its current generation. */
 export interface MemberState
-  extends Rollout, Pick<ReleaseEvidence, "doubt" | "restore" | "isRejected" | "lastUpdate" | "workloads"> {
+  extends
+    Rollout,
+    Pick<ReleaseEvidence, "doubt" | "restore" | "isRejected" | "lastUpdate" | "workloads" | "deferredPrune"> {
   /** Whether a user has suspended, pinned, scaled down, retired or deleted the Release. */
   isHeld: boolean;
   cause?: Cause;
@@ -71,12 +73,18 @@ export function readMemberState(stored: Release, now = 0, inventory?: ReleaseInv
     ...rollout,
     isHeld,
     workloads: evidence?.workloads,
+    deferredPrune: readDeferredPrune(release),
     doubt: doubt && `${release.metadata.name} ${doubt}`,
     restore: readRestore(state),
     isRejected: release.spec.pin !== undefined ||
       (isHeld && state.conditions.RolloutSucceeded.stored?.status === "False"),
     lastUpdate: parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT]),
   };
+}
+
+function readDeferredPrune({ metadata: { name }, status }: Release): MemberState["deferredPrune"] {
+  const { deferredPrune: digest, unpruned = "pruning has not finished" } = status ?? {};
+  return digest ? { digest, message: `${name} still has removed objects: ${unpruned}` } : undefined;
 }
 
 function readRestore({ release, conditions }: ReleaseState): MemberState["restore"] {

@@ -172,6 +172,7 @@ function createMember(
     stallCause: undefined,
     difference: undefined,
     workloads: undefined,
+    deferredPrune: undefined,
     doubt: undefined,
     restore: undefined,
     isRejected: undefined,

@@ -5,10 +5,10 @@
  */
 import type { PassedContent, SetRecord, SetRevisionStatus } from "../../api/mod.ts";
 import { sha256 } from "../../hub/mod.ts";
-import type { ClusterState, PlanInput, Workload } from "./types.ts";
+import type { ClusterState, PlanInput } from "./types.ts";
 
 const MAX_PASSES = 5;
-const MAX_IDLE_WORKLOADS = 16;
+const MAX_UNTESTED = 16;
 const DIGEST_LENGTH = 8;
 
 export interface ClusterRecord extends Omit<SetRecord, "clusters" | "passed"> {
@@ -73,9 +73,9 @@ export class ClusterRecords {
     return renders !== undefined && digests.startsWith(renders);
   }
 
-  /** Whether the workload's template was already without Pods in the cluster's last pass. */
-  wasAccepted(cluster: string, { untestedTemplate = "" }: Workload): boolean {
-    return this.get(cluster).digests.includes(` ${untestedTemplate.slice(-DIGEST_LENGTH)}`);
+  /** Whether the cluster's last pass already had this template without Pods, or these deferred deletions. */
+  wasAccepted(cluster: string, digest: string): boolean {
+    return this.get(cluster).digests.includes(` ${digest.slice(-DIGEST_LENGTH)}`);
   }
 
   /** Whether the cluster has not recovered from a failure of the revision's content. */
@@ -101,9 +101,12 @@ export class ClusterRecords {
     const state = this.compare(cluster, revision);
     const renders = digestRenders(state);
     if (!renders || state!.podsUnknown && record.digests) return;
-    const idle = state!.members.flatMap(({ workloads = [] }) => workloads)
-      .flatMap(({ untestedTemplate }) => untestedTemplate?.slice(-DIGEST_LENGTH) ?? []);
-    record.digests = [renders, ...idle.slice(0, MAX_IDLE_WORKLOADS)].join(" ");
+    const untested = state!.members
+      .flatMap((
+        { workloads = [], deferredPrune },
+      ) => [deferredPrune?.digest, ...workloads.map((one) => one.untestedTemplate)])
+      .flatMap((digest) => digest?.slice(-DIGEST_LENGTH) ?? []);
+    record.digests = [renders, ...untested.slice(0, MAX_UNTESTED)].join(" ");
   }
 
   /** Drops the contents that first passed after a sequence number, so that no rollback returns to them. */

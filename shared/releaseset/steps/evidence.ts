@@ -80,6 +80,32 @@ export function checkItems(
   );
 }
 
+/** Keeps a deletion from the later clusters until one of the step's has carried it out. */
+export function checkDeletions(
+  { records }: StepContext,
+  healthy: readonly ClusterState[],
+  { later }: StepClusters,
+): Verdict | undefined {
+  const own = healthy.flatMap(({ cluster, members }) =>
+    members.filter(isEvidence).map(({ item, deferredPrune }) => ({
+      item,
+      cause: deferredPrune && !records.wasAccepted(cluster, deferredPrune.digest) ? deferredPrune.message : undefined,
+    }))
+  );
+  for (const [item, releases] of Map.groupBy(own, ({ item }) => item)) {
+    if (releases.some(({ cause }) => !cause)) continue;
+    const next = later.find(({ members }) =>
+      members.some((one) => one.item === item && !one.current && !one.isMissing && one.deploys)
+    );
+    if (next) {
+      return wait(
+        `A deletion is not tested for ${next.cluster}, because ${releases[0]!.cause}; end that, ${SKIP_HINT}`,
+      );
+    }
+  }
+  return undefined;
+}
+
 export function isEvidence({ current, excluded, doubt }: ClusterState["members"][number]): boolean {
   return current && !excluded && doubt === undefined;
 }

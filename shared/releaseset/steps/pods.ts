@@ -77,7 +77,9 @@ export function checkIdleWorkloads(
   const own = healthy.flatMap(({ cluster, members }) =>
     members.filter(isEvidence).flatMap(({ item, workloads = [] }) => workloads.map((w) => ({ ...w, cluster, item })))
   );
-  const idle = own.filter((workload) => workload.untestedTemplate && !records.wasAccepted(workload.cluster, workload));
+  const idle = own.filter(({ cluster, untestedTemplate }) =>
+    untestedTemplate && !records.wasAccepted(cluster, untestedTemplate)
+  );
   if (idle.length === 0) return undefined;
   const identify = ({ kind, name }: Workload, item: string | undefined): string => `${item} ${kind} ${name}`;
   const known = new Set(own.map((workload) => identify(workload, workload.item)));

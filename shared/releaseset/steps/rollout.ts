@@ -14,6 +14,7 @@ import {
 } from "./context.ts";
 import {
   checkBlocked,
+  checkDeletions,
   checkItems,
   checkUnknownClusters,
   deployNothing,
@@ -138,7 +139,8 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
     return finishedAt === undefined ? checkPods(context, healthy, clusters) ?? DONE : DONE;
   }
   const missing = unproven ?? checkBlocked(context, clusters) ?? checkInSync(context, healthy, clusters) ??
-    checkIdleWorkloads(context, healthy, clusters) ?? checkSoak(context, healthy) ??
+    checkIdleWorkloads(context, healthy, clusters) ?? checkDeletions(context, healthy, clusters) ??
+    checkSoak(context, healthy) ??
     checkPods(context, healthy, clusters);
   if (missing) return missing;
   // A withdrawn revision must not become the one that a rollback returns to.

@@ -84,6 +84,8 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   /** When the last rollout of a delayed Release started. */
   lastStartedAt?: string | undefined;
   workloads?: readonly Workload[] | undefined;
+  /** Set while it still has objects that another cluster would delete. */
+  deferredPrune?: { digest: string; message: string } | undefined;
   /** Its last rollout succeeded, and there is no result yet for a later change of its spec, such as a pin of its inputs. */
   isResultStale?: boolean;
   item: string | undefined;

@@ -59,6 +59,7 @@ const OWNED_FIELDS = [
   "next",
   "setPreview",
   "unpruned",
+  "deferredPrune",
   "freeze",
   "pin",
   "expired",

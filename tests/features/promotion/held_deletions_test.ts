@@ -1,0 +1,83 @@
+/** A deletion reaches a later step only after an earlier one has run without the object. */
+import assert from "node:assert/strict";
+import { RELEASE_SETS } from "../../../shared/api/mod.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { BROKEN, canary, notes } from "../reporting/commit_cases.ts";
+
+const version = (text: string) => ({ "web/web.yaml": versioned("web", text) });
+const generated = (hash: string) => ({ "web/generated.yaml": versioned(`env-${hash}`, "1") });
+const FILES = {
+  ...version("1"),
+  ...generated("2b4cdfgh6k"),
+  "web/old.yaml": versioned("old", "1"),
+  "other/map.yaml": versioned("other", "1"),
+};
+const DELETE = { ...version("2"), "web/old.yaml": undefined };
+const BREAK = { "other/bad.yaml": BROKEN };
+const describeSet = (fleet: SimulatedFleet) => fleet.describe(RELEASE_SETS, "web", "RolloutSucceeded");
+
+/** Installs the set `web`, and a neighbor whose templates could produce any object. */
+async function install(fleet: SimulatedFleet, cluster: string, soak?: string): Promise<void> {
+  await fleet.applyRelease("other", cluster, { ...inGit("other"), render: { substitute: { variables: { A: "1" } } } });
+  await fleet.applySet("web", inGit("web"), { strategy: canary({ soak }) });
+  await fleet.expect({ old: "1 1" }, 5);
+}
+
+testFleet("a step soaks a deletion that a broken neighbor has delayed", FILES, async (fleet) => {
+  await install(fleet, "c1", "20s");
+  await fleet.commit({ ...DELETE, ...BREAK });
+  await fleet.expect({ web: "2 1", old: "1 1" }, 60);
+  assert.match(await describeSet(fleet), /^WaitingForClusters.*web-c1.*default\/old.*default\/other.*--skip/);
+  await fleet.commit({ "other/bad.yaml": undefined });
+  await fleet.expect({ old: "- 1" }, 15);
+  await fleet.expect({ web: "2 2", old: "- -" });
+});
+
+testFleet("later commits do not pass a held deletion, and one skip covers it", FILES, async (fleet) => {
+  await install(fleet, "c1");
+  for (const change of [{ ...DELETE, ...BREAK }, notes("1"), version("3")]) {
+    await fleet.commit(change);
+    await fleet.run(15);
+  }
+  await fleet.expect({ web: "3 1", old: "1 1" });
+  await fleet.cli(..."approve web --step 1 --skip --reason urgent".split(" "));
+  await fleet.expect({ web: "3 3", old: "1 -" });
+  await fleet.commit(version("4"));
+  await fleet.expect({ web: "4 4" });
+});
+
+testFleet("restoring the object lets a step with a held deletion pass", FILES, async (fleet) => {
+  await install(fleet, "c1");
+  await fleet.commit({ ...DELETE, ...BREAK });
+  await fleet.run(20);
+  await fleet.commit({ ...FILES, ...version("3") });
+  await fleet.expect({ web: "3 3", old: "1 1" });
+});
+
+const HARMLESS = {
+  "a broken neighbor, if it only replaces a generated object": {
+    cluster: "c1",
+    change: { ...version("2"), ...generated("5b4cdfgh6k"), ...BREAK },
+  },
+  "a broken neighbor in its last step": { cluster: "c2", change: { ...DELETE, ...BREAK } },
+  "a paused neighbor": { cluster: "c1", change: { ...DELETE, "other/map.yaml": versioned("other", "2") } },
+  "a paused receiver": { cluster: "c1", change: { ...DELETE, "other/old.yaml": versioned("old", "2") } },
+};
+for (const [title, { cluster, change }] of Object.entries(HARMLESS)) {
+  testFleet(`a set does not wait for ${title}`, FILES, async (fleet) => {
+    await install(fleet, cluster);
+    if (title.includes("paused")) await fleet.cli("pause", "other");
+    await fleet.commit(change);
+    await fleet.expect({ web: "2 2" });
+    await fleet.until(() => describeSet(fleet), /^Succeeded/);
+  });
+}
+
+testFleet("a set does not wait for another one that awaits approval on its canary", FILES, async (fleet) => {
+  await fleet.applySet("other", inGit("other"), { strategy: canary({ approval: "Required" }) });
+  await fleet.applySet("web", inGit("web"), { strategy: canary({}) });
+  await fleet.approve("other");
+  await fleet.expect({ old: "1 1", other: "1 1" });
+  await fleet.commit({ ...DELETE, "other/map.yaml": versioned("other", "2") });
+  await fleet.expect({ old: "- -", other: "1 1" });
+});
