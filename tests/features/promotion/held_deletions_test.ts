@@ -81,3 +81,24 @@ testFleet("a set does not wait for another one that awaits approval on its canar
   await fleet.commit({ ...DELETE, "other/map.yaml": versioned("other", "2") });
   await fleet.expect({ old: "- -", other: "1 1" });
 });
+
+testFleet("a removed item stays in the later steps while a broken neighbor holds it on the canary", {
+  ...FILES,
+  "items/x/map.yaml": versioned("x", "1"),
+  "items/y/map.yaml": versioned("y", "1"),
+}, async (fleet) => {
+  await fleet.applySet("items", inGit("${{ item.path }}"), {
+    items: { git: { repository: "apps", directories: ["items/*"] } },
+    strategy: canary({ soak: "20s" }),
+    onUnmatch: "Delete",
+    deletionDelay: "1s",
+    maxDelete: 2,
+  });
+  await install(fleet, "c1");
+  await fleet.expect({ x: "1 1" }, 5);
+  await fleet.commit({ "items/x/map.yaml": undefined, ...BREAK });
+  await fleet.expect({ x: "1 1" }, 60);
+  await fleet.commit({ "other/bad.yaml": undefined });
+  await fleet.expect({ x: "- 1" }, 15);
+  await fleet.expect({ x: "- -" });
+});

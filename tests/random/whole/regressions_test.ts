@@ -145,6 +145,8 @@ const SCRIPTS = {
   "a wait and a status follow an optional ConfigMap to a set below a nested parent": `app a relay; sleep 30${
     "; relay a due".repeat(11)
   }`,
+  "a deletion that a broken neighbor holds on the canary does not reach the next step":
+    "app a set; app b kustomize; sleep 30; commit a:extra b:syntax; sleep 30",
   "later commits to other children do not fail a wait for the root":
     "app a child; app b child; app c approval child; sleep 30; commit a:own; sleep 8; commit b:own; sleep 3; commit c:own; sleep 18; waitroot 2 due",
   "an override counts although the clock was set back after the freeze":

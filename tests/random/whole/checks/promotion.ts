@@ -35,6 +35,19 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
   evidence: ({ world, release, version, earlier }) =>
     earlier.map((step) => findMissingEvidence(world, release.app, version, step)).find(Boolean),
 
+  deletion({ world, set, release, version, earlier }) {
+    const { app } = release;
+    if (earlier.length === 0 || set.skippedSteps.size > 0 || app.has("keep") || app.has("follow")) return false;
+    const isDeleting = "extra" in release.live.objects && !("extra" in release.render(version));
+    const isTested = world.listReleases(app).some(({ snapshots, hasOrphans }) =>
+      hasOrphans ||
+      snapshots.slice(snapshots.findIndex(({ objects }) => "extra" in objects)).some(({ objects }) =>
+        !("extra" in objects)
+      )
+    );
+    return isDeleting && !isTested && "no cluster has run without the object that it deletes";
+  },
+
   /** An edit of the layout restarts the steps. Only a return to an earlier revision can rely on the old ones. */
   layout({ world, set, release: { app }, version, earlier }) {
     const edited = app.layoutEdits.at(-1);
