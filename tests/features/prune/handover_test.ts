@@ -193,6 +193,7 @@ Deno.test("a Release that could not render an object does not block its pruning"
   await fixture.push({
     "b/b.yaml": configMap("b"),
     "a/c.yaml": configMap("c"),
+    "vanished/x.yaml": configMap("vanished"),
     ...bad,
     "broken/x.yaml": "{ # name: a",
   });
