@@ -22,6 +22,8 @@ const KINDS = {
   ReleaseSet: { resource: RELEASE_SETS, schema: releaseSetSpec },
 };
 
+const METADATA = ["labels", "annotations"] as const;
+
 /** All children of a parent search the same Renders. */
 const finders = new WeakMap<readonly Unstructured[], Finder>();
 
@@ -57,7 +59,7 @@ export async function describeUnapplied(deps: ParentDeps, child: Child, parent: 
   return `has not applied its ${hasSpec ? "spec" : "data"} of ${revision}`;
 }
 
-/** Whether the child has the desired value of every spec field in which one of the earlier manifests differs. */
+/** Whether the child has the desired value of every spec field, label and annotation in which one of the earlier manifests differs. */
 function hasChangedFields(
   kind: keyof typeof KINDS,
   { object }: Child,
@@ -70,7 +72,15 @@ function hasChangedFields(
     const [a, b] = specs.map((spec) => isObject(spec) ? spec[field] : undefined);
     return equalJson(a ?? null, b ?? null);
   };
-  return defaulted !== undefined &&
+  const hasMetadata = METADATA.every((map) =>
+    earlier.every((old) =>
+      Object.keys({ ...old?.metadata[map], ...desired.metadata[map] }).every((key) =>
+        isSame(key, old?.metadata[map], desired.metadata[map]) ||
+        isSame(key, object.metadata[map], desired.metadata[map])
+      )
+    )
+  );
+  return hasMetadata && defaulted !== undefined &&
     Object.keys(schema.shape).every((field) =>
       earlier.every((old) => isSame(field, old?.spec, desired.spec)) || isSame(field, object.spec, defaulted)
     );
@@ -107,7 +117,7 @@ export async function isListed(
   return inventory && managedEntries(inventory).some((entry) => entryId(entry) === entryId(key));
 }
 
-/** Whether the cached child has its newest spec. The parent's status may have been read later. */
+/** Whether the cached child has its newest spec, labels and annotations. The parent's status may have been read later. */
 async function isNewest(
   { client, signal }: ParentDeps,
   kind: keyof typeof KINDS,
@@ -115,5 +125,6 @@ async function isNewest(
 ): Promise<boolean> {
   const { namespace = "", name, generation } = metadata;
   const live = await ignoreNotFound(client.get(KINDS[kind].resource, { namespace, name }, { signal }));
-  return live?.metadata.generation === generation;
+  return live?.metadata.generation === generation &&
+    METADATA.every((map) => equalJson(live?.metadata[map] ?? {}, metadata[map] ?? {}));
 }
