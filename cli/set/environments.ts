@@ -6,7 +6,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { poll, type Progress, type WaitOptions } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { listHealthWarnings } from "../wait/warnings.ts";
+import { listMemberWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { checkSetHealth } from "./health.ts";
 
@@ -30,7 +30,7 @@ export async function waitForEnvironments(
   if (commit === undefined) {
     // The result needs only the permission to read the set.
     const members = await ignoreForbidden(listMembers(client, set)) ?? [];
-    for (const text of [...warnings, ...listHealthWarnings(members)]) options.report(`warning: ${text}`);
+    for (const text of [...warnings, ...listMemberWarnings(members)]) options.report(`warning: ${text}`);
     return { set, summary: `rolled out\n${getRolloutCondition(set)!.message}` };
   }
   for (const release of releases) await waitForRollout(client, release, { ...polling, isSetMember: true });

@@ -36,7 +36,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { listHealthWarnings } from "../wait/warnings.ts";
+import { listMemberWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { waitForEnvironments } from "./environments.ts";
 import { checkSetHealth } from "./health.ts";
@@ -84,7 +84,7 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     // A set does not pin the values on its clusters, so only its Releases show what a commit has done to those.
     const supplied = relevant.filter((one) => isReachedBySet(one) && listTargetSuppliers(one).length > 0);
     if (supplied.length > 0) await waitForMembers(client, result.set, supplied, options, undefined);
-    for (const text of listHealthWarnings(relevant)) options.report(`warning: ${text}`);
+    for (const text of listMemberWarnings(relevant)) options.report(`warning: ${text}`);
   }
   for (const text of new Set([...result.warnings, ...describeDeletions(result.set)])) {
     options.report(`warning: ${text}`);

@@ -1,4 +1,5 @@
 /** Extends the wait for a parent to the Releases and ReleaseSets below it. @module */
+import { listMemberWarnings } from "./warnings.ts";
 import {
   getSourceRef,
   matchesRevision,
@@ -52,7 +53,7 @@ type Failure = Extract<Progress<never>, { failed: string }>;
 export interface Family {
   /** The Releases that have rolled out. */
   children: Release[];
-  /** Describes the children that wait as designed instead. */
+  /** Describes the children that wait as designed instead, and the problems of the Releases of sets. */
   waits: string[];
 }
 
@@ -284,6 +285,7 @@ class FamilyCheck {
     }
     const { readsCommit, paused } = compared;
     for (const source of paused) this.#waits.push(`${title} still waits: ${source} is paused`);
+    this.#waits.push(...listMemberWarnings(members));
     if (isWaiting) this.#waits.push(`${title} still waits: ${message}`);
     else if (status === "False" && !isRecovering(set, members)) this.#setFailure ??= `${title} failed: ${message}`;
     else if (status !== "True") {

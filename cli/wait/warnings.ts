@@ -13,14 +13,20 @@ export function readWarnings(release: Release, children: readonly Release[]): st
   return [...listWarnings(release), ...read(release), ...inherited];
 }
 
-/** Returns one warning for all unhealthy Releases of a set, or none. */
-export function listHealthWarnings(members: readonly Release[]): string[] {
-  const unhealthy = members.filter((release) => describeCurrentProblem(release, "Healthy"));
-  if (unhealthy.length === 0) return [];
-  const names = formatNames(unhealthy.map(({ metadata }) => metadata.name));
-  const { name, namespace } = unhealthy[0]!.metadata;
-  const command = `convoy status ${name} -n ${namespace}`;
-  return [`these Releases were last reported as not healthy: ${names}. For the cause, run "${command}"`];
+/** Returns one warning for each kind of problem among the Releases of a set. */
+export function listMemberWarnings(members: readonly Release[]): string[] {
+  return [...Map.groupBy(members, describeMemberProblem)].flatMap(([problem, releases]) => {
+    if (!problem) return [];
+    const names = formatNames(releases.map(({ metadata }) => metadata.name));
+    const { name, namespace } = releases[0]!.metadata;
+    return `these Releases ${problem}: ${names}. For the cause, run "convoy status ${name} -n ${namespace}"`;
+  });
+}
+
+function describeMemberProblem(release: Release): string | undefined {
+  if (describeCurrentProblem(release, "Healthy")) return "were last reported as not healthy";
+  if (findCondition(listConditions(release), "RolloutSucceeded")?.status === "False") return "have a failed rollout";
+  return release.status?.unpruned ? "have removed objects that are not pruned" : undefined;
 }
 
 /** A rollout's result is final, so it does not show a later failure or drift. */

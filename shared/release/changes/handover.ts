@@ -169,8 +169,8 @@ async function findPendingClaims(
   if (set && await peers.sets!.describeBehind(other, release, true)) {
     return { next: { ids: new Set(stale.map(entryId)), reason } };
   }
-  // A working peer that follows another ref may never reach this revision, and must not hold every object indefinitely.
-  const followsOtherRef = overlap === "remote" && peers.isUpToDate(peer);
+  // A working peer that follows another ref, or none, may never reach this revision, and must not hold every object.
+  const followsOtherRef = (overlap === "remote" || peers.isLeftFixed(other)) && peers.isUpToDate(peer);
   return { next: { ids: await estimateClaims(ctx, other, stale, followsOtherRef), reason } };
 }
 

@@ -28,7 +28,9 @@ export async function waitForOwnRender(ctx: OwnRenderInputs, stale: readonly Man
   if (!head || isSameRevision(rendered, head) || peers.sets?.isForced(release)) return new Map();
   const objects = await loadLaterObjects(ctx, head.revision);
   const find = objects && createManifestFinder(objects, release);
-  const message = `waits for the rollout of ${head.revision}, which ${find ? "contains" : "may contain"} it again`;
+  const message = `waits for the rollout of ${head.revision}, which ${
+    find ? "contains" : "is not rendered yet or cannot be, and may contain"
+  } it again`;
   const restored = stale.filter((entry) => !find || find(entryKey(entry)));
   return new Map(restored.map((entry) => [entry, { action: "Wait", reason: "MayBeClaimed", message }]));
 }

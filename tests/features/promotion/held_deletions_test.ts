@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { RELEASE_SETS } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { BROKEN, canary, notes } from "../reporting/commit_cases.ts";
+import { BROKEN, canary, child, installRoot, notes, set } from "../reporting/commit_cases.ts";
 
 const version = (text: string) => ({ "web/web.yaml": versioned("web", text) });
 const generated = (hash: string) => ({ "web/generated.yaml": versioned(`env-${hash}`, "1") });
@@ -101,4 +101,45 @@ testFleet("a removed item stays in the later steps while a broken neighbor holds
   await fleet.commit({ "other/bad.yaml": undefined });
   await fleet.expect({ x: "- 1" }, 15);
   await fleet.expect({ x: "- -" });
+});
+
+testFleet("the Releases of a deleted set do not hold a deletion on the canary", FILES, async (fleet) => {
+  await fleet.applySet("other", inGit("other"));
+  await fleet.applySet("web", inGit("web"), { strategy: canary({}) });
+  await fleet.expect({ old: "1 1", other: "1 1" }, 5);
+  await fleet.convoy.client.delete(RELEASE_SETS, { namespace: "default", name: "other" });
+  await fleet.commit(DELETE);
+  await fleet.expect({ old: "- -" });
+});
+
+for (const target of ["root", "releaseset/web"]) {
+  testFleet(
+    `a wait for ${target} warns of a held deletion in the last step`,
+    { ...FILES, ...set("web", canary({})) },
+    async (fleet) => {
+      await fleet.applyRelease("other", "c2", { ...inGit("other"), render: { substitute: { variables: { A: "1" } } } });
+      await installRoot(fleet);
+      const revision = await fleet.commit({ ...DELETE, ...BREAK });
+      assert.match(
+        await fleet.output(`wait ${target} --revision ${revision}`),
+        /rolled out.*warning: .*not pruned.*web-c2/s,
+      );
+    },
+  );
+}
+
+testFleet("a wait for the root warns of a failed Release whose repair awaits approval", {
+  ...FILES,
+  ...set("web", { ...canary({}, { approval: "Required" }), onChange: "Queue" }),
+  ...child("other", { cluster: { name: "c2" } }),
+}, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.approve("web");
+  await fleet.expect({ web: "1 1" }, 5);
+  await fleet.commit({ "web/conflict.yaml": FILES["other/map.yaml"] });
+  await fleet.approve("web");
+  await fleet.run(330);
+  const revision = await fleet.commit({ "web/conflict.yaml": undefined, ...version("2") });
+  await fleet.run(30);
+  assert.match(await fleet.output(`wait root --revision ${revision}`), /warning: .*failed.*web-c2/);
 });
