@@ -7,6 +7,7 @@ import {
   checkAllowEmpty,
   checkPruneLimit,
   decidePrune,
+  digestDeferred,
   findPruneObstacle,
 } from "../../../shared/release/changes/prune.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
@@ -28,12 +29,7 @@ import { findContent, type RemoveContext, type RemoveOptions } from "../../../sh
 import { orphanEntries, removeEntries } from "./remove.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
-import {
-  type ChangeSet,
-  describeWaits,
-  digestDeferred,
-  selectEntries,
-} from "../../../shared/release/changes/change_set.ts";
+import { type ChangeSet, describeWaits, selectEntries } from "../../../shared/release/changes/change_set.ts";
 
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {
@@ -86,7 +82,7 @@ export async function prune(
     removed: new Set([...result.removed, ...handover.ids, ...kept.map(entryId)]),
     pending: [...result.pending, ...handoverErrors.values(), ...handover.handoverErrors.values(), ...waits.pending],
     held: [...result.held, ...waits.held],
-    deferred: digestDeferred(changes, items),
+    deferred: await digestDeferred(ctx, changes, items),
     requeueAfter: earliestRequeue(result.requeueAfter, reportMs, getPollDelay(ctx, changes)),
   };
 }

@@ -1,7 +1,5 @@
 /** The decision about each object that a Release no longer needs. The controller executes it, and previews display it. @module */
-import { removeHashSuffix } from "../../render/inputs/mod.ts";
-import { sha256 } from "../../hub/mod.ts";
-import { entryId, type EntryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
+import type { ManagedEntry } from "../../status/inventory/mod.ts";
 import { formatList, formatObjectRef } from "../../base/format/mod.ts";
 import { goesToHub, type Release } from "../../api/mod.ts";
 import { isOrphaned } from "../common/mod.ts";
@@ -44,20 +42,6 @@ export function describeWaits(changes: ChangeSet): { pending: string[]; held: st
     texts[group[0]!.reason === "NotReadYet" ? "pending" : "held"].push(`${names} ${message}`);
   }
   return texts;
-}
-
-/**
- * Identifies the deletions that are put off on this cluster, and that another cluster would carry out untested. Many
- * revisions replace a Job or a generated object, whose deletion needs no test.
- */
-export function digestDeferred(changes: ChangeSet, desired: readonly EntryKey[]): string | undefined {
-  const identify = (key: EntryKey): string => entryId({ ...key, name: removeHashSuffix(key.name) });
-  const deferred = [...changes].flatMap(([entry, change]) =>
-    change.action === "Wait" && change.reason !== "Claimed" && change.reason !== "NotReadYet" ? entry : []
-  );
-  const replaced = new Set(desired.filter(({ kind }) => kind === "ConfigMap" || kind === "Secret").map(identify));
-  const ids = deferred.filter((entry) => entry.kind !== "Job" && !replaced.has(identify(entry))).map(entryId);
-  return ids.length > 0 ? sha256(ids.sort().join()) : undefined;
 }
 
 /** Applies the rules of an uninstall that need only the Release. Other Releases and the deletion guard decide the rest. */

@@ -1,5 +1,4 @@
 /** Decides which stale objects are handed over to other Releases, and which must wait for them. @module */
-import { isDeletedOrRetired } from "../common/mod.ts";
 import { NO_ARTIFACTS } from "../peers/stored_peers.ts";
 import { listReceivers } from "../peers/sharing.ts";
 import type { Peer } from "../peers/peers.ts";
@@ -258,15 +257,11 @@ async function estimateClaims(
 ): Promise<Set<string>> {
   if (!other || peers.isPartial(release)) return new Set(stale.map(entryId));
   const isSameBranch = (peers.sourceOverlap(release, other) ?? "remote") !== "remote";
-  const expectsFolder = isSameBranch && !await isAbandoned({ release, peers }, other);
+  // The files of a Release that has left its set are usually removed with it.
+  const hasLeftSet = peers.isLeftFixed(other) || await peers.sets?.isUnmatched(other);
+  const expectsFolder = isSameBranch && !hasLeftSet;
   const source = await readSourceText(other, { digest, revision, lastUpdateTime: "" }, artifacts, expectsFolder);
   return new Set(stale.filter((entry) => mightRender(other, entryKey(entry), source, literalOnly)).map(entryId));
-}
-
-/** Whether `other` has outlived its place in a set, or is losing its parent. Its files are usually removed with those. */
-async function isAbandoned({ release, peers }: Uses<"release" | "peers">, other: Release): Promise<boolean> {
-  if (peers.isLeftFixed(other) || await peers.sets?.isUnmatched(other)) return true;
-  return isDeletedOrRetired(release) && getOwner(peers.sets?.findSet(other) ?? other)?.release === keyOf(release);
 }
 
 /** The Release of a set waits for the set's parent only if it follows the commits itself. */

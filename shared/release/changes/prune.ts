@@ -1,7 +1,16 @@
 /** Decides what happens to the objects that were removed from a Render. @module */
+import { RELEASE_SET } from "../../api/mod.ts";
+import { removeHashSuffix } from "../../render/inputs/mod.ts";
+import { loadLastManifests, sha256 } from "../../hub/mod.ts";
 import { type OwnRenderInputs, waitForOwnRender } from "./restored_objects.ts";
 import { waitForSuccessorsOfChildren } from "./successors.ts";
-import { formatObjectRef, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
+import {
+  entryId,
+  type EntryKey,
+  formatObjectRef,
+  managedEntries,
+  type ManagedEntry,
+} from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
 import { checkFleetLimit, isConfirmed, isFleetObject, isOverLimit } from "./fleet_limit.ts";
@@ -84,8 +93,7 @@ export async function checkPruneLimit(
   const isFleet = (entry: ManagedEntry): boolean => isFleetObject(release, entry);
   const mayExceed = entries.some(isFleet) || isOverLimit(entries.length + delayed.length, before, maxPrune);
   if (!mayExceed || isConfirmed(release, status)) return undefined;
-  const outcomes = await previewRemoval(ctx, entries, options);
-  const deleted = entries.filter((e) => ["deletable", "wait", "failed"].includes(outcomes.get(e)!.kind));
+  const deleted = await selectUnprotected(ctx, entries, options);
   const wait = 'exceeds the deletion limit, and waits for "convoy sync --confirm-prune"';
   const changes: ChangeSet = new Map(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
@@ -104,4 +112,36 @@ export async function checkPruneLimit(
     }. Restore them in the source, ` +
     `or run "convoy sync ${release.metadata.name} --confirm-prune" to delete them and any data in them`;
   return { blocked: new Blocked("PruneBlocked", message), changes };
+}
+
+/**
+ * Identifies the deletions that are put off on this cluster, and that another cluster of the set would carry out untested.
+ * Many revisions replace a Job or a generated object, whose deletion needs no test.
+ */
+export async function digestDeferred(
+  ctx: RemoveContext,
+  changes: ChangeSet,
+  desired: readonly EntryKey[],
+): Promise<string | undefined> {
+  const { release, client } = ctx;
+  const deferred = [...changes].flatMap(([entry, change]) =>
+    change.action === "Wait" && change.reason !== "Claimed" && change.reason !== "NotReadYet" ? entry : []
+  );
+  if (deferred.length === 0 || !release.metadata.labels?.[RELEASE_SET]) return undefined;
+  const manifests = await loadLastManifests(deferred, release, client);
+  const deleted = await selectUnprotected(ctx, deferred, { cause: "prune", manifests, desired });
+  const identify = (key: EntryKey): string => entryId({ ...key, name: removeHashSuffix(key.name) });
+  const replaced = new Set(desired.filter(({ kind }) => kind === "ConfigMap" || kind === "Secret").map(identify));
+  const ids = deleted.filter((entry) => entry.kind !== "Job" && !replaced.has(identify(entry))).map(entryId);
+  return ids.length > 0 ? sha256(ids.sort().join()) : undefined;
+}
+
+/** Returns the existing objects that the deletion guard neither holds nor orphans. */
+async function selectUnprotected(
+  ctx: RemoveContext,
+  entries: readonly ManagedEntry[],
+  options: RemoveOptions,
+): Promise<ManagedEntry[]> {
+  const outcomes = await previewRemoval(ctx, entries, options);
+  return entries.filter((entry) => ["deletable", "wait", "failed"].includes(outcomes.get(entry)!.kind));
 }

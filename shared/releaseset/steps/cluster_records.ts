@@ -101,11 +101,10 @@ export class ClusterRecords {
     const state = this.compare(cluster, revision);
     const renders = digestRenders(state);
     if (!renders || state!.podsUnknown && record.digests) return;
-    const untested = state!.members
-      .flatMap((
-        { workloads = [], deferredPrune },
-      ) => [deferredPrune?.digest, ...workloads.map((one) => one.untestedTemplate)])
-      .flatMap((digest) => digest?.slice(-DIGEST_LENGTH) ?? []);
+    const { members } = state!;
+    const deletions = members.map(({ deferredPrune }) => deferredPrune?.digest);
+    const templates = members.flatMap(({ workloads = [] }) => workloads).map((one) => one.untestedTemplate);
+    const untested = [...deletions, ...templates].flatMap((digest) => digest?.slice(-DIGEST_LENGTH) ?? []);
     record.digests = [renders, ...untested.slice(0, MAX_UNTESTED)].join(" ");
   }
 

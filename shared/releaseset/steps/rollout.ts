@@ -140,8 +140,7 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   }
   const missing = unproven ?? checkBlocked(context, clusters) ?? checkInSync(context, healthy, clusters) ??
     checkIdleWorkloads(context, healthy, clusters) ?? checkDeletions(context, healthy, clusters) ??
-    checkSoak(context, healthy) ??
-    checkPods(context, healthy, clusters);
+    checkSoak(context, healthy) ?? checkPods(context, healthy, clusters);
   if (missing) return missing;
   // A withdrawn revision must not become the one that a rollback returns to.
   if (!record.mayDeploy()) return { reason: "Soaking", message: "", isStuck: true };

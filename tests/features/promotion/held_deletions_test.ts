@@ -143,3 +143,17 @@ testFleet("a wait for the root warns of a failed Release whose repair awaits app
   await fleet.run(30);
   assert.match(await fleet.output(`wait root --revision ${revision}`), /warning: .*failed.*web-c2/);
 });
+
+testFleet("a step does not wait for an object that no cluster would delete", {
+  ...FILES,
+  "web/claim.yaml": JSON.stringify({
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: { name: "data", namespace: "default" },
+    spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
+  }),
+}, async (fleet) => {
+  await install(fleet, "c1");
+  await fleet.commit({ ...version("2"), "web/claim.yaml": undefined, ...BREAK });
+  await fleet.expect({ web: "2 2" });
+});

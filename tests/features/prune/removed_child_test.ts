@@ -377,10 +377,11 @@ testFleet("a removed parent is uninstalled although the commit also removes the 
   ...FILES,
   ...REMOVE,
   ...TEAM,
-  ...child("a", TEMPLATED, "team"),
+  ...child("a", {}, "team"),
 }, async (fleet) => {
   await installRoot(fleet);
-  await fleet.commit({ "hub/team.yaml": undefined, "a/store.yaml": undefined, "a/marker.yaml": undefined });
+  const paths = ["hub/team", "team/marker", "team/a", "a/store", "a/marker"];
+  await fleet.commit(Object.fromEntries(paths.map((path) => [`${path}.yaml`, undefined])));
   await fleet.expect({ "in-team": "- -", "in-a": "1 -" });
 });
 
@@ -564,4 +565,15 @@ testFleet("the Releases of a deleted set hold nothing without their folder, and 
   await fleet.expect({ store: "- -" });
   await fleet.convoy.client.patch(RELEASES, key("b-c1"), { type: "merge", body: { spec: named("new") } });
   await fleet.expect({ old: "- 1", new: "1 -" });
+});
+
+testFleet("a removed parent waits for its child whose folder was renamed", OWN_CHILD, async (fleet) => {
+  await installRoot(fleet);
+  const uid = await readUid(fleet);
+  const renamed = { "b/marker.yaml": undefined, "new/store.yaml": MOVE["b/store.yaml"] };
+  await fleet.commit({ "a/store.yaml": undefined, ...renamed, ...REMOVE });
+  await fleet.run(40);
+  await fleet.applyRelease("b", "c1", inGit("new"));
+  await fleet.expect({ store: "2 -", "in-a": "- -" });
+  assert.equal(await readUid(fleet), uid);
 });
