@@ -7,6 +7,7 @@ import type { ApiConnection } from "../common/connect.ts";
 import { UsageError } from "../common/output.ts";
 import { buildSource } from "../create/objects.ts";
 import type { Checkout } from "../plan/checkout.ts";
+import { resolveSshAlias } from "../plan/ssh_alias.ts";
 import { checkToken, type GitHost, TOKEN_VARIABLE } from "./git_token.ts";
 import { tryRepository } from "./hub_checks.ts";
 import { readUsername, toTokenUrl } from "./workspace.ts";
@@ -29,6 +30,8 @@ interface RepositoryRequest {
   defaultSecret: string;
   /** The settings of an earlier run, which are the defaults. */
   known: GitRepository["spec"] | undefined;
+  /** The URL of the source on the hub, if it has been fetched. */
+  fetchedUrl: string | undefined;
   flags: RepositoryFlags;
   report(text: string): void;
 }
@@ -47,11 +50,9 @@ export interface Repository {
 
 /** Leaves no change behind. @throws Error if the credentials are insufficient */
 export async function checkRepository(api: ApiConnection, request: RepositoryRequest): Promise<Repository> {
-  const { checkout, remote, known, flags, report } = request;
+  const { checkout, known, flags, report } = request;
   const { secret, secretChange } = await selectSecret(api, request);
-  const address = flags.git ?? known?.url ?? remote;
-  const usesSsh = secret?.data?.["identity"] !== undefined && !/^https?:/.test(address);
-  const url = usesSsh ? address : toTokenUrl(address);
+  const url = await selectUrl(request, secret);
   if (known?.ref && !known.ref.branch && Object.keys(known.ref).length > 0) {
     throw new Error("Cannot write the files: the root's GitRepository follows no branch. Pass --git without --write");
   }
@@ -71,6 +72,21 @@ export async function checkRepository(api: ApiConnection, request: RepositoryReq
   }
   const commit = parseCommit(fetched?.artifact?.revision);
   return { url, branch, commit, secretName: secret?.metadata.name, secretChange, host };
+}
+
+/** The hub lacks the user's SSH configuration, and the name of an alias can belong to another server. */
+async function selectUrl(
+  { checkout, remote, known, fetchedUrl, flags }: RepositoryRequest,
+  secret: Secret | undefined,
+): Promise<string> {
+  const chosen = flags.git ?? known?.url;
+  const given = chosen ?? remote;
+  const usesSsh = secret?.data?.["identity"] !== undefined && !/^https?:/.test(given);
+  const sendsToken = secret !== undefined && (flags.plans || !usesSsh);
+  // The hub may reach the host by another route than the user does.
+  if (usesSsh && (given === fetchedUrl || (chosen && !sendsToken))) return given;
+  const address = await resolveSshAlias(checkout, given).catch((error) => sendsToken ? Promise.reject(error) : given);
+  return usesSsh ? address : toTokenUrl(address);
 }
 
 function readRemoteHead(checkout: Checkout): Promise<string | undefined> {

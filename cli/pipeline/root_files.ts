@@ -15,7 +15,7 @@ import { UsageError } from "../common/output.ts";
 import { type BootstrapFlags, buildAccess, buildRoot, markAdoptable, type Root } from "../create/bootstrap.ts";
 import { type NewObject, toObject } from "../create/objects.ts";
 import type { Checkout } from "../plan/checkout.ts";
-import { isSameRepository } from "../plan/remotes.ts";
+import { isSameRepository, listRemoteUrls } from "../plan/remotes.ts";
 import { agrees, type FileChange, type Manifest, RootDirectory } from "./directory.ts";
 import { getAdoptable } from "./hub_checks.ts";
 import { checkRepository, type Repository, type RepositoryFlags } from "./repository.ts";
@@ -46,6 +46,7 @@ export async function planRoot(
   const { namespace } = api;
   const root = { namespace, name };
   const remote = flags.git ?? await readRemoteUrl(checkout);
+  const urls = await listRemoteUrls(checkout, remote);
   const liveRoot = await getAdoptable<Release>(api, RELEASES, name, name);
   const path = flags.path === undefined
     ? liveRoot?.spec.source.git?.path ?? "hub"
@@ -55,10 +56,10 @@ export async function planRoot(
   }
   const directory = await RootDirectory.read(checkout, path);
   const branch = flags.branch ?? await checkout.read("branch", "--show-current");
-  const sourceName = liveRoot ? getSourceRef(liveRoot).name : findSourceName(directory, root, remote, branch);
+  const sourceName = liveRoot ? getSourceRef(liveRoot).name : findSourceName(directory, root, urls, branch);
   const liveSource = await getAdoptable<GitRepository>(api, GIT_REPOSITORIES, sourceName, name);
   const defined = directory.find("GitRepository", namespace, sourceName)?.object as GitRepository | undefined;
-  const other = [liveSource, defined].find((source) => source && !hasRemote(checkout, source, remote));
+  const other = [liveSource, defined].find((source) => source && !hasRemote(checkout, source, urls));
   if (other) {
     throw new Error(
       `GitRepository "${sourceName}" ${other === defined ? `in ${path}` : "on the hub"} has another URL than this ` +
@@ -71,6 +72,7 @@ export async function planRoot(
     remote,
     defaultSecret: `${name}-git`,
     known,
+    fetchedUrl: liveSource?.status?.artifact && liveSource.spec.url,
     flags,
     report,
   });
@@ -100,17 +102,17 @@ export async function planRoot(
   };
 }
 
-function hasRemote(checkout: Checkout, source: object, remote: string): boolean {
-  return isSameRepository(checkout, remote, getString(source, "spec", "url"));
+function hasRemote(checkout: Checkout, source: object, urls: string[]): boolean {
+  return urls.some((url) => isSameRepository(checkout, url, getString(source, "spec", "url")));
 }
 
-function findSourceName(directory: RootDirectory, { namespace, name }: Root, remote: string, branch: string): string {
+function findSourceName(directory: RootDirectory, { namespace, name }: Root, urls: string[], branch: string): string {
   const release = directory.find("Release", namespace, name);
   const named = getString(release?.object.spec, "source", "git", "repository");
   if (named) return named;
   const sources = directory.list("GitRepository", namespace).map(({ object }) => object)
     .filter((source) => agrees({ branch }, valueAt(source, ".spec.ref")));
-  return sources.find((source) => hasRemote(directory.checkout, source, remote))?.metadata.name ?? name;
+  return sources.find((source) => hasRemote(directory.checkout, source, urls))?.metadata.name ?? name;
 }
 
 /** Once the root has rendered a commit, only a commit changes its source. */

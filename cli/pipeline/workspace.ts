@@ -46,7 +46,8 @@ export function toTokenUrl(remote: string): string {
     throw new UsageError("Cannot read the URL of the remote: pass --write --git URL, without credentials");
   }
   if (["https:", "http:", "file:"].includes(url.protocol)) return `${url.protocol}//${url.host}${url.pathname}`;
-  return `https://${url.hostname.replace(/^(alt)?ssh\.(?=git(hub|lab)\.com$)/, "")}${url.pathname}`;
+  const host = url.hostname.replace(/^(alt)?ssh\.(?=(github\.com|gitlab\.com|bitbucket\.org)$)/, "");
+  return `https://${host}${url.pathname}`;
 }
 
 /** Returns the user name of an HTTP(S) URL, unless the URL has a password or a token. */

@@ -7,7 +7,7 @@ import { NS, startSystem } from "../../harness/system.ts";
 import { GitFixture } from "../../support/git/fixture.ts";
 import { startSshd } from "./git_sshd.ts";
 
-Deno.test("bootstrap checks an SSH key, keeps the SSH address, and writes no key into Git", async () => {
+Deno.test("bootstrap checks an SSH key, writes the SSH address of an alias, and writes no key into Git", async () => {
   await using fixture = await GitFixture.create();
   await using sshd = await startSshd();
   await using system = await startSystem({ clusters: [] });
@@ -16,7 +16,12 @@ Deno.test("bootstrap checks an SSH key, keeps the SSH address, and writes no key
   stack.adopt(Deno.cwd(), Deno.chdir);
   Deno.chdir(await fixture.git("rev-parse", "--show-toplevel"));
   const url = `ssh://${sshd.user}@127.0.0.1:${sshd.port}${fixture.bare}`;
-  await fixture.git("remote", "set-url", "origin", url);
+  await Deno.writeTextFile(
+    "../ssh_config",
+    `Host alias.test\nHostName 127.0.0.1\nPort ${sshd.port}\nUser ${sshd.user}`,
+  );
+  await fixture.git("config", "core.sshCommand", "ssh -F ../ssh_config");
+  await fixture.git("remote", "set-url", "origin", `alias.test:${fixture.bare}`);
   await fixture.git("remote", "set-url", "--push", "origin", fixture.bare);
 
   async function bootstrap(identity: string, expected: number, ...flags: string[]): Promise<string> {

@@ -2,7 +2,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { buildAccess } from "../../../cli/create/bootstrap.ts";
 import { toTokenUrl } from "../../../cli/pipeline/workspace.ts";
@@ -24,6 +27,7 @@ import { runConvoy, runWithClock } from "../../harness/run_convoy.ts";
 import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { FakeGitHost } from "../../support/git_host/fake_git_host.ts";
+import { findProgram } from "../../support/node/run.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { startGitHttp } from "../../support/sources/git_http.ts";
 
@@ -207,7 +211,7 @@ Deno.test("a pipeline on GitHub", async (t) => {
       await convoy(`approve ${name} --wait --timeout 60`);
       assert.deepEqual(await readValues(name), ["s", "p"]);
     }
-    await eventually(() => host.statuses.at(-1)?.state === "success", { timeout: 60_000 });
+    await eventually(() => host.statuses.at(-1)?.state === "success");
     assert.deepEqual([...new Set(host.statuses.map(({ context }) => context))], ["convoy"]);
     assert.deepEqual(await listNames(GIT_REPOSITORIES), ["fleet"]);
     assert.doesNotMatch(git("log --patch"), /dummy-|\.convoy\/|kind: Secret/);
@@ -272,7 +276,7 @@ Deno.test("bootstrap uses the Secret of a GitHub App, and leaves it unchanged", 
   await convoy("bootstrap --secret fleet-git");
   push();
   await convoy("sync fleet --wait --timeout 60");
-  await eventually(() => host.statuses.at(-1)?.state === "success", { timeout: 60_000 });
+  await eventually(() => host.statuses.at(-1)?.state === "success");
   assert.deepEqual(await system.client.get(SECRETS, metadata), secret);
 });
 
@@ -293,9 +297,45 @@ Deno.test("bootstrap names the flag that allows a host, follows the default bran
   assert.match(out, /"fleet" created.*convoy-root.yaml unchanged.*"fleet" rolled out/s, err);
 });
 
+Deno.test(
+  "bootstrap sends the token only to the host behind an SSH alias",
+  { ignore: !findProgram("ssh") },
+  async () => {
+    await using setup = await start("GitHub");
+    const { host, convoy, refuse } = setup;
+    const contacted = new Set<string | undefined>();
+    const proxy = createServer().on("connect", (request, socket) => {
+      contacted.add(request.url);
+      socket.end("HTTP/1.1 502 Bad Gateway\r\n\r\n");
+    });
+    await once(setup.use(proxy).listen(0, "127.0.0.1"), "listening");
+    for (const name of ["https_proxy", "HTTPS_PROXY"]) {
+      setup.adopt(Deno.env.get(name), (old) => old === undefined ? Deno.env.delete(name) : Deno.env.set(name, old));
+      Deno.env.set(name, `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+    }
+    const alias = "git@alias.test:team/apps.git";
+    git(`remote set-url origin ${alias}`);
+    execFileSync("git", ["config", "core.sshCommand", "ssh -F ../ssh_config"]);
+    write({ "../ssh_config": "Host alias.test\nHostName real.test\nPort 2222" });
+    for (const flags of ["", " --no-plans", ` --write --git ${alias}`]) {
+      await refuse(`bootstrap${flags}`, /https:\/\/real.test\/team\/apps.git/);
+    }
+    write({ "../ssh_config": "Misspelled option" });
+    await refuse("bootstrap", /whether "alias.test" is an SSH alias.*--write --git/s);
+    assert.deepEqual([...contacted], ["real.test:443"]);
+
+    await convoy(`bootstrap --write --git ${host.origin}/team/apps.git`);
+    write({ "../ssh_config": `Host alias.test\nHostName ${new URL(host.origin).hostname}` });
+    assert.match(await convoy("bootstrap"), /convoy-source.yaml unchanged/);
+  },
+);
+
 Deno.test("the URL of a remote loses its login, and SSH becomes HTTPS", () => {
   for (const start of ["git@git.test:", "git.test:/", "ssh://git@git.test:2222/", "https://ada:pass@git.test/"]) {
     assert.equal(toTokenUrl(`${start}team/apps.git`), "https://git.test/team/apps.git");
+  }
+  for (const host of ["ssh.github.com", "altssh.gitlab.com", "altssh.bitbucket.org"]) {
+    assert.equal(toTokenUrl(`ssh://git@${host}:443/o/r`), `https://${host.replace(/^\w+\./, "")}/o/r`);
   }
   assert.throws(() => toTokenUrl("https://ada:12/34@git.test/team/apps.git"), /Cannot read the URL/);
 });
