@@ -1,12 +1,14 @@
 /**
  * Runs the README's two commands as a new user with an unusual setup would: in a lone copy of the tracked files, without
- * root, with empty caches, and with another time zone, locale, proxy, git and git configuration.
+ * root, with empty caches, and with another time zone, locale, proxy, git and git configuration. Its git has the
+ * defaults of Git 3.
  * @module
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { writeGit3Wrapper } from "../tests/support/git/git3.ts";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { ROOT } from "./repository.ts";
 import type { Counts } from "./test_process.ts";
@@ -53,6 +55,7 @@ function createHome(home: string): void {
     mkdirSync(dirname(join(home, path)), { recursive: true });
     writeFileSync(join(home, path), text, { mode: 0o755 });
   }
+  writeGit3Wrapper(join(home, "bin"), join(home, "git/bin/git"));
   // This precedes the installation, whose files are hard links into micromamba's cache.
   if (Deno.uid() === 0) read("chown", "-R", `${USER_ID}:${USER_ID}`, home);
   read("micromamba", "create", "--yes", "--prefix", join(home, "git"), "--channel", "conda-forge", GIT);
@@ -69,7 +72,7 @@ function buildEnvironment(home: string, proxy: string): Environment {
     ...Object.fromEntries(network),
     NPM_CONFIG_REGISTRY: registry,
     HOME: home,
-    PATH: `${join(home, "git/bin")}:${Deno.env.get("PATH")}`,
+    PATH: `${join(home, "bin")}:${join(home, "git/bin")}:${Deno.env.get("PATH")}`,
     // It is 12:45 or 13:45 hours ahead of UTC.
     TZ: "Pacific/Chatham",
     // Turkish has its own rules for case, sorting and numbers.

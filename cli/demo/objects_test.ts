@@ -47,5 +47,8 @@ Deno.test("the demo's repository does not depend on the user's git configuration
   assert.ok(success, new TextDecoder().decode(stderr));
   const files = (await git(repository, "ls-tree", "-r", "--name-only", "main")).trim().split("\n");
   assert.deepEqual(files.map((file) => `examples/${file}`), listAssets("examples/apps"));
-  assert.match(await git(repository, "log", "--format=%H %an", "main", BRANCH), /^([0-9a-f]{40} Convoy demo\n){3}$/);
+  assert.equal(await git(repository, "log", "--format=%an", "main", BRANCH), "Convoy demo\n".repeat(3));
+  await git(home, "init", "default");
+  const readFormat = (folder: string): Promise<string> => git(folder, "rev-parse", "--show-object-format");
+  assert.equal(await readFormat(repository), await readFormat(join(home, "default")));
 });

@@ -1,4 +1,5 @@
 /** Builds the folders of a local repository without network access or keys. @module */
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
@@ -79,7 +80,11 @@ export class Checkout implements SourceFiles {
   /** The branch of the working tree, if it is known. */
   get branch(): string | undefined {
     const head = this.file(".git/HEAD") ? readFileSync(join(this.root, ".git/HEAD"), "utf8") : "";
-    return /^ref: refs\/heads\/(\S+)/.exec(head)?.[1];
+    const name = /^ref: refs\/heads\/(\S+)/.exec(head)?.[1];
+    if (name !== ".invalid") return name;
+    // The reftable format leaves this placeholder in the file, and stores the branch in binary tables.
+    const args = ["--git-dir=.git", "branch", "--show-current"];
+    return spawnSync("git", args, { cwd: this.root, encoding: "utf8" }).stdout?.trim() || undefined;
   }
 
   withEdits(edits: ReadonlyMap<string, string>): Checkout {

@@ -93,7 +93,8 @@ export class CloneCache {
   /** Combines the packs and drops earlier commits, or else deletes the clone. Nothing is compressed again. */
   async #repack(cwd: string): Promise<void> {
     const signal = AbortSignal.any([this.#closed.signal, AbortSignal.timeout(REPACK_TIMEOUT_MS)]);
-    const git = { cwd, config: "/dev/null", protocols: "none", signal, memoryBytes: defaultFetchLimits.memoryBytes };
+    const { memoryBytes } = defaultFetchLimits;
+    const git = { cwd, isRepository: true, config: "/dev/null", protocols: "none", signal, memoryBytes };
     // The first setting lets git accept that a partial clone lacks files.
     const settings = ["remote.origin.promisor=true", "core.fsync=none"].flatMap((setting) => ["-c", setting]);
     const args = [...settings, "repack", "-adnq", "--window=0", "--no-write-bitmap-index"];

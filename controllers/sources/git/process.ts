@@ -12,6 +12,8 @@ import { isGitError } from "./failure.ts";
 
 export interface GitOptions {
   cwd: string;
+  /** Whether `cwd` is a bare repository. Git 3 uses one only if it is named explicitly. */
+  isRepository?: boolean;
   /** Path of the configuration file that replaces the system and user configuration. */
   config: string;
   /** Protocols that may be used, colon-separated. */
@@ -105,6 +107,7 @@ function buildEnvironment(options: GitOptions): Record<string, string> {
     GIT_OPTIONAL_LOCKS: "0",
     // The data directory may be inside a checkout, whose configuration must not apply.
     GIT_CEILING_DIRECTORIES: dirname(options.cwd),
+    GIT_DIR: options.isRepository ? "." : undefined,
     ...options.env,
   };
   return Object.fromEntries(Object.entries(env).flatMap(([name, value]) => value ? [[name, value]] : []));

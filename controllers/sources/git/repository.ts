@@ -128,7 +128,7 @@ export class RemoteRepository {
   }
 
   #optionsFor(name: string): GitOptions {
-    return { ...this.#git, cwd: join(this.folder, name) };
+    return { ...this.#git, cwd: join(this.folder, name), isRepository: true };
   }
 
   /** Returns the output of `git ls-remote` for the refs. Commit hashes need no request. @throws SourceFailure */

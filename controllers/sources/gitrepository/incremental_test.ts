@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { ChildProcess } from "node:child_process";
 import { chmod, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type GitHarness, withGitHarness } from "../../../tests/support/git/harness.ts";
+import { GitFixture } from "../../../tests/support/git/fixture.ts";
+import { writeGit3Wrapper } from "../../../tests/support/git/git3.ts";
+import { GitHarness, withGitHarness } from "../../../tests/support/git/harness.ts";
+import { findProgram } from "../../../tests/support/node/run.ts";
 import { fetchSource } from "../git/mod.ts";
 
 const MAIN = { ref: { branch: "main" } };
@@ -153,3 +156,16 @@ test("a clone that exceeds the cache is not retained", async (env) => {
   await start(env, { a: "1" });
   assert.deepEqual(await listCloneFiles(env, ""), []);
 }, { cloneBytes: 1000 });
+
+Deno.test("a clone is fetched, repacked and used again with the defaults of Git 3", async () => {
+  await using git = await GitFixture.create("sha256");
+  using stack = new DisposableStack();
+  const path = stack.adopt(Deno.env.get("PATH")!, (path) => Deno.env.set("PATH", path));
+  writeGit3Wrapper(git.folder, findProgram("git")!);
+  Deno.env.set("PATH", `${git.folder}:${path}`);
+  const env = new GitHarness(git, { fetchesPerRepack: 1 });
+  await start(env, { a: "1" });
+  assert.equal(env.api.ready.status, "True", env.api.ready.message);
+  await git.commit({ a: "2" });
+  await fetchAndCompare(env);
+});

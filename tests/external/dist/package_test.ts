@@ -58,7 +58,7 @@ Deno.test("npm installs Convoy without warnings", (t) =>
         // A separate repository includes the uncommitted changes of the checkout.
         const repository = join(dir, "convoy.git");
         await run(["git", "init", "--bare", repository], dir);
-        await run(["git", "config", "core.compression", "0"], repository);
+        await run(["git", "--git-dir=.", "config", "core.compression", "0"], repository);
         const git = [
           "git",
           `--git-dir=${repository}`,

@@ -200,3 +200,8 @@ Deno.test("retries that Flux has for only one of install and upgrade are reporte
   assert.doesNotMatch(await summarize({ install: retries, upgrade: retries }), /also retries/);
   assert.doesNotMatch(await summarize({}), /also retries/);
 });
+
+Deno.test("import flux: the placeholder in a reftable repository's HEAD is not a branch", async () => {
+  const { err } = await importCluster([], { ".git/HEAD": "ref: refs/heads/.invalid\n" });
+  assert.doesNotMatch(err, /working tree has the branch/);
+});

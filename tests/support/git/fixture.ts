@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 /** A bare repository and a clone to make commits in. */
 export class GitFixture {
   #time = 1_700_000_000;
-  private constructor(readonly folder: string) {}
+  private constructor(readonly folder: string, private readonly format: string) {}
 
   /** Path of the bare repository. */
   get bare(): string {
@@ -17,7 +17,7 @@ export class GitFixture {
   }
 
   static async create(format: "sha1" | "sha256" = "sha1"): Promise<GitFixture> {
-    const fixture = new GitFixture(await mkdtemp(join(tmpdir(), "convoy-git-")));
+    const fixture = new GitFixture(await mkdtemp(join(tmpdir(), "convoy-git-")), format);
     await fixture.run(fixture.folder, "init", "-q", `--object-format=${format}`, "--bare", "-b", "main", fixture.bare);
     await fixture.run(fixture.bare, "config", "uploadpack.allowFilter", "true");
     await fixture.run(fixture.folder, "init", "-q", `--object-format=${format}`, "-b", "main", "work");
@@ -30,12 +30,20 @@ export class GitFixture {
     return this.run(join(this.folder, "work"), ...args);
   }
 
+  /** Runs git in a folder, which is a bare repository if its name ends in `.git`. */
   async run(cwd: string, ...args: string[]): Promise<string> {
     const date = `${this.#time} +0000`;
+    const location = cwd.endsWith(".git") ? ["--git-dir=."] : [];
     const { success, stdout, stderr } = await new Deno.Command("git", {
-      args: ["-c", "user.name=T", "-c", "user.email=t@example.org", ...args],
+      args: [...location, "-c", "user.name=T", "-c", "user.email=t@example.org", ...args],
       cwd,
-      env: { GIT_CONFIG_GLOBAL: "/dev/null", GIT_AUTHOR_DATE: date, GIT_COMMITTER_DATE: date },
+      // sshd can start an older git than the one on the PATH, which could not read reftables.
+      env: {
+        GIT_CONFIG_GLOBAL: "/dev/null",
+        GIT_DEFAULT_REF_FORMAT: "files",
+        GIT_AUTHOR_DATE: date,
+        GIT_COMMITTER_DATE: date,
+      },
     }).output();
     if (!success) throw new Error(`git ${args.join(" ")}: ${new TextDecoder().decode(stderr)}`);
     return new TextDecoder().decode(stdout).trim();
@@ -63,7 +71,7 @@ export class GitFixture {
   /** Creates a sibling repository `NAME.git` with one commit and returns the commit hash. */
   async createSibling(name: string, files: Record<string, string>): Promise<string> {
     const work = join(this.folder, name);
-    await this.run(this.folder, "init", "-q", "-b", "main", name);
+    await this.run(this.folder, "init", "-q", `--object-format=${this.format}`, "-b", "main", name);
     for (const [path, content] of Object.entries(files)) {
       await mkdir(dirname(join(work, path)), { recursive: true });
       await writeFile(join(work, path), content);

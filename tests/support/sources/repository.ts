@@ -1,6 +1,9 @@
 /** A local Git repository in which tests commit manifests. @module */
 import { basename, dirname, join } from "node:path";
 
+/** Scenarios expect `sha1:` in revisions, and the harness reads branches from their files. Git 3 has other defaults. */
+const FORMATS: Record<string, string> = { GIT_DEFAULT_HASH: "sha1", GIT_DEFAULT_REF_FORMAT: "files" };
+
 /** A repository on disk with the branch `main`. */
 export class TestRepository {
   constructor(readonly folder: string) {}
@@ -55,7 +58,8 @@ export class TestRepository {
 
   /** Runs git in the repository. @throws Error with git's stderr if the command fails. */
   async git(...args: string[]): Promise<string> {
-    const { success, stdout, stderr } = await new Deno.Command("git", { args, cwd: this.folder }).output();
+    const command = new Deno.Command("git", { args, cwd: this.folder, env: FORMATS });
+    const { success, stdout, stderr } = await command.output();
     if (!success) throw new Error(`git ${args.join(" ")}: ${new TextDecoder().decode(stderr)}`);
     return new TextDecoder().decode(stdout);
   }

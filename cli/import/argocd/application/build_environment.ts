@@ -15,7 +15,7 @@ export interface ApplicationIdentity {
 /** Returns the expansion for one source. As in Argo CD, `$$` is a dollar sign and an unknown variable is empty. */
 export function createExpansion(application: ApplicationIdentity, source: Fields): Expand {
   const revision = source.string("targetRevision") ?? "";
-  const commit = /^[0-9a-f]{40}$/.test(revision) ? revision : undefined;
+  const commit = /^([0-9a-f]{40}|[0-9a-f]{64})$/.test(revision) ? revision : undefined;
   const variables = new Map([
     ["$", "$"],
     ["ARGOCD_APP_NAME", application.name],
