@@ -2,7 +2,8 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Option } from "commander";
-import { findProgram, run } from "../tests/support/node/run.ts";
+import { findProgram, kubernetesProgram, run } from "../tests/support/node/run.ts";
+import { hasMicromamba } from "../tests/support/programs/conda.ts";
 import { createCommand } from "./command.ts";
 import { ROOT } from "./repository.ts";
 
@@ -19,6 +20,12 @@ export interface Suite {
   prepare(): Promise<void>;
   command: string[];
 }
+
+/** The Deployments that the suites use if the cluster has them. */
+const ADD_ONS: { namespace: string; name: string }[] = [
+  { namespace: "kube-system", name: "coredns" },
+  { namespace: "local-path-storage", name: "local-path-provisioner" },
+];
 
 const task = (name: string): string[] => [Deno.execPath(), "task", "--config", join(ROOT, "deno.json"), name];
 
@@ -79,6 +86,7 @@ async function checkRequirements({ cluster, config }: Options): Promise<void> {
     `KIND_EXPERIMENTAL_PROVIDER selects ${provider}, which is not on the PATH. Install it, or unset the variable`,
     !provider && !["docker", "podman", "nerdctl", "finch"].some(findProgram) &&
     "kind needs a container engine, but none is on the PATH. Install docker, podman or nerdctl",
+    !hasMicromamba && !findProgram("kubectl") && "kubectl is not on the PATH. Install it, or install micromamba",
     config && config !== "-" && !existsSync(config) && `--config names ${config}, which does not exist`,
     archive && !existsSync(archive) && `CONVOY_IMAGE_ARCHIVE names ${archive}, which does not exist`,
   ].filter(Boolean);
@@ -115,6 +123,7 @@ async function runOnCluster(options: Options, suites: Record<string, Suite>): Pr
     if (await attempt(options.cluster ? kind("export", "kubeconfig") : create, signal)) {
       const nodes = (await run("kind", ["get", "nodes", "--name", name])).split("\n");
       if (nodes.length > 1) throw new Error(`the suites need a cluster with one node, but ${name} has ${nodes.length}`);
+      await waitForCluster(signal);
       for (const [suite, { command }] of Object.entries(suites)) await attempt(command, signal, `test:${suite}`);
     }
   } finally {
@@ -128,6 +137,28 @@ async function runOnCluster(options: Options, suites: Record<string, Suite>): Pr
   if (failures.length > 0) return 1;
   console.log(`Passed on kind: ${Object.keys(suites).map((suite) => `test:${suite}`).join(", ")}`);
   return 0;
+}
+
+/**
+ * Waits for the node and its add-ons. kind only warns when `--wait` expires, and it waits for no add-on.
+ * @throws Error after printing the conditions and events of the object that is not ready
+ */
+async function waitForCluster(signal: AbortSignal): Promise<void> {
+  const kubectl = await kubernetesProgram("kubectl");
+  async function requireReady(subject: string, wait: string, describe: string): Promise<void> {
+    if (await runCommand([kubectl, ...wait.split(" ")], signal) || signal.aborted) return;
+    await runCommand([kubectl, ...describe.split(" ")], signal);
+    throw new Error(`${subject} is not ready. See the conditions and events above, or pass --logs DIR for the logs`);
+  }
+  await requireReady("the node", "wait nodes --all --for=condition=Ready --timeout=1m", "describe nodes");
+  if (signal.aborted) return;
+  const format = String.raw`jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}{"\n"}{end}`;
+  const installed = (await run(kubectl, ["get", "deployments", "-A", "-o", format])).split("\n");
+  for (const { namespace, name } of ADD_ONS) {
+    if (!installed.includes(`${namespace}/${name}`)) continue;
+    const wait = `rollout status deployment/${name} -n ${namespace} --timeout=5m`;
+    await requireReady(`Deployment ${namespace}/${name}`, wait, `describe pods -n ${namespace} ${name}`);
+  }
 }
 
 /** Runs a command in its own process group, which only `signal` ends. A second Ctrl-C thus cannot stop the deletion. */
