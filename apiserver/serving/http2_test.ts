@@ -64,7 +64,7 @@ class RawClient {
     while (!condition()) {
       assert.ok(!this.closed, `the connection closed while waiting for ${condition}`);
       await new Promise<void>((resolve, reject) => {
-        const timer = setTimeout(() => reject(new Error(`Timed out waiting for ${condition}`)), 60_000);
+        const timer = setTimeout(() => reject(new Error(`Timed out waiting for ${condition}`)), 300_000);
         this.#onChange = () => resolve(clearTimeout(timer));
       });
     }
@@ -168,19 +168,20 @@ Deno.test("HTTP/2: headers with illegal characters are not passed to the handler
 });
 
 Deno.test("HTTP/2: a client that grants a large window but never reads its socket does not fill memory", async () => {
-  const stopped = Promise.withResolvers<void>();
+  let hasStopped = false;
   let sentMiB = 0;
   async function* body() {
     try {
       for (; sentMiB < 200; sentMiB++) yield "x".repeat(2 ** 20);
     } finally {
-      stopped.resolve();
+      hasStopped = true;
     }
   }
   await using r = await startListener(() => ({ status: 200, headers: {}, body: body() }), { limits: { stallMs: 200 } });
   using client = await connectWithoutReading(r);
   await client.send([request(1)]);
-  await stopped.promise;
+  await eventually(() => sentMiB > 0);
+  await eventually(() => r.clock.advance(5).then(() => hasStopped));
   assert.ok(sentMiB < 64, `the server buffered ${sentMiB} MiB`);
 });
 

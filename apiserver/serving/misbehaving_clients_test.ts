@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import net from "node:net";
 import tls from "node:tls";
 import {
@@ -8,6 +9,7 @@ import {
   startListener,
   type TestListener,
 } from "../../tests/support/serving/listener.ts";
+import { eventually } from "../../tests/support/base/eventually.ts";
 
 async function expectServerSurvives(
   running: Promise<TestListener>,
@@ -96,29 +98,31 @@ Deno.test("serveHttps rejects oversized headers", () =>
     assert.equal(r.requests.length, 0);
   }));
 
-Deno.test("serveHttps does not pass a truncated body to the handler", () =>
-  expectServerSurvives(startListener(ok), async (r) => {
-    await new Promise<void>((resolve) => {
-      const socket = tls.connect({ port: r.server.port, host: "localhost", ca: r.certificates.caPem }, () => {
-        socket.write(
-          "POST /x HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer alice-token\r\nContent-Length: 100\r\n\r\n{",
-        );
-        setTimeout(() => socket.destroy(), 20);
-      });
-      socket.on("close", () => resolve());
-    });
-    const session = r.h2();
-    const stream = session.request({ ":method": "POST", ":path": "/x", authorization: "Bearer alice-token" }, {
+Deno.test("serveHttps does not pass a truncated body to the handler", async () => {
+  let running = 0;
+  const limiter = {
+    async acquire() {
+      running++;
+      return () => void running--;
+    },
+  };
+  await expectServerSurvives(startListener(ok, { limiter }), async (r) => {
+    const socket = tls.connect({ port: r.server.port, host: "localhost", ca: r.certificates.caPem });
+    socket.write("POST /x HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer alice-token\r\nContent-Length: 100\r\n\r\n{");
+    await eventually(() => running === 1);
+    socket.destroy();
+    await eventually(() => running === 0);
+    const stream = r.h2().request({ ":method": "POST", ":path": "/x", authorization: "Bearer alice-token" }, {
       endStream: false,
     });
     stream.on("error", () => {});
     stream.write("{");
-    await new Promise<void>((resolve) => {
-      stream.on("close", () => resolve());
-      setTimeout(() => stream.close(8), 20);
-    });
+    await eventually(() => running === 1);
+    stream.close(8);
+    await eventually(() => running === 0);
     assert.deepEqual(r.requests.map((q) => q.path), []);
-  }));
+  });
+});
 
 Deno.test("serveHttps releases the concurrency slot immediately when a client disconnects before its body is read", async () => {
   for (const protocol of ["HTTP/1.1", "HTTP/2"]) {
@@ -231,11 +235,14 @@ Deno.test("serveHttps closes idle connections, open streams and partial requests
   raw.on("error", () => {});
   await new Promise((resolve) => raw.on("connect", resolve));
   const disconnected = [...sockets, raw].map((socket) => new Promise((resolve) => socket.on("close", resolve)));
-  // Timers fire in order, however busy the machine is.
-  const openDuringGrace = new Promise((resolve) => setTimeout(() => resolve(!hanging.closed), 100));
-  await r.server.close(200);
-  assert.equal(await openDuringGrace, true);
-  await Promise.all(disconnected);
+  const goaway = once(session, "goaway");
+  const closed = r.server.close(200);
+  await r.clock.advance(199);
+  await goaway;
+  assert.deepEqual([hanging.closed, r.requests[0]!.signal!.aborted], [false, false]);
+  // The session gets as long again to send its buffered responses.
+  await r.clock.advance(1 + 200);
+  await Promise.all([closed, ...disconnected]);
   session.destroy();
 });
 

@@ -52,6 +52,8 @@ export interface RejectedRequest {
 export interface HttpsLimits {
   /** Maximum size of a request body in bytes. @default 3 MiB */
   body: number;
+  /** Timeout for the TLS handshake. The runtime measures it in real time. @default 10_000 */
+  handshakeMs: number;
   /** Timeout for receiving the request body. On HTTP/1.1, it also applies to the headers. @default 30_000 */
   bodyMs: number;
   /** Timeout for the handler to return a response. It does not limit the duration of a watch. @default 60_000 */

@@ -50,6 +50,7 @@ export interface HttpsServer {
 
 const DEFAULT_LIMITS: HttpsLimits = {
   body: MAX_BODY,
+  handshakeMs: 10_000,
   bodyMs: 30_000,
   handlerMs: 60_000,
   stallMs: 60_000,
@@ -84,7 +85,7 @@ export async function serveHttps(options: HttpsOptions): Promise<HttpsServer> {
       requestCert: true,
       // An untrusted client certificate results in a 401 response instead of a failed handshake.
       rejectUnauthorized: false,
-      handshakeTimeout: 10_000,
+      handshakeTimeout: pipeline.limits.handshakeMs,
       ...protocolLimits(pipeline.limits.streams),
     },
     (request, response) =>

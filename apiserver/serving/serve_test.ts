@@ -5,6 +5,7 @@ import { FakeClock } from "../../tests/support/base/fake_clock.ts";
 import { failure } from "../../shared/kube/client/mod.ts";
 import type { ServerRequest, ServerResponse } from "../generic/mod.ts";
 import { json, requestHttp1, requestHttp2, startListener, withListener } from "../../tests/support/serving/listener.ts";
+import { eventually } from "../../tests/support/base/eventually.ts";
 
 /** Returns a watch handler that sends `chunks` and then waits until it is aborted. */
 function watch(chunks: Iterable<string>, onEnd = () => {}): (request: ServerRequest) => ServerResponse {
@@ -108,7 +109,7 @@ Deno.test("serveHttps aborts a large response when the client stops reading", as
       const closed = new Promise<void>((resolve) => stream.on("close", resolve));
       stream.on("error", () => {});
       await new Promise((resolve) => stream.on("response", resolve));
-      while (clock.pending === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+      await eventually(() => clock.pending > 0);
       await clock.advance(60_000);
       stream.resume();
       await closed;
@@ -133,6 +134,12 @@ Deno.test("serveHttps accepts a body of exactly 3 MiB and returns 413 for a larg
     };
     const viaHttp2 = await requestHttp2(r.h2(), { ":method": "POST", ":path": "/x" }, new Uint8Array(limit + 1));
     assert.deepEqual([viaHttp2.status, JSON.parse(viaHttp2.body.toString())], [413, expected]);
+    // The server waits 5 s for the declared body, which never arrives.
+    const { after } = r.clock;
+    r.clock.after = (ms, callback) => {
+      if (ms === 5_000) void r.clock.advance(ms);
+      return after.call(r.clock, ms, callback);
+    };
     const declared = await requestHttp1(r, {
       method: "POST",
       path: "/x",
@@ -162,7 +169,7 @@ Deno.test("serveHttps returns 408 when the body times out and 504 when the handl
     stream.on("error", () => {});
     stream.write("{");
     const status = new Promise((resolve) => stream.on("response", (h) => resolve(h[":status"])));
-    while (clock.pending === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await eventually(() => clock.pending > 0);
     await clock.advance(30_000);
     assert.equal(await status, 408);
     const handling = new Promise<void>((resolve) => reached = resolve);
@@ -187,13 +194,10 @@ Deno.test("serveHttps closes an HTTP/1.1 connection when the request headers tim
     });
     const send = (text: string) => connection.write(new TextEncoder().encode(text));
     const buffer = new Uint8Array(4096);
-    const timers = async (n: number) => {
-      while (clock.pending !== n) await new Promise((resolve) => setTimeout(resolve, 1));
-    };
     await send("GET /x HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice-token\r\n\r\n");
     assert.match(new TextDecoder().decode(buffer.subarray(0, await connection.read(buffer) ?? 0)), /^HTTP\/1.1 200/);
     await send("GET /x HTTP/1.1\r\nHost:");
-    await timers(1);
+    await eventually(() => clock.pending === 1);
     await clock.advance(30_000);
     let n = 0;
     while (n !== null) n = (await connection.read(buffer).catch(() => null)) as number;
@@ -274,7 +278,7 @@ Deno.test("serveHttps applies backpressure to an unread stream and aborts it wit
     // The stream is never read, so the flow control windows fill up.
     await new Promise((resolve) => stream.on("response", resolve));
     // The only pending timer is the stall timeout.
-    while (clock.pending === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await eventually(() => clock.pending > 0);
     assert.ok(sent < 2_000, `the producer generated ${sent} chunks despite backpressure`);
     assert.equal((await requestHttp2(r.h2(), { ":path": "/x" })).status, 200);
     await clock.advance(60_000);

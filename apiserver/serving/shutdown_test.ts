@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { setImmediate } from "node:timers/promises";
 import type { ServerResponse } from "../generic/mod.ts";
 import { startListener } from "../../tests/support/serving/listener.ts";
 
@@ -19,7 +21,8 @@ async function shutDownMidStream(
     ...(finite ? { finite } : {}),
   }));
   try {
-    const stream = running.h2().request({ ":path": "/x", authorization: "Bearer alice-token" });
+    const session = running.h2();
+    const stream = session.request({ ":path": "/x", authorization: "Bearer alice-token" });
     let text = "";
     let complete = false;
     const closed = new Promise<void>((resolve) => stream.on("close", resolve));
@@ -30,7 +33,14 @@ async function shutDownMidStream(
         resolve();
       })
     );
-    const closing = running.server.close(finishesInTime ? 10_000 : 10);
+    const closing = running.server.close(10_000);
+    if (!finishesInTime) {
+      await once(session, "goaway");
+      // The server completes its write of that frame in the next turn.
+      await setImmediate();
+      // After the grace period, sessions get 500 ms to send their buffered responses.
+      await running.clock.advance(10_500);
+    }
     if (finishesInTime && finite) gate.resolve();
     await Promise.all([closed, closing]);
     return { text, complete };

@@ -15,6 +15,7 @@ import {
   tokenAuthenticator,
   unionAuthenticator,
 } from "../../../apiserver/serving/mod.ts";
+import { FakeClock } from "../base/fake_clock.ts";
 
 /** A response with its complete body. */
 export interface TestResponse {
@@ -26,6 +27,7 @@ export interface TestResponse {
 /** A running server. */
 export interface TestListener extends AsyncDisposable {
   server: HttpsServer;
+  clock: FakeClock;
   certificates: Certificates;
   /** The requests that reached the handler, in order. */
   requests: ServerRequest[];
@@ -35,10 +37,10 @@ export interface TestListener extends AsyncDisposable {
 
 let shared: Promise<Certificates> | undefined;
 
-/** Starts a listener that accepts the tokens `alice-token` and `root-token`. */
+/** Starts a listener that accepts the tokens `alice-token` and `root-token`. Its timeouts run on a fake clock. */
 export async function startListener(
   handle: (request: ServerRequest) => Promise<ServerResponse> | ServerResponse,
-  options: Partial<HttpsOptions> = {},
+  { clock = new FakeClock(), ...options }: Partial<HttpsOptions> & { clock?: FakeClock } = {},
   certificates?: Certificates,
 ): Promise<TestListener> {
   const certs = certificates ?? await (shared ??= generateCertificates(["localhost", "127.0.0.1"], systemClock));
@@ -56,11 +58,14 @@ export async function startListener(
     authenticator: unionAuthenticator([certificateAuthenticator(Date.now), tokenAuthenticator(() => tokens)]),
     server: certs.server,
     clientCaPem: certs.caPem,
+    clock,
     ...options,
+    limits: { handshakeMs: 300_000, ...options.limits },
   });
   const sessions = new Set<http2.ClientHttp2Session>();
   return {
     server,
+    clock,
     certificates: certs,
     requests,
     h2(clientOptions = {}) {
@@ -74,7 +79,7 @@ export async function startListener(
     },
     async close() {
       for (const session of sessions) session.destroy();
-      await server.close(1_000);
+      await Promise.all([server.close(0), clock.advance(0)]);
     },
   };
 }

@@ -90,7 +90,7 @@ const echo: Handler = (request, response, body) => {
 };
 
 function connect(url: string, options: Partial<HttpTransportOptions> = {}) {
-  return httpTransport({ server: url, tls: { ca: authority.ca }, ...options });
+  return httpTransport({ server: url, tls: { ca: authority.ca }, clock: new FakeClock(), ...options });
 }
 
 const staticCredentials = (credential: Credential) => ({
@@ -133,18 +133,21 @@ for (const kind of ["h2", "h1", "http"] as const) {
 
   Deno.test(`httpTransport() over ${kind} streams lines until the server ends the response or the reader stops`, async () => {
     let closed = 0;
+    let sendRest = () => {};
     await using server = await serve(kind, (request, response) => {
       response.on("close", () => closed++);
       response.writeHead(200);
       response.write('{"a":"ü"}\n{"b"');
-      setTimeout(() => {
+      sendRest = () => {
         response.write(":2}\n");
         if (request.url === "/ends") response.end();
-      }, 5);
+      };
     });
     const transport = connect(server.url);
     const lines: string[] = [];
-    for await (const line of (await transport.request({ method: "GET", path: "/ends" })).lines()) lines.push(line);
+    for await (const line of (await transport.request({ method: "GET", path: "/ends" })).lines()) {
+      if (lines.push(line) === 1) sendRest();
+    }
     assert.deepEqual(lines, ['{"a":"ü"}', '{"b":2}']);
     for await (const line of (await transport.request({ method: "GET", path: "/stays" })).lines()) {
       assert.equal(line, '{"a":"ü"}');
@@ -176,10 +179,17 @@ for (const kind of ["h2", "h1", "http"] as const) {
       response.writeHead(200, { "content-type": "application/json", "content-length": "100" });
       response.write('{"half":', () => {
         if (request.method === "DELETE") abort.abort(new Error("enough"));
-        else setTimeout(() => server[Symbol.asyncDispose](), 10);
       });
     });
-    const client = createKubeClient(connect(server.url));
+    const transport = connect(server.url);
+    const client = createKubeClient({
+      async request(request) {
+        const response = await transport.request(request);
+        if (request.method === "POST") void server[Symbol.asyncDispose]();
+        return response;
+      },
+      close: () => transport.close(),
+    });
     await assert.rejects(client.raw({ method: "DELETE", path: "/x", signal: abort.signal }), /enough/);
     await assert.rejects(
       client.raw({ method: "POST", path: "/x", body: {} }),
