@@ -15,6 +15,7 @@ import { readTextFile, readTextFileSync } from "../../../shared/base/text/mod.ts
 import {
   Backoff,
   type BackoffOptions,
+  type Clock,
   guardHttp2Sessions,
   sleep,
   systemClock,
@@ -38,8 +39,14 @@ interface CallResult<T> {
   lost: boolean;
 }
 
-/** Limits a single attempt, so that an unresponsive endpoint leaves time to try another one. */
-const ATTEMPT_TIMEOUT_MS = 3_000;
+interface RetryTiming {
+  /** Measures the total time of a call and the delays between its attempts. gRPC times each attempt in real time. */
+  clock: Clock;
+  /** Limits a single attempt, so that an unresponsive endpoint leaves time to try another one. */
+  attemptTimeoutMs: number;
+}
+
+const DEFAULT_TIMING: RetryTiming = { clock: systemClock, attemptTimeoutMs: 3_000 };
 const RETRY_BACKOFF: BackoffOptions = { minMs: 25, maxMs: 500, jitter: 0 };
 /** An endpoint that keeps failing for this long gets a new connection, in case the current one is stuck. */
 const RECONNECT_AFTER_MS = 1_500;
@@ -86,7 +93,7 @@ export class EtcdConnection {
    * @param urls Endpoints in the form `http://HOST:PORT` or `https://HOST:PORT`.
    * @throws Error if an endpoint is invalid or a TLS file cannot be read.
    */
-  constructor(urls: readonly string[], readonly access: EtcdAccess = {}) {
+  constructor(urls: readonly string[], readonly access: EtcdAccess = {}, private readonly timing = DEFAULT_TIMING) {
     if (urls.length === 0) throw new Error("Cannot connect to etcd: at least one endpoint is required");
     if ((access.certFile === undefined) !== (access.keyFile === undefined)) {
       throw new Error("Cannot use the etcd client certificate: specify both the certificate file and the key file");
@@ -116,13 +123,14 @@ export class EtcdConnection {
     { once = false } = {},
   ): Promise<CallResult<MessageShape<O>>> {
     const { signal } = this.#aborter;
-    const deadline = performance.now() + timeoutMs;
+    const { clock, attemptTimeoutMs } = this.timing;
+    const deadline = clock.monotonic() + timeoutMs;
     const backoff = new Backoff(RETRY_BACKOFF);
     let lost = false;
     let cause: unknown;
     for (;;) {
       const endpoint = this.#endpoints[this.#current]!;
-      const attemptMs = Math.min(deadline - performance.now(), ATTEMPT_TIMEOUT_MS);
+      const attemptMs = Math.min(deadline - clock.monotonic(), attemptTimeoutMs);
       try {
         const metadata = await this.#authenticate(endpoint, attemptMs);
         const value = await this.#send(endpoint, method, create(method.input, request), metadata, attemptMs);
@@ -138,12 +146,12 @@ export class EtcdConnection {
         this.#recordFailure(endpoint, error);
         if (kind === "unknown") lost = true;
         // The last attempt gets only the remaining time, so its timeout would hide why the others failed.
-        if (cause === undefined || attemptMs === ATTEMPT_TIMEOUT_MS || !isDeadlineExceeded(error)) cause = error;
+        if (cause === undefined || attemptMs === attemptTimeoutMs || !isDeadlineExceeded(error)) cause = error;
         const delayMs = backoff.next();
-        if (signal.aborted || (once && lost) || deadline - performance.now() < delayMs) {
+        if (signal.aborted || (once && lost) || deadline - clock.monotonic() < delayMs) {
           throw unavailable(cause, lost && method.mutating);
         }
-        await sleep(systemClock, delayMs, signal).catch(() => {});
+        await sleep(clock, delayMs, signal).catch(() => {});
       }
     }
   }
@@ -156,7 +164,7 @@ export class EtcdConnection {
     method: Method<I, O>,
   ): Promise<{ stream: ClientDuplexStream<MessageShape<I>, MessageShape<O>>; recordFailure(error: unknown): void }> {
     const endpoint = this.#endpoints[this.#current]!;
-    const metadata = await this.#authenticate(endpoint, ATTEMPT_TIMEOUT_MS);
+    const metadata = await this.#authenticate(endpoint, this.timing.attemptTimeoutMs);
     if (this.#aborter.signal.aborted) throw new StorageClosed();
     const stream = endpoint.client.makeBidiStreamRequest(
       method.path,
@@ -228,7 +236,7 @@ export class EtcdConnection {
       return;
     }
     if (this.#endpoints[this.#current] === endpoint) this.#current = (this.#current + 1) % this.#endpoints.length;
-    const now = performance.now();
+    const now = this.timing.clock.monotonic();
     endpoint.failingSince ||= now;
     if (this.#aborter.signal.aborted || now - endpoint.failingSince < RECONNECT_AFTER_MS) return;
     endpoint.failingSince = now;

@@ -4,10 +4,14 @@ import { once } from "node:events";
 import http2 from "node:http2";
 import net, { type AddressInfo } from "node:net";
 import { create } from "@bufbuild/protobuf";
+import { type Clock, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { EtcdConnection } from "./connection.ts";
 import { TXN } from "./methods.ts";
 
 type Handler = (stream: http2.ServerHttp2Stream) => void;
+
+/** Only a guard against hangs. */
+const TIMEOUT_MS = 300_000;
 
 const dropConnection: Handler = (stream) => stream.session!.destroy();
 const succeed: Handler = (stream) => {
@@ -26,9 +30,13 @@ function createServer(...handlers: Handler[]): net.Server {
 }
 
 /** Sends a transaction to the server and returns whether the response to an earlier attempt was lost. */
-async function sendWrite(server: net.Server, { atMostOnce = false, timeoutMs = 30_000 } = {}): Promise<boolean> {
+async function sendWrite(
+  server: net.Server,
+  { atMostOnce = false, timeoutMs = TIMEOUT_MS, clock = systemClock } = {},
+): Promise<boolean> {
   await once(server.listen(0, "127.0.0.1"), "listening");
-  const connection = new EtcdConnection([`http://127.0.0.1:${(server.address() as AddressInfo).port}`]);
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const connection = new EtcdConnection([url], {}, { clock, attemptTimeoutMs: TIMEOUT_MS });
   try {
     return (await connection.call(TXN, create(TXN.input), timeoutMs, { once: atMostOnce })).lost;
   } finally {
@@ -70,5 +78,16 @@ test("reports a write as not applied when the handshake fails or never completes
 
 test("reports the cause of the earlier attempt if the last one runs out of time", async () => {
   const server = createServer(fail(14, "etcdserver: no leader"), () => {});
-  await assert.rejects(sendWrite(server, { timeoutMs: 3_000 }), /no leader/);
+  let now = 0;
+  // The delay after the first attempt leaves 40 ms, which is less than the next delay.
+  const clock: Clock = {
+    now: () => now,
+    monotonic: () => now,
+    after(_ms, callback) {
+      now += TIMEOUT_MS - 40;
+      return systemClock.after(0, callback);
+    },
+  };
+  await assert.rejects(sendWrite(server, { clock }), /no leader/);
+  assert.equal(now, TIMEOUT_MS - 40, "the call makes exactly two attempts");
 });
