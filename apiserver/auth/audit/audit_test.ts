@@ -6,6 +6,7 @@ import { type Loose, withAccess } from "../../../tests/support/apiserver/auth.ts
 import { createAudit } from "./audit.ts";
 import { openAuditFile } from "./log_file.ts";
 import { DEFAULT_POLICY, parsePolicy } from "./policy.ts";
+import { startCpuLimit } from "../../../tests/support/base/cpu_limit.ts";
 
 const POLICY = (rules: string) => `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n${rules}`;
 
@@ -263,11 +264,11 @@ Deno.test("audit: redacts tokens in the request path in linear time", () => {
   const lines: string[] = [];
   const sink = { write: (line: string) => void lines.push(line), idle: async () => {}, close: async () => {} };
   const audit = createAudit(parsePolicy(POLICY("- level: Metadata\n"), "p"), sink);
-  const started = performance.now();
+  const checkCpuLimit = startCpuLimit();
   const reject = (path: string) => audit.recordRejection({ method: "GET", path, headers: {} }, { code: 401 });
   reject(`/api/v1/secrets?${"?".repeat(30_000)}${"token".repeat(6_000)}`);
   // Linear redaction takes under a second. A quadratic implementation would take hours.
-  assert.ok(performance.now() - started < 60_000);
+  checkCpuLimit();
   reject("/api/v1/secrets?a=1&access_token=abc&%74oken=x=y&x=%&token");
   assert.equal(
     JSON.parse(lines[1]!).requestURI,

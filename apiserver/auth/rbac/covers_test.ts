@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { findMissingRules, TooManyRules } from "./covers.ts";
 import { type PolicyRule, ruleAllows } from "./model.ts";
+import { startCpuLimit } from "../../../tests/support/base/cpu_limit.ts";
 
 const subsetOf = (values: string[], minLength = 1) =>
   fc.uniqueArray(fc.constantFrom(...values), { minLength, maxLength: 3 });
@@ -62,11 +63,11 @@ Deno.test("findMissingRules: compares or rejects a rule with a hundred million c
     resourceNames: many("n"),
     nonResourceURLs: [],
   };
-  const started = performance.now();
+  const checkCpuLimit = startCpuLimit();
   assert.deepEqual(findMissingRules([rule], [rule]), []);
   assert.equal(findMissingRules([{ ...rule, verbs: ["v0"] }], [rule]).length, 1_000);
   const parts = many("n").map((name) => ({ ...rule, resourceNames: [name] }));
   assert.throws(() => findMissingRules(parts, [rule]), TooManyRules);
   // The comparisons take about a second. Expanding every combination would take many minutes.
-  assert.ok(performance.now() - started < 60_000);
+  checkCpuLimit();
 });

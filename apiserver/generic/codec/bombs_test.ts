@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { builtinKinds } from "../../builtin/mod.ts";
 import { parseRequest } from "../mod.ts";
 import { TestServer, WIDGET, WIDGETS } from "../../../tests/support/generic/server.ts";
+import { startCpuLimit } from "../../../tests/support/base/cpu_limit.ts";
 
-// Each case takes about a second, or hours if a limit is missing. The margin allows for a busy machine.
-const LIMIT_MS = 60_000;
+// Each case takes about a second, or hours if a limit is missing.
+
 const deep = (open: string, close: string) => open.repeat(100_000) + close.repeat(100_000);
 const aliases = Array.from({ length: 30 }, (_, i) => `a${i}: &a${i} [${`*a${i - 1},`.repeat(9)}]`).slice(1).join("\n");
 const head = '{"apiVersion":"demo.example/v1","kind":"Widget","metadata":{"name":"x"},"spec":';
@@ -52,19 +53,18 @@ for (const [name, [type, body]] of Object.entries(BOMBS)) {
   Deno.test(`resource exhaustion: handles ${name} in bounded time without a server error`, async () => {
     const server = new TestServer();
     try {
-      const started = performance.now();
+      const checkCpuLimit = startCpuLimit();
       const responses = [
         await server.send("POST", WIDGETS, { type, body }),
         await server.send("PATCH", `${WIDGETS}/y?fieldManager=f`, { type: "application/apply-patch+yaml", body }),
         await server.send("DELETE", `${WIDGETS}/x`, { type, body }),
       ];
-      const took = performance.now() - started;
       for (const response of responses) {
         assert.ok(response.status < 500, `${response.status} ${response.text.slice(0, 200)}`);
       }
       // Warnings must be truncated, because clients reject very large headers.
       for (const response of responses) assert.ok((response.headers["warning"] ?? "").length < 8_192);
-      assert.ok(took < LIMIT_MS, `${took} ms`);
+      checkCpuLimit();
       assert.equal((await server.get(WIDGETS)).status, 200);
       assert.equal(({} as Record<string, unknown>)["polluted"], undefined);
     } finally {
@@ -76,23 +76,23 @@ for (const [name, [type, body]] of Object.entries(BOMBS)) {
 Deno.test("resource exhaustion: handles 100,000 query parameters and very long selectors", async () => {
   const server = new TestServer();
   try {
-    const started = performance.now();
+    const checkCpuLimit = startCpuLimit();
     assert.equal((await server.get(`${WIDGETS}?${"x=1&".repeat(100_000)}`)).status, 200);
     assert.equal((await server.get(`${WIDGETS}?labelSelector=${"a,".repeat(100_000)}b`)).status, 200);
     assert.equal((await server.get(`${WIDGETS}?labelSelector=${"(".repeat(1_000_000)}`)).status, 400);
     assert.equal((await server.get(`${WIDGETS}?fieldSelector=${"=".repeat(1_000_000)}`)).status, 400);
-    assert.ok(performance.now() - started < LIMIT_MS);
+    checkCpuLimit();
   } finally {
     await server.close();
   }
 });
 
 Deno.test("resource exhaustion: parses a path with 60,000 slashes in bounded time", () => {
-  const started = performance.now();
+  const checkCpuLimit = startCpuLimit();
   for (let i = 0; i < 1_000; i++) {
     assert.equal(parseRequest("GET", `/a${"/".repeat(60_000)}b`)?.isResourceRequest, false);
   }
-  assert.ok(performance.now() - started < LIMIT_MS);
+  checkCpuLimit();
 });
 
 Deno.test("resource exhaustion: limits the number of reported validation errors", async () => {

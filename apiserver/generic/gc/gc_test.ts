@@ -5,6 +5,7 @@ import { MemoryStorage } from "../../storage/memory.ts";
 import { GarbageCollector, type GcHost } from "./gc.ts";
 import { KeyQueue } from "./key_queue.ts";
 import { type TestResponse, WIDGET, widget, WIDGETS, withServer } from "../../../tests/support/generic/server.ts";
+import { startCpuLimit } from "../../../tests/support/base/cpu_limit.ts";
 
 const meta = (a: TestResponse) => a.body.metadata as JsonObject;
 const names = (a: TestResponse) => (a.body.items as JsonObject[]).map((i) => (i.metadata as JsonObject).name);
@@ -122,11 +123,11 @@ Deno.test("gc: reindexes an object with 200,000 owners in linear time", () => {
       ),
     },
   });
-  const started = performance.now();
+  const checkCpuLimit = startCpuLimit();
   for (const prefix of ["a", "b", "a"]) gc.onStored("/k", owned(prefix), false);
   assert.equal(gc.size, 1);
   // This takes about a second. A quadratic algorithm would take minutes.
-  assert.ok(performance.now() - started < 60_000);
+  checkCpuLimit();
 });
 
 Deno.test("gc: an owner in the store's cache needs no read, and its deletion still reaches the dependent", async () => {

@@ -5,6 +5,7 @@ import type { JsonObject, JsonValue } from "../../../shared/base/json/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { strategicMerge } from "../../../shared/kube/patch/mod.ts";
 import { getGoSchema } from "../schema/go_schema.ts";
+import { startCpuLimit } from "../../../tests/support/base/cpu_limit.ts";
 
 const [deployment] = builtinKinds((k) => k.kind === "Deployment");
 const node = getGoSchema(deployment!, deployment!.versions[0]!);
@@ -95,7 +96,7 @@ Deno.test("strategicMerge: rejects an item without its merge key", () => {
 
 Deno.test("strategicMerge: reorders and deletes 100,000 items in less than quadratic time", () => {
   const names = Array.from({ length: 100_000 }, (_, i) => `c${i}`);
-  const started = performance.now();
+  const checkCpuLimit = startCpuLimit();
   const reordered = mergePodSpec({ containers: names.map((name) => c(name)) }, {
     containers: [c("c5", { image: "i" })],
     "$setElementOrder/containers": names.toReversed().map((name) => c(name)),
@@ -106,7 +107,7 @@ Deno.test("strategicMerge: reorders and deletes 100,000 items in less than quadr
   });
   assert.deepEqual(remaining.containers, [c("c0")]);
   // This takes about a second. A quadratic algorithm would take many minutes.
-  assert.ok(performance.now() - started < 60_000);
+  checkCpuLimit();
 });
 
 Deno.test("strategicMerge: uses the item order of the patch by default and ignores an empty list", () => {

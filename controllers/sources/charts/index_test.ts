@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { chartUrl, indexUrl } from "./chart_urls.ts";
 import { type ChartVersion, parseIndexEntry, selectVersion } from "./chart_versions.ts";
 import { scanIndex } from "./index_scan.ts";
+import { startCpuLimit } from "../../../tests/support/base/cpu_limit.ts";
 
 /** Scans an index that is delivered in chunks of `size` bytes. */
 async function scan(text: string, charts: string[], size = 7): Promise<Record<string, unknown[]>> {
@@ -156,9 +157,9 @@ Deno.test("scanIndex() handles extremely long lines in linear time", async () =>
     `entries:\n  a:\n  - ${"x ".repeat(long / 2)}\n`,
     `"${"\\".repeat(long)}\n`,
   ];
-  const start = performance.now();
+  const checkCpuLimit = startCpuLimit();
   for (const text of texts) await scan(text, ["a"], 65536).catch((error) => assert.equal(error.reason, "InvalidIndex"));
-  assert.ok(performance.now() - start < 60_000, "the scan hangs");
+  checkCpuLimit();
   const index = JSON.stringify({ entries: { a: [{ version: "1.0.0", urls: ["a.tgz"] }], b: "x".repeat(long) } });
   assert.deepEqual(await scan(index, ["a"], 1000), { a: ["1.0.0 a.tgz"] });
 });

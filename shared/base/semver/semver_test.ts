@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { ORDER, RANGES, TEXTS, VERSIONS } from "../../../tests/support/semver/gen/masterminds.ts";
 import { compareVersions, findHighestVersion, parseVersion, Range } from "./mod.ts";
+import { startCpuLimit } from "../../../tests/support/base/cpu_limit.ts";
 
 Deno.test("parseVersion() and compareVersions() agree with Masterminds/semver", () => {
   assert.deepEqual(TEXTS.filter((text) => parseVersion(text)), VERSIONS);
@@ -44,7 +45,7 @@ Deno.test("findHighestVersion() prefers an exact name, skips unrequested prerele
 });
 
 Deno.test("Range.parse() rejects input designed to cause exponential backtracking", () => {
-  const start = performance.now();
+  const checkCpuLimit = startCpuLimit();
   for (
     const text of [
       " ".repeat(500),
@@ -56,5 +57,5 @@ Deno.test("Range.parse() rejects input designed to cause exponential backtrackin
   ) {
     assert.equal(Range.parse(text), undefined);
   }
-  assert.ok(performance.now() - start < 60_000, "the parser hangs");
+  checkCpuLimit();
 });
