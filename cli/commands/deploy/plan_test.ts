@@ -11,10 +11,11 @@ import { withTempDir } from "../../../tests/support/apiserver/server.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
 import { withCli } from "../../../tests/support/storage/backup.ts";
-import { runConvoy } from "../../../tests/harness/run_convoy.ts";
+import { runConvoy, runWithClock } from "../../../tests/harness/run_convoy.ts";
 import { complete } from "../../completion.ts";
 import { createPlan } from "../../plan/create_plan.ts";
 import { createProgram } from "../../program.ts";
+import { PollingClock } from "../../../tests/support/base/polling_clock.ts";
 
 const USER = ["-c", "user.name=test", "-c", "user.email=test@convoy.invalid"];
 
@@ -57,7 +58,8 @@ class Fixture {
   }
 
   async expectFailure(message: RegExp, ...args: string[]): Promise<void> {
-    const { code, out, err } = await runConvoy(this.kubeconfig, "plan", ...args);
+    const command = ["plan", ...args, "--kubeconfig", this.kubeconfig];
+    const { code, out, err } = await runWithClock(new PollingClock(Date.now()), command);
     assert.match(err, message);
     assert.deepEqual([code, out], [2, ""]);
   }

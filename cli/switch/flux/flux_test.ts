@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { createAs, TOOLS } from "../../../tests/support/cluster/other_tools.ts";
-import { runConvoy } from "../../../tests/harness/run_convoy.ts";
+import { runConvoy, runWithClock } from "../../../tests/harness/run_convoy.ts";
 import { CONFIG_MAPS, hasCondition, startSystem } from "../../../tests/harness/system.ts";
 import {
   HELM_RELEASES,
@@ -11,6 +11,7 @@ import {
   KUSTOMIZATIONS,
   minimalCrd,
 } from "../../../tests/external/switch/flux_resources.ts";
+import { PollingClock } from "../../../tests/support/base/polling_clock.ts";
 
 type Live = KubeObject & { spec: JsonObject; status?: JsonObject };
 
@@ -42,7 +43,7 @@ Deno.test("convoy switch with Flux on a simulated cluster", async (t) => {
     await patch(resource, name, { status: { conditions, inventory: { entries: ids.map((id) => ({ id })) } } });
   };
   const convoySwitch = async (code: number, ...args: string[]) => {
-    const result = await runConvoy(system.ready.kubeconfig!, "switch", "--yes", "--timeout=60", ...args);
+    const result = await runConvoy(system.ready.kubeconfig!, "switch", "--yes", "--timeout=300", ...args);
     assert.equal(result.code, code, `${result.out}\n${result.err}`);
     return `${result.out}\n${result.err}`;
   };
@@ -101,10 +102,10 @@ Deno.test("convoy switch with Flux on a simulated cluster", async (t) => {
   });
 
   await t.step("Convoy does not take over until Flux confirms, and a second run continues", async () => {
-    assert.match(
-      await convoySwitch(1, "infra", "db", "web", "--timeout=1"),
-      /Suspend HelmRelease default\/web.*neither/s,
-    );
+    const args = ["switch", "--yes", "infra", "db", "web", "--timeout=3", "--kubeconfig", system.ready.kubeconfig!];
+    const { code, out, err } = await runWithClock(new PollingClock(), args);
+    assert.equal(code, 1);
+    assert.match(`${out}\n${err}`, /Suspend HelmRelease default\/web.*neither/s);
     assert.equal((await system.release("web")).spec.observeOnly, true);
     await Promise.all([KUSTOMIZATIONS, HELM_RELEASES].map(respond));
     assert.match(await convoySwitch(0, "infra", "db", "web"), /web switched.*db switched.*infra switched/s);

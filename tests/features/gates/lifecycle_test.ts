@@ -20,6 +20,7 @@ import {
   type System,
   targetResource,
 } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 interface Workload extends KubeObject {
   spec: { replicas?: number; template: { metadata: { annotations?: Record<string, string> } } };
@@ -42,7 +43,7 @@ async function withWeb(
   run: (system: System, workload: (name: string) => Promise<Workload>) => Promise<void>,
   spec: object = {},
 ): Promise<void> {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const target = await system.cluster().client();
   await system.repository.commit({ "web/ns.yaml": namespace(), ...files });
   await system.addRepository();

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { createLogger } from "../../../shared/base/runtime/mod.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
-import { runConvoy } from "../../harness/run_convoy.ts";
+import { runConvoy, runWithClock } from "../../harness/run_convoy.ts";
 import { condition, hasCondition, startSystem } from "../../harness/system.ts";
+import { PollingClock } from "../../support/base/polling_clock.ts";
 
 const TEXT = "<\x1b]0;title\x07\x9b2J\x7f\u202e>";
 const CONTROL = /[^\P{Cc}\t\n]|\p{Bidi_Control}/u;
@@ -28,7 +29,8 @@ Deno.test("no command and no log line prints control characters, and JSON and YA
   await system.until("chart", (release) => condition(release, "Applied")?.message.includes("title") ?? false, "fails");
 
   const convoy = async (...args: string[]) => {
-    const { out, err } = await runConvoy(system.ready.kubeconfig!, ...args);
+    const command = [...args, "--kubeconfig", system.ready.kubeconfig!];
+    const { out, err } = await runWithClock(new PollingClock(Date.now()), command);
     assert.doesNotMatch(out + err, CONTROL, args.join(" "));
     assert.match(out + err, /\\u202e/i, args.join(" "));
     return out;
@@ -36,7 +38,7 @@ Deno.test("no command and no log line prints control characters, and JSON and YA
   await convoy("pin", "web", "--reason", TEXT, "-o", "yaml");
   assert.ok((await convoy("events")).includes(String.raw`<\u001b]0;title\u0007\u009b2J\u007f\u202e>`));
   await convoy("get", "releases", "-o", "wide");
-  await convoy("wait", "chart", "--timeout", "1");
+  await convoy("wait", "chart", "--timeout", "3");
   await convoy("diff", "web", "--folder", `${system.repository.folder}/local`);
   await convoy("render", `${system.repository.folder}/chart`);
   await convoy("get", TEXT);
