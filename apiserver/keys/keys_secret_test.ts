@@ -13,7 +13,6 @@ import { PROPAGATION_MS } from "./rotation.ts";
 
 const VALUE = btoa("a-recognizable-password");
 const DB = { namespace: "default", name: "db" };
-const WAIT = { timeout: 60_000 };
 const REWRITTEN = "Stored values were rewritten with the current encryption key";
 
 const create = (client: KubeClient, metadata = DB, data: Record<string, string> = { value: VALUE }) =>
@@ -47,7 +46,6 @@ function createInstallation(host: KubeClient, dir: string, name: string) {
       withServer(options(keys), async (_, as) => void await use(await as("root", "system:masters"))),
     async logged(text: string) {
       await eventually(() => logger.lines.some((line) => `${line.message} ${line.error}`.includes(text)), {
-        ...WAIT,
         on: text,
       });
       logger.lines.length = 0;
@@ -141,7 +139,7 @@ Deno.test("the keys Secret", (t) =>
           await create(client);
           const [original] = (await it.rules())[0]!.providers;
           await it.patch({ data: await other.read() });
-          await eventually(async () => (await it.rules())[0]!.providers.length === 3, WAIT);
+          await eventually(async () => (await it.rules())[0]!.providers.length === 3);
           assert.deepEqual((await it.rules())[0]!.providers[1], original);
         });
         await it.run(assertReadable);

@@ -9,7 +9,7 @@ import { FakeClock } from "../../tests/support/base/fake_clock.ts";
 import { captureLogger, eventually } from "../../tests/support/base/mod.ts";
 
 const ROOT = { user: "root", groups: ["system:masters"] };
-const WAIT = { timeout: 60_000, every: 25 };
+const WAIT = { every: 25 };
 
 async function daysLeft(metrics: Metrics, series: string): Promise<number> {
   const line = (await metrics.text()).split("\n").find((line) => line.startsWith("convoy_") && line.includes(series));

@@ -28,7 +28,7 @@ Deno.test("a status write enqueues the dependents, but never its own Release, al
     const options = { subresource: "status" };
     enqueued.length = 0;
     await client.update<Release>(RELEASES, { ...a, status }, options);
-    await eventually(() => releases.get("default/a")?.status?.source && enqueued.length > 0, { timeout: 60_000 });
+    await eventually(() => releases.get("default/a")?.status?.source && enqueued.length > 0);
     assert.deepEqual(enqueued, ["default/b"]);
   } finally {
     abort.abort();

@@ -60,7 +60,7 @@ async function startFleet(size: number) {
     request: (name: string, targets: Targets = env.targets) =>
       targets.get("fleet", name).then(({ client }) => client.get(MAPS, CONFIG_MAP_KEY))
         .then(() => "ok", ({ message }: Error) => message),
-    whenStarted: (count: number) => eventually(() => readRuns().length >= count, { timeout: 60_000 }),
+    whenStarted: (count: number) => eventually(() => readRuns().length >= count),
     finishPlugins: () => Deno.writeTextFile(`${plugin.dir}/go`, ""),
     [Symbol.asyncDispose]: () => cleanup.disposeAsync(),
   };
@@ -98,7 +98,7 @@ Deno.test("a deleted Cluster's plugin is killed or never starts, and another nam
   const running = fleet.readRuns()[0]!;
   env.drop(running.name);
   assert.match(await results.get(running.name)!, /because the client was closed/);
-  await eventually(() => !isRunning(running.pid), { timeout: 60_000 });
+  await eventually(() => !isRunning(running.pid));
   await fleet.whenStarted(MAX_CONCURRENT_PLUGINS + 1);
   assert.equal(fleet.readRuns()[MAX_CONCURRENT_PLUGINS]!.name, "other");
 

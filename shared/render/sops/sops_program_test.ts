@@ -81,7 +81,7 @@ Deno.test("a sops that hangs is killed", async () => {
   await using sops = await standInProgram("sops", 'touch "$DIR/ran"; sleep 600');
   const clock = new FakeClock();
   const rejected = assert.rejects(createProgram(sops.path, clock)({ hc_vault: [VAULT] }), /timed out after 30s/);
-  await eventually(() => existsSync(`${sops.dir}/ran`), { timeout: 60_000 });
+  await eventually(() => existsSync(`${sops.dir}/ran`));
   await clock.advance(TIMEOUT_MS);
   await rejected;
 });

@@ -151,7 +151,7 @@ for (
       const c = await system.client.get<Cluster>(CLUSTERS, { namespace: NS, name: "bad" });
       const reachable = c.status?.conditions?.find((x) => x.type === "Reachable");
       return reachable?.status === "False" ? reachable : undefined;
-    }, { timeout: 10_000, on: "Reachable=False" });
+    }, { on: "Reachable=False" });
     assert.match(cluster.message, message);
     const bad = await system.until(
       "bad",

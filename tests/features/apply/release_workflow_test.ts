@@ -146,7 +146,7 @@ Deno.test("a manually deleted object is reported as Missing and is recreated in 
   await eventually(async () => {
     const { data } = await target.get<Unstructured>(CONFIG_MAPS, cfg);
     return (data as Record<string, string>).a === "1";
-  }, { timeout: 10_000, on: "the edit corrected" });
+  }, { on: "the edit corrected" });
   await system.untilRolledOut("web");
   target.close();
 });
@@ -158,7 +158,7 @@ Deno.test("deleting a Release deletes its objects, then its inventory, then the 
   await eventually(async () => {
     const [r, i] = await Promise.allSettled([system.release("web"), system.inventory("web")]);
     return [r, i].every((x) => x.status === "rejected" && hasReason(x.reason, "NotFound"));
-  }, { timeout: 10_000, on: "Release and inventory to be deleted" });
+  }, { on: "Release and inventory to be deleted" });
   const target = await system.cluster().client();
   await eventually(
     async () => {
@@ -177,7 +177,7 @@ Deno.test("deleting a Release with deletionPolicy Orphan leaves its objects", as
   await system.client.delete(RELEASES, { namespace: NS, name: "web" });
   await eventually(
     () => system.release("web").then(() => false, (e) => hasReason(e, "NotFound")),
-    { timeout: 10_000, on: "the Release to be deleted" },
+    { on: "the Release to be deleted" },
   );
   const target = await system.cluster().client();
   assert.equal((await target.get<KubeObject>(DEPLOYMENTS, web)).metadata.name, "web");

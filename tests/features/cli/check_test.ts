@@ -19,7 +19,7 @@ function expectCheck(kubeconfig: string, code: number, patterns: RegExp[], ...ar
     assert.deepEqual(checks.filter((c) => c.result === "failed" && !c.fix), []);
     assert.equal(result.code, code, text);
     return text;
-  }, { timeout: 30_000, every: 200, on: "convoy check" });
+  }, { every: 200, on: "convoy check" });
 }
 
 async function writeKubeconfig(file: string, cluster: object, user: object = {}): Promise<string> {

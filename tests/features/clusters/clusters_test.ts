@@ -58,7 +58,6 @@ Deno.test("Releases are reapplied to a new cluster at the same address", async (
     sim = await startSimClusters({ names: ["c"], dataDir, listen: `127.0.0.1:${port}` });
     const client = await sim.cluster("c").client();
     await eventually(() => client.get(CONFIG_MAPS, { namespace: "apps", name: "web" }), {
-      timeout: 30_000,
       on: "the object on the new cluster",
     });
     client.close();

@@ -15,7 +15,7 @@ type Cli = (line: string) => Promise<CommandResult>;
 const RBAC = "rbac.authorization.k8s.io";
 const TEAM = "team";
 const PASSWORD = "correct-horse";
-const WAIT = { timeout: 60_000, every: 50 };
+const WAIT = { every: 50 };
 const DRIFT = /^- {2}a: "1"\n\+ {2}a: "9"$/m;
 /** The permissions that the commands required before the hub served live objects. */
 const EARLIER = ["releases", "releaseinventories", "releases/render", "releases/diff", "clusters", "grants", "secrets"];

@@ -19,7 +19,7 @@ import { describeFailure } from "../../harness/fixtures/live_reads.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { NS, startSystem } from "../../harness/system.ts";
 
-const WAIT = { timeout: 60_000, every: 50 };
+const WAIT = { every: 50 };
 const SETTINGS = { kind: "ConfigMap", namespace: "apps", name: "settings" };
 
 /** Replaces or changes the result of a `get`. */

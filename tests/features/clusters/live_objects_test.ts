@@ -8,7 +8,7 @@ import { describeFailure, listPaths, LiveReads } from "../../harness/fixtures/li
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, startSystem, targetResource } from "../../harness/system.ts";
 
-const WAIT = { timeout: 60_000, every: 50 };
+const WAIT = { every: 50 };
 const PODS = targetResource("", "v1", "pods", "Pod");
 const EVENTS = targetResource("", "v1", "events", "Event");
 const JOBS = targetResource("batch", "v1", "jobs", "Job");

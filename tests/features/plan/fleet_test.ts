@@ -56,9 +56,7 @@ async function untilDeployed(system: System, expected: string, name = "c1"): Pro
     found = items.flatMap(({ metadata, data }) => Object(data).value ? `${metadata.name}=${Object(data).value}` : [])
       .join(" ");
     return found === expected;
-  }, { timeout: 60_000, every: 50, on: expected }).catch(() => assert.equal(found, expected)).finally(() =>
-    client.close()
-  );
+  }, { every: 50, on: expected }).catch(() => assert.equal(found, expected)).finally(() => client.close());
 }
 
 function summarize({ releases }: FinishedPlan): string[] {
@@ -84,7 +82,7 @@ async function untilAsPlanned({ client }: System, { releases }: FinishedPlan): P
     await eventually(async () => {
       const live = (await client.list<Release>(RELEASES)).items.find(({ metadata }) => metadata.name === name);
       return action === "Uninstall" ? !live : renderRef !== undefined && live?.status?.renderRef === renderRef;
-    }, { timeout: 60_000, every: 50, on: `${action} of ${name} with ${renderRef}` });
+    }, { every: 50, on: `${action} of ${name} with ${renderRef}` });
   }
 }
 

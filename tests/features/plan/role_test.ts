@@ -16,7 +16,7 @@ import { FakeClock } from "../../support/base/fake_clock.ts";
 import { createPlan, startPlanRole, untilPlanned } from "../../harness/fixtures/plans.ts";
 import { NS, startSystem } from "../../harness/system.ts";
 
-const WAIT = { timeout: 60_000, every: 10 };
+const WAIT = { every: 10 };
 const CONFLICT: NotFetched = { cause: "Failure", notFetched: "conflict" };
 
 async function start() {

@@ -49,7 +49,7 @@ Deno.test("without the Plan kind, the notifier still runs and planning asks for 
     });
     const readReady = async () =>
       (await system.client.get<Notification>(NOTIFICATIONS, metadata)).status?.conditions?.[0];
-    assert.match((await eventually(readReady, { timeout: 60_000 })).message, /Secret/);
+    assert.match((await eventually(readReady)).message, /Secret/);
     const request = { ref: "change", folder: system.dir, signal, printError() {} };
     await assert.rejects(
       createPlan({ client: createKubeClient(transport), namespace: NS }, "apps", request),

@@ -82,7 +82,6 @@ Deno.test("a restore does not revert, orphan or repeat what happened after the b
     client.patch(RELEASES, { namespace: NS, name }, { type: "merge", body });
   const untilValue = (name: string, v: string) =>
     eventually(() => live(name).then(({ data }) => (data as { v: string }).v === v, () => false), {
-      timeout: 60_000,
       on: name,
     });
   const untilAt = (name: string, commit: string) =>
@@ -139,9 +138,7 @@ Deno.test("a restore does not revert, orphan or repeat what happened after the b
   ]);
   for (const name of ["web", "chart", "pruned", "pinned", "retired", member]) await untilAt(name, second);
   await untilValue("edited", "two");
-  await eventually(() => system.release("deleted").then(() => false, (error) => error.code === 404), {
-    timeout: 60_000,
-  });
+  await eventually(() => system.release("deleted").then(() => false, (error) => error.code === 404));
   const snapshot = async () =>
     (await Promise.all([
       live("web", DEPLOYMENTS),
@@ -205,7 +202,6 @@ Deno.test("a restore does not revert, orphan or repeat what happened after the b
     await convoy("restore", file, "--overwrite");
     await untilAt("pruned", third);
     await eventually(() => live("temp").then(() => false, (error) => error.code === 404), {
-      timeout: 60_000,
       on: "the prune",
     });
   });

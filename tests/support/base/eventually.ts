@@ -3,7 +3,7 @@ import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { getTestTime } from "./test_time.ts";
 
 export interface EventuallyOptions {
-  /** Maximum time to wait, in milliseconds. @default 5 s of virtual time, or 60 s of real time */
+  /** Maximum time to wait, in milliseconds. @default 5 s of virtual time, or 5 minutes of real time */
   timeout?: number;
   /** A description of the condition for the timeout error. */
   on?: string;

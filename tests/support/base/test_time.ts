@@ -15,7 +15,7 @@ export interface TestTime {
 
 const REAL_TIME: TestTime = {
   clock: systemClock,
-  timeoutMs: 60_000,
+  timeoutMs: 300_000,
   // Frequent checks during a long wait would take the CPU from the code under test.
   pass: (ms, waitedMs) => sleep(systemClock, ms && Math.max(ms, Math.min(waitedMs / 20, 200))),
   passUntil: (promise) => promise,

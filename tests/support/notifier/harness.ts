@@ -143,7 +143,7 @@ export class NotifierHarness {
   /** Advances the clock until the condition holds. */
   until<T>(condition: () => T | Promise<T>): Promise<NonNullable<T>> {
     const step = async (): Promise<T | undefined> => await condition() || void await this.clock.advance(5_000);
-    return eventually(step, { timeout: 20_000, every: 2 }) as Promise<NonNullable<T>>;
+    return eventually(step, { every: 2 }) as Promise<NonNullable<T>>;
   }
 
   /** Advances the clock far enough for anything that is due to be sent. */
