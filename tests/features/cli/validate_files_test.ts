@@ -8,6 +8,7 @@ import { parseYaml, toYaml } from "../../../shared/base/yaml/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { withServer, withTempDir } from "../../support/apiserver/server.ts";
 import { buildInvalidObject, INVALID_CASES, VALID_OBJECTS } from "../../support/apiserver/validation_cases.ts";
+import { shareEngineWorker } from "../../support/base/reuse_engines.ts";
 
 const HEAD = `apiVersion: ${API_VERSION}\nkind: Release\nmetadata: {name: web}\nspec:\n`;
 const CLUSTER = "  cluster: {name: prod}\n";
@@ -30,6 +31,7 @@ async function run(files: Record<string, string | Uint8Array>, command = "valida
     }
     const print = (text: string) => void lines.push(...text.replaceAll(`${folder}/`, "").split("\n"));
     const args = command.split(" ").map((arg) => arg.replace("@", folder));
+    using _worker = shareEngineWorker();
     code = await runCommandLine(args, { print, printError: print, version: { convoy: "0", deno: "0", platform: "p" } });
   });
   return { code, lines, text: lines.join("\n") };

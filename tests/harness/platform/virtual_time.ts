@@ -12,6 +12,7 @@ import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";
 import { ProcessClock, VirtualClock } from "./clock.ts";
 import { Random } from "../../random/history/random.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { shareEngineWorker } from "../../support/base/reuse_engines.ts";
 import { getTestTime, type TestTime, useTestTime } from "../../support/base/test_time.ts";
 import { patch } from "./patch.ts";
 
@@ -23,11 +24,8 @@ const MAX_SLEEP_MS = 2_000;
 const STEP_MS = 100;
 const HANG_MS = 600_000;
 
-/** An engine reads nothing but its job, so all runs of a process share one pool and its results. */
-const engines = {
-  pool: undefined as EnginePool | undefined,
-  results: new Map<string, Promise<unknown>>(),
-};
+/** An engine reads nothing but its job, so all runs of a process share their results. */
+const engineResults = new Map<string, Promise<unknown>>();
 
 export class VirtualTime implements TestTime, Disposable {
   readonly timeoutMs = 5000;
@@ -147,14 +145,13 @@ export class VirtualTime implements TestTime, Disposable {
   #shareEngines(): void {
     const { repeatsRenders } = this;
     const track = this.track.bind(this);
+    this.#patches.use(shareEngineWorker());
     this.#patches.use(patch(EnginePool.prototype, "run", (run) =>
       async function (this: EnginePool, job) {
-        // This clock never advances, so the worker never ends for being idle.
-        engines.pool ??= new EnginePool({ ...this["options"], workers: 1, clock: new VirtualClock() });
-        if (repeatsRenders) return await track(run.call(engines.pool, job));
+        if (repeatsRenders) return await track(run.call(this, job));
         const key = createHash("sha256").update(job.job).digest("base64");
-        const result = engines.results.get(key) ?? run.call(engines.pool, { ...job, signal: undefined });
-        engines.results.set(key, result);
+        const result = engineResults.get(key) ?? run.call(this, { ...job, signal: undefined });
+        engineResults.set(key, result);
         return structuredClone(await track(result)) as Awaited<ReturnType<typeof run>>;
       }));
   }

@@ -4,6 +4,7 @@ import { runCommandLine } from "../../../cli/program.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { parseDocuments, toYaml } from "../../../shared/base/yaml/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
+import { shareEngineWorker } from "../base/reuse_engines.ts";
 
 export const REPO_URL = "https://git.example.com/team/fleet.git";
 
@@ -42,6 +43,7 @@ export function documents(...objects: object[]): string {
 export async function runImport(...args: string[]): Promise<Imported> {
   let out = "";
   let err = "";
+  using _worker = shareEngineWorker();
   const code = await runCommandLine(["import", "argocd", ...args], {
     print: (text) => void (out += `${text}\n`),
     printError: (text) => void (err += `${text}\n`),

@@ -2,6 +2,7 @@
 import { runCommandLine } from "../../../cli/program.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { shareEngineWorker } from "../base/reuse_engines.ts";
 
 interface Imported {
   objects: Unstructured[];
@@ -16,6 +17,7 @@ export function flux(group: string, kind: string, namespace: string, name: strin
 export async function importPath(path: string): Promise<Imported> {
   const out: string[] = [];
   const err: string[] = [];
+  using _worker = shareEngineWorker();
   await runCommandLine(["import", "flux", "-f", path, "--cluster", "c1"], {
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),

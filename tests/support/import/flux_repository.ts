@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { runCommandLine } from "../../../cli/program.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { withTempDir } from "../apiserver/server.ts";
+import { shareEngineWorker } from "../base/reuse_engines.ts";
 
 export interface Result {
   code: number;
@@ -18,6 +19,7 @@ export interface Result {
 export async function importFlux(...args: string[]): Promise<Result> {
   const out: string[] = [];
   const err: string[] = [];
+  using _worker = shareEngineWorker();
   const code = await runCommandLine(["import", "flux", ...args], {
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),
