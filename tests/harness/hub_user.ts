@@ -11,6 +11,7 @@ import {
 } from "../../shared/api/mod.ts";
 import type { Condition, KubeClient, KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/eventually.ts";
+import { getWaitLimit } from "../support/base/test_time.ts";
 
 /** Namespace of Convoy's objects in tests. */
 export const NS = "default";
@@ -62,7 +63,12 @@ export class HubUser {
   }
 
   /** Waits until the Release satisfies the predicate. The timeout error includes its conditions. */
-  async until(name: string, predicate: (release: Release) => boolean, on: string, timeout = 60_000): Promise<Release> {
+  async until(
+    name: string,
+    predicate: (release: Release) => boolean,
+    on: string,
+    timeout = getWaitLimit(60_000),
+  ): Promise<Release> {
     let last: Release | undefined;
     return await eventually(async () => {
       last = await this.release(name);

@@ -17,6 +17,7 @@ import { TestRepository } from "../support/sources/repository.ts";
 import { HubUser, NS } from "./hub_user.ts";
 import { useQuickGit } from "./quick_git.ts";
 import { RESTART_MODE, restartingClient, withRestart } from "./restarts.ts";
+import { getWaitLimit } from "../support/base/test_time.ts";
 
 export interface SystemOptions {
   /** @default ["c1"] */
@@ -136,7 +137,7 @@ export class System extends HubUser {
       spec.interval === "1s" && spec.url === this.repository.url && spec.ref?.branch === "main" && !spec.suspend &&
       !status?.conditions?.some((c) => c.status === "False") && !status?.artifact?.revision.endsWith(commit);
     const isFetched = async () => !(await this.client.list<GitRepository>(GIT_REPOSITORIES)).items.some(isBehind);
-    await eventually(isFetched, { timeout: 60_000, every: 50, on: `the fetch of ${commit}` });
+    await eventually(isFetched, { timeout: getWaitLimit(60_000), every: 50, on: `the fetch of ${commit}` });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -4,7 +4,6 @@ import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import { FakeRegistry, tarGz } from "../../support/base/mod.ts";
 import { standInProgram } from "../../support/base/stand_in_program.ts";
 import { NS, startSystem } from "../../harness/system.ts";
-import { getTestTime } from "../../support/base/test_time.ts";
 
 interface Kubeconfig {
   users: [{ user: Record<string, unknown> }];
@@ -51,5 +50,5 @@ Deno.test("--credential-plugins provides the credentials of a Cluster, a HelmReg
   await system.apply(HELM_REGISTRIES, { apiVersion: API_VERSION, kind: "HelmRegistry", metadata, spec });
   const source = { chart: { registry: "charts", name: "web", version: "1.0.0" } };
   await system.addRelease("web", { cluster: "cloud", spec: { source } });
-  await system.untilRolledOut("web", getTestTime().timeoutMs);
+  await system.untilRolledOut("web");
 });

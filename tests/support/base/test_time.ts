@@ -28,6 +28,11 @@ export function getTestTime(): TestTime {
   return current;
 }
 
+/** Returns the limit of a long wait: `virtualMs` in virtual time, and at least the guard against hangs in real time. */
+export function getWaitLimit(virtualMs: number): number {
+  return Math.max(virtualMs, current.timeoutMs);
+}
+
 export function useTestTime(time: TestTime): Disposable {
   current = time;
   return { [Symbol.dispose]: () => void (current = REAL_TIME) };
