@@ -11,7 +11,8 @@ import { Option } from "commander";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { findFiles, ROOT } from "./repository.ts";
 import { type Counts, type GroupResult, isolateEnvironment, runGroup, wantsReport } from "./test_process.ts";
-import { type Environment, groupTestFiles, isSimulated, listRotatedOut, selectPart, SUITES } from "./test_suites.ts";
+import { listRotatedOut } from "./test_rotation.ts";
+import { type Environment, findServiceSuite, groupTestFiles, isSimulated, selectPart, SUITES } from "./test_suites.ts";
 import { recordTimes } from "./test_times.ts";
 
 interface Options {
@@ -26,8 +27,8 @@ interface Options {
 
 /** The exports of the module `setup` in the folder of a suite. */
 interface Setup {
-  /** Installs the suite's programs. */
-  prepare?(): Promise<void>;
+  /** Installs the programs that these files of the suite need. */
+  prepare?(files: readonly string[]): Promise<void>;
   /** Starts what the files of one worker share. They run one after the other, with these variables. */
   startWorker?(): Promise<{ env: Environment } & AsyncDisposable>;
 }
@@ -55,8 +56,7 @@ async function runTests(extra: readonly string[], options: Options): Promise<Cou
   const omitted = candidates.filter((file) => !files.includes(file));
   if (omitted.length > 0) console.log(`omitting ${omitted.length} files of other parts or turns: ${omitted.join(" ")}`);
   // A file that needs a service runs with the setup of its own suite, whichever task has named it.
-  const findSuite = (file: string): string =>
-    Object.entries(SUITES).find(([, { jobs, includes }]) => jobs && includes(file))?.[0] ?? options.suite;
+  const findSuite = (file: string): string => findServiceSuite(file) ?? options.suite;
   const results: GroupResult[] = [];
   for (const [name, members] of Map.groupBy(files, findSuite)) results.push(...await runSuite(name, members, flags));
   if (options.record) recordTimes(Object.assign({}, ...results.map(({ times }) => times)));
@@ -69,7 +69,7 @@ async function runSuite(name: string, files: string[], flags: readonly string[])
   const suite = SUITES[name]!;
   const setupModule = new URL(`../tests/external/${name}/setup.ts`, import.meta.url);
   const setup: Setup = existsSync(setupModule) ? await import(setupModule.href) : {};
-  await setup.prepare?.();
+  await setup.prepare?.(files);
   const isolated = isolateEnvironment(Deno.env.toObject(), suite.jobs !== undefined);
   // Each group would overwrite a report file.
   const groups = wantsReport(flags)
@@ -111,7 +111,7 @@ if (import.meta.main) {
     .option("--counts-to <FILE>", "file that receives the counts of passed, failed and skipped tests as JSON")
     .option(
       "--turn <N>",
-      "number that selects a third of the files that CI rotates (default: all run)",
+      "turn of CI, which selects the rotating files that run (default: all run)",
       integerAtLeast(0),
     )
     .option("--simulated", "run only the files that use neither real time nor other programs")

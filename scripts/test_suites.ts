@@ -28,7 +28,9 @@ const QUICK_LIMITS: FileTime = [2, 10];
 /** A file without a record counts as quick, so that a new test runs by default. */
 const UNRECORDED: FileTime = [0.5, 0.5];
 /** Loading Convoy takes seconds, so files share a process. The cost of starting git grows with the size of the process. */
-const GROUP_SECONDS = 150;
+const GROUP_SECONDS = 200;
+/** Simulations start no program, so only their memory limits the life of a process. */
+const SIMULATED_GROUP_SECONDS = 500;
 
 const TIMES = readTimes();
 const getTime = (file: string): FileTime => TIMES[file] ?? UNRECORDED;
@@ -38,10 +40,10 @@ const inFolder = (...names: string[]) => (file: string): boolean =>
 const needsService = inFolder("external", "guides");
 const isQuick = (file: string): boolean => getTime(file).every((seconds, index) => seconds <= QUICK_LIMITS[index]!);
 
-/** Imports and plans run outside the Release controller, and the tests of shards stop it themselves. */
+/** Imports and plans run outside the controllers. The tests of shards and of deferred writes stop them themselves. */
 function isAffectedByRestarts(file: string): boolean {
   return inFolder("features", "random/sequences")(file) &&
-    !/^tests\/features\/(migration\/import_|plan\/(?!diff_)|shards\/)/.test(file);
+    !/^tests\/features\/(migration\/import_|plan\/(?!diff_)|shards\/|sources\/unaffected_)/.test(file);
 }
 
 /** Returns the values of `CONVOY_RESTART` with which `test:long` runs a file. "" means no restarts. */
@@ -56,7 +58,7 @@ export function isSimulated(file: string): boolean {
   const source = readSource(file);
   if (/\b(startSystem|startVirtualSystem|eventually|Deno\.(Command|serve|listen))\b/.test(source)) return false;
   return inFolder("random/whole", "random/sequences")(file) ||
-    /\b(testFleet|testCommitCases|SimulatedSet)\b/.test(source);
+    /\b(testFleet|testCommitCases|SimulatedSet|Incident)\b/.test(source);
 }
 
 const RESTART_MODE = Deno.env.get("CONVOY_RESTART") ?? "";
@@ -86,6 +88,11 @@ export const SUITES: Record<string, Suite> = {
   switch: { includes: inFolder("external/switch"), jobs: 1, isolatesFiles: true },
 };
 
+/** Returns the suite of a file that needs a service. */
+export function findServiceSuite(file: string): string | undefined {
+  return Object.entries(SUITES).find(([, { jobs, includes }]) => jobs && includes(file))?.[0];
+}
+
 /** Returns the groups in which `jobs` processes run the files, the longest first. */
 export function groupTestFiles(suite: Suite, files: readonly string[], jobs: number): Group[] {
   const runs = files.flatMap((file) => (suite.listEnvironments?.(file) ?? [{}]).map((env) => ({ file, env })));
@@ -101,14 +108,15 @@ export function groupTestFiles(suite: Suite, files: readonly string[], jobs: num
 }
 
 /** Estimates the seconds that files take while two processes share each core. */
-function estimateSeconds(...files: string[]): number {
+export function estimateSeconds(...files: string[]): number {
   return files.map(getTime).reduce((sum, [cpu, elapsed]) => sum + Math.max(2 * cpu, elapsed, 0.1), 0);
 }
 
 /** Splits the files into parts of similar duration. Neighbors stay together, because they load the same modules. */
 function balance(files: readonly string[], jobs: number): string[][] {
   const total = estimateSeconds(...files);
-  const count = Math.max(jobs, Math.ceil(total / GROUP_SECONDS));
+  const limit = files.every(isSimulated) ? SIMULATED_GROUP_SECONDS : GROUP_SECONDS;
+  const count = jobs * Math.ceil(total / limit / jobs);
   let sum = 0;
   const parts = Map.groupBy(files, (file) => {
     const seconds = estimateSeconds(file);
@@ -121,19 +129,4 @@ function balance(files: readonly string[], jobs: number): string[][] {
 /** Returns one of `count` disjoint parts of the files. Consecutive values of `index` cycle through all parts. */
 export function selectPart(files: readonly string[], index: number, count: number): string[] {
   return files.filter((_, position) => position % count === index % count);
-}
-
-/**
- * The slowest tests of protocols and outside programs, of which CI runs one row per commit. A test of a gate
- * or of a Release's deletions must not be listed here.
- */
-const ROTATED_FILES: readonly string[][] = [
-  ["kube/fuzz_test.ts", "kube/history_test.ts"],
-  ["kube/differential_test.ts", "kube/identity/kubeconfig_test.ts", "services/etcd_quota_test.ts"],
-  ["kube/differential_streams/watch_test.ts", "kube/render_remotes_test.ts", "services/etcd_start_test.ts"],
-];
-
-/** Returns the files that CI omits in this turn. */
-export function listRotatedOut(turn: number): string[] {
-  return ROTATED_FILES.toSpliced(turn % ROTATED_FILES.length, 1).flat().map((file) => `tests/external/${file}`);
 }

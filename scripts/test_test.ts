@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { listSlowBuilds } from "../tests/support/programs/install.ts";
 import { findFiles } from "./repository.ts";
 import { isolateEnvironment, parseSummary, runGroup } from "./test_process.ts";
-import { groupTestFiles, listRestartModes, listRotatedOut, selectPart, SUITES } from "./test_suites.ts";
+import { listRotatedOut, listTurns, MAIN_PATHS, TURNS } from "./test_rotation.ts";
+import { groupTestFiles, listRestartModes, selectPart, SUITES } from "./test_suites.ts";
 
 const FILES = findFiles(/_test\.tsx?$/);
 
@@ -27,10 +29,20 @@ Deno.test("consecutive parts run each file of a suite exactly once", () => {
   assert.deepEqual(selectPart(files, 0, 1), files);
 });
 
-Deno.test("each rotated file exists, and runs in one of three consecutive turns", () => {
-  const omitted = Map.groupBy([7, 8, 9].flatMap(listRotatedOut), (file) => file);
+Deno.test("each rotating file runs once in consecutive turns, and only tests of outside programs rotate", () => {
+  const omitted = Map.groupBy(Array.from({ length: TURNS }, (_, i) => listRotatedOut(7 + i)).flat(), (file) => file);
   assert.ok(omitted.size > 0);
-  for (const [file, turns] of omitted) assert.deepEqual([FILES.includes(file), turns.length], [true, 2], file);
+  for (const [file, turns] of omitted) {
+    assert.deepEqual([FILES.includes(file), turns.length], [true, TURNS - 1], file);
+    assert.match(file, /^tests\/(external|guides)\//);
+  }
+  assert.deepEqual(MAIN_PATHS.filter((file) => omitted.has(file) || !FILES.includes(file)), []);
+});
+
+Deno.test("only the first turn compiles Kubernetes", () => {
+  const [first, ...others] = listTurns();
+  assert.deepEqual(listSlowBuilds(first!), ["kube-apiserver", "etcd-3.6", "clientgo"]);
+  assert.deepEqual(listSlowBuilds([...MAIN_PATHS, ...others.flat()]), []);
 });
 
 Deno.test("a file with test hooks does not share its isolate", () => {

@@ -14,9 +14,9 @@ jobs:
       fail-fast: false
       matrix:
         command:
+          - .ci/run --full
           - deno task test:whole
           - deno task test:faults --storage both
-          - deno task test:switch
           - CONVOY_KUBERNETES=newest deno task test:kube:long
           - CONVOY_KUBERNETES=newest deno task test:differential
           - >-

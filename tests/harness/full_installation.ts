@@ -19,6 +19,7 @@ import { LogRecorder } from "./log_recorder.ts";
 import { Installation } from "./installation.ts";
 import { Link } from "./platform/link.ts";
 import type { Platform, Sources } from "./platform/platform.ts";
+import { restartingClient } from "./restarts.ts";
 
 export const PROCESSES = ["manager", "observer"] as const;
 export type ProcessName = typeof PROCESSES[number];
@@ -63,7 +64,7 @@ export class FullInstallation extends Installation implements AsyncDisposable {
       logs,
     );
     const { clock, clusters, noteActivity } = platform;
-    this.client = createKubeClient(connectAs(server, "admin"), { clock });
+    this.client = restartingClient(createKubeClient(connectAs(server, "admin"), { clock }));
     const connectUser = (name: string): Transport =>
       inProcessTransport(server.handler, { name, groups: ["system:authenticated"] });
     this.viewer = tamper(connectAs(server, "view"), "user", "hub");

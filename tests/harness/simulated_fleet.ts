@@ -20,6 +20,7 @@ import { NamespaceLimits } from "../../shared/role/mod.ts";
 import { FullInstallation, PROCESSES } from "./full_installation.ts";
 import type { Platform } from "./platform/platform.ts";
 import { startSimulatedPlatform } from "./platform/simulated.ts";
+import { restartAtFetches, restartingTransport } from "./restarts.ts";
 import { createPlan, untilPlanned } from "./fixtures/plans.ts";
 import type { PlanReport } from "../../shared/api/plan/mod.ts";
 
@@ -49,8 +50,8 @@ export function testFleet(
     await using stack = new AsyncDisposableStack();
     const platform = stack.use(await startSimulatedPlatform(["c1", "c2"], false));
     const limits = quotas && NamespaceLimits.parse(JSON.stringify([{ namespaces: ["*"], ...quotas }]));
-    const convoy = stack.use(await FullInstallation.start(platform, undefined, limits));
-    const fleet = new SimulatedFleet(platform, convoy, await platform.connectCli(convoy.server));
+    const convoy = stack.use(await FullInstallation.start(platform, restartAtFetches, limits));
+    const fleet = new SimulatedFleet(platform, convoy, await platform.connectCli(convoy.server, restartingTransport));
     await fleet.commit(files);
     for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {
       await fleet.apply(SECRETS, name, { stringData: { kubeconfig } });
@@ -60,6 +61,11 @@ export function testFleet(
     for (const name of PROCESSES) convoy.startProcess(name);
     await run(fleet);
   });
+}
+
+export interface RunningCommand {
+  /** What the command has printed, once it has ended. */
+  output?: string;
 }
 
 export class SimulatedFleet {
@@ -115,13 +121,19 @@ export class SimulatedFleet {
 
   /** Starts a command, and returns the function that ends like {@link output}. */
   start(line: string): () => Promise<string> {
-    let text: string | undefined;
-    const running = this.runCommand(line.split(" ")).then(({ out, err }) => text = `${out}\n${err}`);
+    const command = this.begin(line);
     return async () => {
       await this.platform.settle();
-      while (text === undefined) await this.run(1);
-      return await running;
+      while (command.output === undefined) await this.run(1);
+      return command.output;
     };
+  }
+
+  /** Starts a command. It waits only while the test advances the time. */
+  begin(line: string): RunningCommand {
+    const command: RunningCommand = {};
+    this.runCommand(line.split(" ")).then(({ out, err }) => command.output = `${out}\n${err}`);
+    return command;
   }
 
   /** Plans the changes that {@link commit} would make. */

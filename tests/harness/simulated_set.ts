@@ -14,6 +14,7 @@ import { ignoreNotFound, type KubeClient, type KubeObject, type Resource } from 
 import { FullInstallation, PROCESSES } from "./full_installation.ts";
 import type { Platform } from "./platform/platform.ts";
 import { startSimulatedPlatform } from "./platform/simulated.ts";
+import { restartAtFetches, restartingTransport } from "./restarts.ts";
 import { configMap, namespace } from "./manifests.ts";
 import type { CommandResult } from "./run_convoy.ts";
 
@@ -45,8 +46,8 @@ export class SimulatedSet implements AsyncDisposable {
     prepare?: (system: SimulatedSet) => Promise<void>,
   ): Promise<SimulatedSet> {
     const platform = await startSimulatedPlatform(names, true);
-    const convoy = await FullInstallation.start(platform);
-    const system = new SimulatedSet(platform, convoy, await platform.connectCli(convoy.server));
+    const convoy = await FullInstallation.start(platform, restartAtFetches);
+    const system = new SimulatedSet(platform, convoy, await platform.connectCli(convoy.server, restartingTransport));
     await system.push("1");
     for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {
       await system.apply(SECRETS, name, { stringData: { kubeconfig } });

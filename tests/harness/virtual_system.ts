@@ -20,7 +20,6 @@ import { TestRepository } from "../support/sources/repository.ts";
 import { FullInstallation, PROCESSES } from "./full_installation.ts";
 import { patch } from "./platform/patch.ts";
 import { startSimulatedPlatform } from "./platform/simulated.ts";
-import { restartingClient } from "./restarts.ts";
 import { SHORT_DELAYS, System, type SystemOptions } from "./system.ts";
 
 export interface VirtualSystemOptions extends Pick<SystemOptions, "clusters" | "delays" | "namespaceLimits"> {
@@ -57,7 +56,7 @@ export async function startVirtualSystem(options: VirtualSystemOptions = {}): Pr
   const clusters = new Map(Object.entries(platform.clusters).map(([name, { sim }]) => [name, sim]));
   const system = new System(
     platform.dir,
-    restartingClient(convoy.client),
+    convoy.client,
     { kubeconfig: join(platform.dir, "kubeconfig") },
     { clusters, cluster: (name) => clusters.get(name)! },
     await TestRepository.create(platform.dir),

@@ -3,8 +3,8 @@ import { installPrograms } from "../../support/programs/install.ts";
 import { findSkipReason, installClient } from "./python_client.ts";
 
 /** Installs and builds the programs of the suite before its first test. */
-export async function prepare(): Promise<void> {
-  await installPrograms("clients");
+export async function prepare(files: readonly string[]): Promise<void> {
+  await installPrograms("clients", files);
   if (!await findSkipReason()) await installClient();
   await bundledConvoy();
 }

@@ -43,6 +43,8 @@ Deno.test("the workflows run every suite, and every task that .ci/run calls", ()
     "\n",
   );
   const called = new Set(commands.match(/(?<=deno task )[\w:]+/g));
+  assert.match(listCommands(readJobs("nightly").suites!), /^\.ci\/run --full$/m);
+  if (/^ +run_external switch$/m.test(read(".ci/run"))) called.add("test:switch");
   if (called.has("ok")) called.add("test");
   // The task needs a repository as its input. A test of test:kube replays a small one.
   if (called.has("test:kube")) called.add("test:history");

@@ -3,10 +3,10 @@ import { podClusterSkipReason } from "../../support/node/pod_cluster.ts";
 import { installPrograms } from "../../support/programs/install.ts";
 import { IS_CLUSTER_SUPPLIED, provideCluster, WORKER_KUBECONFIG } from "./suite.ts";
 
-export async function prepare(): Promise<void> {
+export async function prepare(files: readonly string[]): Promise<void> {
   const problem = IS_CLUSTER_SUPPLIED && podClusterSkipReason();
   if (problem) throw new Error(`Cannot run real Pods: ${problem}. Unset CONVOY_REAL_PODS, or use test:kind`);
-  await installPrograms(IS_CLUSTER_SUPPLIED ? "kube-supplied" : "kube");
+  await (IS_CLUSTER_SUPPLIED ? installPrograms("kube-supplied") : installPrograms("kube", files));
 }
 
 /** Provides the cluster that `realCluster()` returns in the worker's files. */

@@ -17,11 +17,13 @@ const ORDERS: Record<string, (fleet: SimulatedFleet) => Promise<void>> = {
     await fleet.applyRelease("db", "c1", DB);
     await fleet.applyRelease("web-c1", "c1", { ...inGit("web"), clusterWave: 1 });
   },
-  async "a dependent set"(fleet) {
-    await fleet.applySet("db", DB, C1);
-    await fleet.applySet("web", { ...inGit("web"), dependsOn: [{ name: "db-c1" }] }, C1);
-  },
+  "a dependent set": applySets,
 };
+
+async function applySets(fleet: SimulatedFleet, db: object = {}) {
+  await fleet.applySet("db", DB, { ...C1, ...db });
+  await fleet.applySet("web", { ...inGit("web"), dependsOn: [{ name: "db-c1" }] }, C1);
+}
 
 async function install(fleet: SimulatedFleet, apply: (fleet: SimulatedFleet) => Promise<void>) {
   await fleet.apply(GIT_REPOSITORIES, "slow", { spec: { ...fleet.platform.sources.specs.git, interval: "1h" } });
@@ -61,8 +63,7 @@ for (const [title, apply] of Object.entries(ORDERS)) {
 
 testFleet("a dependent set waits for the approval of a commit that was fetched much later", FILES, async (fleet) => {
   await install(fleet, async () => {
-    await ORDERS["a dependent set"]!(fleet);
-    await fleet.applySet("db", DB, { ...C1, strategy: { steps: [{ approval: "Required" }] } });
+    await applySets(fleet, { strategy: { steps: [{ approval: "Required" }] } });
     await fleet.approve("db");
   });
   await fleet.commit({ ...app("db", "2"), ...app("web", "2") });

@@ -41,7 +41,8 @@ testFleet("every kind of rename needs an approval unless all objects are taken o
   await fleet.apply(CLUSTERS, "again", { spec: { kubeconfigSecretRef: { name: "c2" } } });
   await fleet.run(5);
   await applyItems(fleet, "later", ["x", "old", "new"]);
-  await fleet.run(15);
+  // The delay after this addition must end before the next change, because a restart would begin it again.
+  await fleet.run(21);
 
   await applyItems(fleet, "added", ["x", "old", "new"]);
   await applyItems(fleet, "removed", ["x"]);

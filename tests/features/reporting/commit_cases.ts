@@ -11,7 +11,13 @@ import {
 import { waitForRollout } from "../../../cli/wait/rollout.ts";
 import { createKubeClient, failure } from "../../../shared/kube/client/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
-import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import {
+  inGit,
+  type RunningCommand,
+  type SimulatedFleet,
+  testFleet,
+  versioned,
+} from "../../harness/simulated_fleet.ts";
 
 export type Files = Record<string, string | undefined>;
 
@@ -64,19 +70,20 @@ export interface Case {
   /** Unaffected Releases record commits late, and each of these managers is a shard. */
   shards?: (number | undefined)[];
   timeout?: number;
-  target?: string;
+  /** The arguments of the waits, each of which must have the expected result. @default ["root"] */
+  targets?: string[];
   /** The files of the GitRepository `other`, which gets none of the commits. */
   other?: Files;
   /** Whether the commit gets a successful status, both for all Releases and for the root alone. */
   isGreen?: boolean | undefined;
   /** Matches the statuses. It needs `isGreen`. */
   described?: RegExp;
-  /** The Releases of the only status. */
-  selected?: string[];
+  /** The Releases of each status. */
+  selected?: string[][];
   /** Runs before the root is installed. */
   prepare?(fleet: SimulatedFleet): Promise<unknown>;
-  /** The versions of ConfigMaps on the clusters when the wait has ended. */
-  deployed?: Record<string, string>;
+  /** The versions of ConfigMaps on the clusters when the wait for a target has ended. */
+  deployed?: Record<string, string> | ((target: string) => Record<string, string>);
 }
 
 export async function installRoot(fleet: SimulatedFleet): Promise<void> {
@@ -112,7 +119,7 @@ async function reportStatuses(fleet: SimulatedFleet, selections: object): Promis
 
 export function testCommitCases(cases: Record<string, Case>): void {
   for (
-    const [title, { files, before = [], commits, expected, pause = 6, target = "root", ...mode }] of Object.entries(
+    const [title, { files, before = [], commits, expected, pause = 6, targets = ["root"], ...mode }] of Object.entries(
       cases,
     )
   ) {
@@ -126,26 +133,41 @@ export function testCommitCases(cases: Record<string, Case>): void {
       if (mode.other) await addOtherRepository(fleet, mode.other);
       await mode.prepare?.(fleet);
       await installRoot(fleet);
-      const selections = mode.selected ? { own: { names: mode.selected } } : SELECTIONS;
+      const selections = mode.selected
+        ? Object.fromEntries(mode.selected.map((names) => [names[0], { names }]))
+        : SELECTIONS;
       if (mode.isGreen !== undefined) await reportStatuses(fleet, selections);
       if (mode.isUnobserved) convoy.killProcess("observer");
       let awaited = "";
-      let wait: (() => Promise<string>) | undefined;
+      const waits = new Map<string, RunningCommand>();
+      const startWaits = () =>
+        targets.forEach((target) =>
+          waits.set(target, fleet.begin(`wait ${target} --revision ${awaited} --timeout ${mode.timeout ?? 60}`))
+        );
       for (const changes of [...before, ...commits]) {
         const sha = typeof changes === "string" ? await fleet.cli(...changes.split(" ")) : await fleet.commit(changes);
         if (changes === commits[0]) {
           awaited = sha!;
-          const line = `wait ${target} --revision ${sha} --timeout ${mode.timeout ?? 60}`;
-          wait = mode.isLive ? fleet.start(line) : () => fleet.output(line);
+          if (mode.isLive) startWaits();
         }
         await fleet.run(pause);
       }
       convoy.startProcess("observer");
-      const output = await wait!();
-      assert.match(output, expected);
-      if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /^error: /m);
-      for (const [name, versions] of Object.entries(mode.deployed ?? {})) {
-        assert.equal(await fleet.read(name), versions, output);
+      if (!mode.isLive) startWaits();
+      await fleet.platform.settle();
+      // Each wait is checked as soon as it ends, so that a slower one cannot hide an early success.
+      while (waits.size > 0) {
+        for (const [target, { output }] of waits) {
+          if (output === undefined) continue;
+          waits.delete(target);
+          assert.match(output, expected);
+          if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /^error: /m);
+          const deployed = typeof mode.deployed === "function" ? mode.deployed(target) : mode.deployed;
+          for (const [name, versions] of Object.entries(deployed ?? {})) {
+            assert.equal(await fleet.read(name), versions, output);
+          }
+        }
+        if (waits.size > 0) await fleet.run(1);
       }
       if (mode.isGreen === undefined) return;
       await fleet.run(30);

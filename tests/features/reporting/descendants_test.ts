@@ -86,7 +86,7 @@ testCommitCases({
         },
       }),
     },
-    target: "web",
+    targets: ["web"],
     commits: [app("api", BROKEN)],
     expected: /^(?!.*api).*warning: a Release of another namespace/s,
   },

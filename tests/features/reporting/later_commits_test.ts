@@ -1,5 +1,6 @@
 /** A wait for a commit has that commit's result, whatever later commits do to the Release or to its children. */
 import assert from "node:assert/strict";
+import { RESTART_MODE } from "../../harness/restarts.ts";
 import { waitForRollout } from "../../../cli/wait/rollout.ts";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
@@ -96,7 +97,7 @@ const CASES: Record<string, Case> = {
   },
   "fails at once for a child that could not render it, and says why": {
     commits: [app("web", BROKEN), app("web", "1")],
-    target: "web",
+    targets: ["web"],
     expected: /error: .* was superseded by .*; it could not be rendered: .*app.yaml/,
   },
   "fails, and blames the later commit that has broken another child": {
@@ -116,7 +117,10 @@ const CASES: Record<string, Case> = {
   "fails if the Release of a set that follows the branch could not render it": {
     files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
     commits: [{ ...settings("1"), ...app("api", BROKEN) }, app("api", "1")],
-    expected: /error: .* was superseded by .* Release default\/api-c1/,
+    // After a restart, the set can fail before the root's rollout has ended.
+    expected: RESTART_MODE
+      ? /error: .* was superseded by .* (Release default\/api-c1|its own rollout had failed)/
+      : /error: .* was superseded by .* Release default\/api-c1/,
   },
   "fails if a set that follows the branch cannot render it, and the health loop is behind": {
     files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
@@ -134,7 +138,7 @@ const CASES: Record<string, Case> = {
   },
   "fails for a child whose spec it broke, if the later commit changes only the parent": {
     commits: [child("web", inGit("missing")), child("web")],
-    target: "web",
+    targets: ["web"],
     expected: /error: /,
   },
 
@@ -214,7 +218,7 @@ const CASES: Record<string, Case> = {
   },
   "passes for a child that neither it nor the later commit changes": {
     commits: [app("db", "2"), notes("1")],
-    target: "web",
+    targets: ["web"],
     expected: PASSED,
   },
 };

@@ -20,6 +20,7 @@ import {
 } from "./commit_cases.ts";
 import {
   CHART,
+  chart,
   configSet,
   exhaustWatches,
   MARKER,
@@ -87,26 +88,39 @@ const SUPPLIERS: Record<string, Supplier> = {
   },
 };
 
-const READERS = {
-  "one Release": { build: (spec: object) => child("chart", spec), target: "chart", selected: ["chart"] },
-  "one set": { build: set, target: "releaseset/chart", selected: ["chart-c1"] },
-  "a set that follows commits": {
-    build: (spec: object) => set(spec, { strategy: { commits: "Follow" } }),
-    target: "releaseset/chart",
-    selected: ["chart-c1"],
-  },
-};
+const READERS = [
+  { title: "one Release", name: "chart" },
+  { title: "one set", name: "chart-set", fields: {} },
+  { title: "a set that follows commits", name: "chart-follower", fields: { strategy: { commits: "Follow" } } },
+];
+/** Readers in one installation can hide each other's faults, so these cases also run with each reader alone. */
+const ALONE = /values from (a sibling|a new set)$|may add its values/;
 
-for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
+for (const readers of [READERS, ...READERS.map((reader) => [reader])]) {
+  const reader = readers === READERS ? "each reader" : readers[0]!.title;
+  const testReaders = (cases: Record<string, Case>) =>
+    testCommitCases(
+      Object.fromEntries(Object.entries(cases).filter(([title]) => readers === READERS || ALONE.test(title))),
+    );
+  const forReaders = (build: (reader: typeof READERS[number]) => Files): Files =>
+    Object.assign({}, ...readers.map(build));
+  const hasVersion = (version: string) => (target: string) => ({ [target.split("/").at(-1)!]: `${version} -` });
   const withFiles = (files: Files = {}, reference: object = ON_CLUSTER) => ({
-    ...selection,
-    files: { ...CHART, ...files, ...build(reading(inGit("chart"), reference)) },
+    targets: readers.map(({ name, fields }) => fields ? `releaseset/${name}` : name),
+    selected: readers.map(({ name, fields }) => [fields ? `${name}-c1` : name]),
+    files: {
+      ...files,
+      ...forReaders(({ name, fields }) => {
+        const spec = reading(inGit(name), reference);
+        return { ...chart(name), ...fields ? set(spec, fields, name) : child(name, spec) };
+      }),
+    },
     isLive: true,
     pause: 0,
   });
   for (const [supplier, { files, supply, reference, ...rest }] of Object.entries(SUPPLIERS)) {
     const base = { ...withFiles(files, reference), ...rest };
-    testCommitCases({
+    testReaders({
       [`fails for ${reader} with bad values from ${supplier}`]: {
         ...base,
         commits: [supply("bad")],
@@ -117,7 +131,7 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
         ...base,
         commits: [supply("two")],
         expected: WITHOUT_WARNING,
-        deployed: { chart: "two -" },
+        deployed: hasVersion("two"),
         isGreen: true,
       },
     });
@@ -186,9 +200,9 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
     },
   };
   for (const [title, one] of Object.entries(harmless)) {
-    testCommitCases({ [`passes for ${reader} if ${title}`]: { isGreen: true, ...one, expected: WITHOUT_WARNING } });
+    testReaders({ [`passes for ${reader} if ${title}`]: { isGreen: true, ...one, expected: WITHOUT_WARNING } });
   }
-  testCommitCases({
+  testReaders({
     [`passes for ${reader} with a warning if it adds a set that has no source`]: {
       ...withFiles(),
       commits: [manifest("ReleaseSet", "new", { clusters: { names: ["c1"] }, template: { spec: inOther("new") } })],
@@ -234,7 +248,7 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
       ...withFiles({ ...configSet(), ...onCluster("one") }),
       pause: 40,
       before: [onCluster("two"), "rollback releaseset/config"],
-      commits: [{ "chart/templates/fix.yaml": versioned("fix", "1") }],
+      commits: [forReaders(({ name }) => ({ [`${name}/templates/fix.yaml`]: versioned(`${name}-fix`, "1") }))],
       expected: /rolled out.*warning: Release default\/config-c1/s,
     },
     [`fails for ${reader} if the removal of its supplier is blocked`]: {
@@ -252,7 +266,7 @@ for (const [reader, { build, ...selection }] of Object.entries(READERS)) {
       ...supplied,
       commits: [{ ...SLOW_CONFIG, "config/values.yaml": undefined }],
       expected: WITHOUT_WARNING,
-      deployed: { chart: "default -" },
+      deployed: hasVersion("default"),
     },
     [`fails for ${reader} if a later commit removes the bad values that it has added`]: {
       ...withFiles(sibling({})),
@@ -279,7 +293,7 @@ for (const [title, removal] of Object.entries(REMOVALS)) {
           "filler/map.yaml": versioned("filler-${name}", "1"),
         },
         prepare: exhaustWatches,
-        target,
+        targets: [target],
         isLive: true,
         pause: 0,
         timeout: 120,

@@ -98,14 +98,14 @@ const SINGLE = {
     ...sibling({ dependsOn: [{ name: "db" }] }),
     ...child("chart", reading(inGit("chart"), { clusterNamespace: "default" })),
   },
-  target: "chart",
+  targets: ["chart"],
   isLive: true,
   pause: 0,
 };
 const SINGLE_SET = {
   ...SINGLE,
   files: { ...SINGLE.files, ...set(reading(inGit("chart"), { clusterNamespace: "default" })) },
-  target: "releaseset/chart",
+  targets: ["releaseset/chart"],
 };
 const FROM_SET = {
   ...onCluster("one"),
@@ -138,7 +138,7 @@ testCommitCases({
   },
   "passes if a slower supplier repairs the values": {
     ...SINGLE,
-    target: "root",
+    targets: ["root"],
     pause: 10,
     before: [onCluster("bad")],
     commits: [{ ...SLOW, ...onCluster("two") }],
@@ -219,7 +219,7 @@ testCommitCases({
   },
   "passes for the root with a warning if a paused supplier has its values": {
     ...SINGLE,
-    target: "root",
+    targets: ["root"],
     before: ["pause config"],
     commits: [onCluster("two")],
     expected: /rolled out.*warning: Release default\/config supplies/s,

@@ -31,8 +31,8 @@ const READER = { ...CHART, ...child("chart", reading(inGit("chart"), ON_CLUSTER)
 const SUPPLIER = { ...sibling({}), ...onCluster("one") };
 const withFiles = (files: Files = {}) => ({
   files: { ...READER, ...files },
-  target: "chart",
-  selected: ["chart"],
+  targets: ["chart"],
+  selected: [["chart"]],
   isLive: true,
   pause: 0,
 });
@@ -117,7 +117,7 @@ const withOutsider = (optional: boolean) => ({
   files: SUPPLIER,
   other: CHART,
   prepare: (fleet: SimulatedFleet) => fleet.applyRelease("chart", "c1", foreign(optional)),
-  selected: ["root", "chart"],
+  selected: [["root", "chart"]],
   expected: /rolled out/,
   pause: 20,
 });
@@ -253,7 +253,7 @@ for (const [step, files] of [configSet({}, APPROVAL), configSet(APPROVAL)].entri
   testCommitCases({
     [`has a status that names the approval of step ${step + 1} of a new set`]: {
       commits: [{ ...files, ...app("web", "2-start-2s"), ...app("config", "1-start-10s") }],
-      selected: ["root", "config-c1", "config-c2"],
+      selected: [["root", "config-c1", "config-c2"]],
       expected: /rolled out/,
       isGreen: false,
       described: /ReleaseSet config waits.*WaitingForApproval/,

@@ -2,18 +2,20 @@
 import { inGit, type SimulatedFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { app, canary, child, type Files, manifest } from "./commit_cases.ts";
 
-export const CHART = {
-  "chart/Chart.yaml": "{apiVersion: v2, name: chart, version: 1.0.0}",
-  "chart/values.yaml": "version: default",
-  "chart/templates/map.yaml": versioned("chart", "{{ .Values.version }}"),
-  "chart/templates/check.yaml": '{{ if eq .Values.version "bad" }}{{ fail "not supported" }}{{ end }}',
-};
+/** The folder and the ConfigMap have this name. */
+export const chart = (name: string) => ({
+  [`${name}/Chart.yaml`]: `{apiVersion: v2, name: ${name}, version: 1.0.0}`,
+  [`${name}/values.yaml`]: "version: default",
+  [`${name}/templates/map.yaml`]: versioned(name, "{{ .Values.version }}"),
+  [`${name}/templates/check.yaml`]: '{{ if eq .Values.version "bad" }}{{ fail "not supported" }}{{ end }}',
+});
+export const CHART = chart("chart");
 export const reading = (source: object, reference: object = {}) => ({
   ...source,
   render: { helm: { valuesFrom: [{ kind: "ConfigMap", name: "values", key: "c1", optional: true, ...reference }] } },
 });
-export const set = (spec: object, fields: object = {}) =>
-  manifest("ReleaseSet", "chart", { clusters: { names: ["c1"] }, template: { spec }, ...fields });
+export const set = (spec: object, fields: object = {}, name = "chart") =>
+  manifest("ReleaseSet", name, { clusters: { names: ["c1"] }, template: { spec }, ...fields });
 export const sibling = (spec: object) => ({ ...child("config", spec), "config/marker.yaml": versioned("marker", "1") });
 export const IN_HUB = sibling({ hub: {}, cluster: { name: "convoy-hub" } });
 export const onCluster = (version: string): Files => ({

@@ -1,18 +1,21 @@
 /**
  * Installs and builds the programs of test suites, so that a missing one is reported before the first scenario.
- * Usage: `deno run -A tests/support/programs/install.ts [SUITE...]`. The default is every suite except `switch`.
+ * Usage: `deno run -A tests/support/programs/install.ts [--no-slow-builds] [SUITE...]`. The default is every suite
+ * except `switch`.
  *
  * @module
  */
+import { findFiles } from "../../../scripts/repository.ts";
 import { controlPlaneProgram, goProgram, pinnedProgram } from "../../external/kube/binaries.ts";
 import { condaBin, hasMicromamba } from "./conda.ts";
 
+type GoProgram = Parameters<typeof goProgram>[0];
 type Installer = () => Promise<unknown>;
 
 /** Without micromamba, the tests of these programs are skipped by name. */
 const conda = (...names: Parameters<typeof condaBin>[0][]): Installer[] =>
   hasMicromamba ? names.map((name) => () => condaBin(name)) : [];
-const go = (...names: Parameters<typeof goProgram>[0][]): Installer[] => names.map((name) => () => goProgram(name));
+const go = (...names: GoProgram[]): Installer[] => names.map((name) => () => goProgram(name));
 const CLIENTS: Installer[] = (["kubectl", "helm", "kustomize"] as const).map((name) => () => pinnedProgram(name));
 const CONTROL_PLANE: Installer[] = [
   () => controlPlaneProgram("kube-apiserver"),
@@ -28,31 +31,49 @@ const INSTALLERS = {
   // The kube suite on a supplied cluster, such as kind.
   "kube-supplied": [...CLIENTS, ...conda("node", "gitea")],
   faults: go("etcd"),
-  kube: [...CLIENTS, ...conda("node", "gitea", "oldestKubernetes"), ...CONTROL_PLANE, ...go("kube-apiserver")],
+  kube: [...CLIENTS, ...conda("node", "gitea", "oldestKubernetes"), ...CONTROL_PLANE],
   services: [
     ...conda("prometheus", "sops", "age", "gitea", "traefik", "cosign", "vault"),
     ...CLIENTS,
     ...CONTROL_PLANE,
-    ...go("etcd-3.6"),
   ],
-  clients: [...CLIENTS, ...go("clientgo", "h2spec")],
+  clients: [...CLIENTS, ...go("h2spec")],
   corpus: [...CLIENTS, ...CONTROL_PLANE],
   switch: [...conda("argocd"), ...CLIENTS, ...CONTROL_PLANE, ...go("source-controller", "kustomize-controller")],
 };
 type Suite = keyof typeof INSTALLERS;
 
-/** Installs the programs of a suite unless they are cached. */
-export async function installPrograms(suite: Suite): Promise<void> {
+/** The programs that take minutes to compile from the same dependencies of Kubernetes, and the only tests that run them. */
+const SLOW_BUILDS: [GoProgram, RegExp][] = [
+  ["kube-apiserver", /\/kube\/(differential_.*|(access|builtin_kinds|convoy_crds)_test\.ts)$/],
+  ["etcd-3.6", /\/services\/(etcd_compaction|storage_migrate)_test\.ts$/],
+  ["clientgo", /\/clients\/client_go_test\.ts$/],
+];
+
+export function listSlowBuilds(files: readonly string[]): GoProgram[] {
+  return SLOW_BUILDS.filter(([, users]) => files.some((file) => users.test(file))).map(([name]) => name);
+}
+
+/**
+ * Installs the programs of a suite unless they are cached.
+ * @param files the test files that will run, which select the slow builds
+ */
+export async function installPrograms(
+  suite: Suite,
+  files: readonly string[] = findFiles(/_test\.ts$/).filter((file) => file.startsWith(`tests/external/${suite}/`)),
+): Promise<void> {
   if (!Object.hasOwn(INSTALLERS, suite)) {
     throw new Error(`Cannot install the programs of "${suite}": the suites are ${Object.keys(INSTALLERS).join(", ")}`);
   }
-  for (const install of INSTALLERS[suite]) await install();
+  for (const install of [...INSTALLERS[suite], ...go(...listSlowBuilds(files))]) await install();
 }
 
 if (import.meta.main) {
-  const suites = Deno.args.length > 0 ? Deno.args : Object.keys(INSTALLERS).filter((suite) => suite !== "switch");
+  const named = Deno.args.filter((argument) => argument !== "--no-slow-builds");
+  const files = Deno.args.includes("--no-slow-builds") ? [] : undefined;
+  const suites = named.length > 0 ? named : Object.keys(INSTALLERS).filter((suite) => suite !== "switch");
   for (const suite of suites) {
-    await installPrograms(suite as Suite).catch((error: Error) => {
+    await installPrograms(suite as Suite, files).catch((error: Error) => {
       console.error(error.message);
       Deno.exitCode = 1;
     });
