@@ -33,6 +33,7 @@ Deno.test("guide: follow an image", async () => {
   const manifest = deployment("web", { image: `${host}/team/web:dev`, namespace: "web" });
   await guide.system.repository.commit({ "apps/web/web.yaml": manifest.replace("name: c,", "name: web,") });
   guide.replace("registry.example.com", host);
+  for (const name of CLUSTERS) guide.replace(`- name: ${name}\n`, `- name: ${name}\n        soak: 1s\n`);
   Object.assign(guide.env, { REGISTRY_USER: LOGIN.username, REGISTRY_PASSWORD: LOGIN.password });
   guide.after("kubectl create secret", async () => {
     const body = { stringData: { "ca.crt": registry.authority.ca } };

@@ -51,7 +51,7 @@ export async function untilApplied(guide: Guide, name: string, status: string, r
   await guide.system.until(name, (release) => hasCondition(release, "Applied", status, reason), reason);
 }
 
-/** Creates the ReleaseSet `shop`, with one step for each of the clusters `staging` and `prod`. */
+/** Creates the ReleaseSet `shop`, with one step for each of the clusters `staging` and `prod`, and short soak periods. */
 export async function addShop({ system }: Guide): Promise<void> {
   const names = ["staging", "prod"];
   await system.apply(RELEASE_SETS, {
@@ -61,7 +61,7 @@ export async function addShop({ system }: Guide): Promise<void> {
     spec: {
       clusters: { names },
       template: { spec: { source: { git: { repository: "apps", path: "shop" } } } },
-      strategy: { steps: names.map((name) => ({ name, clusters: { names: [name] } })) },
+      strategy: { steps: names.map((name) => ({ name, clusters: { names: [name] }, soak: "1s" })) },
     },
   });
 }

@@ -33,7 +33,10 @@ Deno.test("guide: wait for a rollout in CI", async () => {
       clusters: { selector: {} },
       template: { spec: { source: { git: { repository: "apps", path: "shop" } } } },
       strategy: {
-        steps: [{ name: "staging", clusters: { names: ["staging"] } }, { name: "prod", approval: "Required" }],
+        steps: [
+          { name: "staging", clusters: { names: ["staging"] }, soak: "1s" },
+          { name: "prod", approval: "Required", soak: "1s" },
+        ],
       },
     },
   });
