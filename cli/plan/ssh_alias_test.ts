@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { canRunSsh } from "../../tests/support/git/ssh.ts";
 import { findProgram } from "../../tests/support/node/run.ts";
 import { Checkout } from "./checkout.ts";
 import { listRemotes } from "./remotes.ts";
@@ -23,7 +24,7 @@ Host gitlab.com
 const ALIAS = "git@work.test:o/r.git";
 const REAL = "git@real.test:o/r.git";
 
-Deno.test("an SSH alias is resolved with the ssh command of git", { ignore: !findProgram("ssh") }, async () => {
+Deno.test("an SSH alias is resolved with the ssh command of git", { ignore: !canRunSsh() }, async () => {
   using stack = new DisposableStack();
   const dir = stack.adopt(Deno.makeTempDirSync(), (dir) => rmSync(dir, { recursive: true }));
   const open = (env: Record<string, string> = {}): Checkout => new Checkout(dir, new AbortController().signal, env);

@@ -27,7 +27,7 @@ import { runConvoy, runWithClock } from "../../harness/run_convoy.ts";
 import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { FakeGitHost } from "../../support/git_host/fake_git_host.ts";
-import { findProgram } from "../../support/node/run.ts";
+import { canRunSsh } from "../../support/git/ssh.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { startGitHttp } from "../../support/sources/git_http.ts";
 
@@ -299,7 +299,7 @@ Deno.test("bootstrap names the flag that allows a host, follows the default bran
 
 Deno.test(
   "bootstrap sends the token only to the host behind an SSH alias",
-  { ignore: !findProgram("ssh") },
+  { ignore: !canRunSsh() },
   async () => {
     await using setup = await start("GitHub");
     const { host, convoy, refuse } = setup;
