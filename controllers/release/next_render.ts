@@ -18,7 +18,10 @@ import { hasChildren } from "./status/compute.ts";
 export type NextContext = CandidateContext & Uses<"client" | "inventory" | "writer" | "events" | "signal">;
 
 /** The status fields that describe the upcoming Render. If the key `next` is absent, `status.next` does not change. */
-export type NextRender = Pick<Outcome, "next" | "sourceRender">;
+export interface NextRender extends Pick<Outcome, "next" | "sourceRender"> {
+  /** When to try again if the Render waits for a parent, in ms. No event reports the progress of one in another shard. */
+  parentPollMs?: number | undefined;
+}
 
 /** Stores the upcoming Render, or deletes it if nothing holds the Release back. */
 export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | undefined): Promise<NextRender> {
@@ -34,7 +37,9 @@ export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | u
   // Render is the one from the source.
   const rendered = await loadCandidate(ctx, isHeld ? preferredCandidate : sourceCandidate);
   // A render error is reported only once the Release is no longer held back.
-  if (rendered instanceof Blocked) return {};
+  if (rendered instanceof Blocked) {
+    return rendered.reason === "WaitingForDependency" ? { parentPollMs: rendered.requeueAfter } : {};
+  }
   const renderRef = activeRender(status)?.renderRef ?? "";
   const { digest, revision } = rendered;
   const next = await replaceNext(ctx, rendered.renderRef === renderRef ? undefined : rendered);
@@ -132,19 +137,21 @@ function loadCandidate(ctx: NextContext, select: typeof sourceCandidate): Promis
 
 /**
  * Updates the stored Renders, and writes the status again if that changes one of its references to them.
+ * Returns the requeue delay in ms, if there is one.
  * @param ctx its `status` must be the result of `computeStatus`
  */
 export async function retainRenders(
   ctx: NextContext & Uses<"statusWriter" | "previews" | "setRevisions">,
   blocked: Blocked | undefined,
-): Promise<void> {
+): Promise<number | undefined> {
   const { release, status, statusWriter } = ctx;
-  if (release.metadata.deletionTimestamp) return;
-  const { next, sourceRender } = { ...status, ...await reconcileNextRender(ctx, blocked) };
+  if (release.metadata.deletionTimestamp) return undefined;
+  const { next, sourceRender, parentPollMs } = { ...status, ...await reconcileNextRender(ctx, blocked) };
   const renders = await deleteExpiredRenders({ ...ctx, status: { ...status, next } });
   const setPreview = await reconcileSetPreview({ ...ctx, status: { ...status, next, renders } });
   const recorded = hasChildren(release, ctx.inventory()) ? sourceRender : status.sourceRender;
   const isSame = next === status.next && renders === status.renders && setPreview === status.setPreview &&
     equalJson(recorded ?? null, status.sourceRender ?? null);
   if (!isSame) await statusWriter.write({ ...status, next, renders, setPreview, sourceRender: recorded });
+  return parentPollMs;
 }

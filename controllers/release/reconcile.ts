@@ -63,10 +63,16 @@ export class ReleaseReconciler {
     const writeDelay = await report(ctx, this.#throttle, status);
 
     // Renders are stored and deleted last, so that a failure here cannot delay the status.
-    await retainRenders({ ...ctx, status }, outcome.blocked);
+    const parentPoll = await retainRenders({ ...ctx, status }, outcome.blocked);
     await finishCatchUp({ ...ctx, status }, outcome);
     const untilFreezeEnd = status.freeze && Date.parse(status.freeze.expiresAt) - ctx.wallTime;
-    return earliestRequeue(requeueAfter, writeDelay, msUntilExpiry(ctx.release, ctx.wallTime), untilFreezeEnd);
+    return earliestRequeue(
+      requeueAfter,
+      writeDelay,
+      parentPoll,
+      msUntilExpiry(ctx.release, ctx.wallTime),
+      untilFreezeEnd,
+    );
   }
 
   #forget(key: string): undefined {
