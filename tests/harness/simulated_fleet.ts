@@ -18,8 +18,7 @@ import { ignoreNotFound, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { NamespaceLimits } from "../../shared/role/mod.ts";
 import { FullInstallation, PROCESSES } from "./full_installation.ts";
-import type { Platform } from "./platform/platform.ts";
-import { startSimulatedPlatform } from "./platform/simulated.ts";
+import { type SimulatedPlatform, startSimulatedPlatform } from "./platform/simulated.ts";
 import { restartAtFetches, restartingTransport } from "./restarts.ts";
 import { createPlan, untilPlanned } from "./fixtures/plans.ts";
 import type { PlanReport } from "../../shared/api/plan/mod.ts";
@@ -48,33 +47,46 @@ export function testFleet(
 ): void {
   Deno.test(name, async () => {
     await using stack = new AsyncDisposableStack();
-    const platform = stack.use(await startSimulatedPlatform(["c1", "c2"], false));
     const limits = quotas && NamespaceLimits.parse(JSON.stringify([{ namespaces: ["*"], ...quotas }]));
-    const convoy = stack.use(await FullInstallation.start(platform, restartAtFetches, limits));
-    const fleet = new SimulatedFleet(platform, convoy, await platform.connectCli(convoy.server, restartingTransport));
-    await fleet.commit(files);
-    for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {
-      await fleet.apply(SECRETS, name, { stringData: { kubeconfig } });
-      await fleet.apply(CLUSTERS, name, { spec: { kubeconfigSecretRef: { name } } });
-    }
-    await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...platform.sources.specs.git, interval: "5s" } });
-    for (const name of PROCESSES) convoy.startProcess(name);
-    await run(fleet);
+    const prepare = async (fleet: SimulatedFleet): Promise<void> => {
+      await fleet.commit(files);
+      await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
+    };
+    await run(await startFleet(stack, ["c1", "c2"], { limits, prepare }));
   });
+}
+
+/** Starts Convoy with these Clusters, until `stack` is disposed. `prepare` runs before the roles start. */
+export async function startFleet(
+  stack: AsyncDisposableStack,
+  clusters: string[],
+  { limits, prepare }: { limits?: NamespaceLimits | undefined; prepare?(fleet: SimulatedFleet): Promise<void> } = {},
+): Promise<SimulatedFleet> {
+  const platform = stack.use(await startSimulatedPlatform(clusters, false, { hasJitter: false }));
+  const convoy = stack.use(await FullInstallation.start(platform, restartAtFetches, limits));
+  const fleet = new SimulatedFleet(platform, convoy, await platform.connectCli(convoy.server, restartingTransport));
+  for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {
+    await fleet.apply(SECRETS, name, { stringData: { kubeconfig } });
+    await fleet.apply(CLUSTERS, name, { spec: { kubeconfigSecretRef: { name } } });
+  }
+  await prepare?.(fleet);
+  for (const name of PROCESSES) convoy.startProcess(name);
+  return fleet;
 }
 
 export interface RunningCommand {
   /** What the command has printed, once it has ended. */
   output?: string;
+  code?: number;
 }
 
 export class SimulatedFleet {
   #files: Record<string, string> = {};
 
   constructor(
-    readonly platform: Platform,
+    readonly platform: SimulatedPlatform,
     readonly convoy: FullInstallation,
-    private readonly runCommand: Awaited<ReturnType<Platform["connectCli"]>>,
+    private readonly runCommand: Awaited<ReturnType<SimulatedPlatform["connectCli"]>>,
   ) {}
 
   /** Changes files, or deletes those without a text. Returns the commit. */
@@ -132,7 +144,9 @@ export class SimulatedFleet {
   /** Starts a command. It waits only while the test advances the time. */
   begin(line: string): RunningCommand {
     const command: RunningCommand = {};
-    this.runCommand(line.split(" ")).then(({ out, err }) => command.output = `${out}\n${err}`);
+    this.runCommand(line.split(" ")).then(({ code, out, err }) =>
+      Object.assign(command, { code, output: `${out}\n${err}` })
+    );
     return command;
   }
 

@@ -45,7 +45,7 @@ export class SimulatedSet implements AsyncDisposable {
     names: string[],
     prepare?: (system: SimulatedSet) => Promise<void>,
   ): Promise<SimulatedSet> {
-    const platform = await startSimulatedPlatform(names, true);
+    const platform = await startSimulatedPlatform(names, true, { hasJitter: false });
     const convoy = await FullInstallation.start(platform, restartAtFetches);
     const system = new SimulatedSet(platform, convoy, await platform.connectCli(convoy.server, restartingTransport));
     await system.push("1");

@@ -117,6 +117,8 @@ testFleet("scaling, deleted Pods and a requested restart do not restart a soak",
       assert.partialDeepStrictEqual(await readCanary(fleet), { health: "Succeeded", steadySince });
     }
   }
+  // The next heartbeat confirms the end of the soak.
+  await fleet.run(5);
   assert.equal(await fleet.read("web"), "2 2");
 });
 

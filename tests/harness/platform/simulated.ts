@@ -28,6 +28,12 @@ interface SimulatedOptions {
   cliUser?: string;
   /** Runs the engine for equal jobs again, so that a chart's random values differ. @default false */
   repeatsRenders?: boolean;
+  /**
+   * Whether intervals vary. Their random numbers are seeded, but the order of real file accesses decides which timer gets
+   * which number. A scenario that checks the state after a fixed time must turn this off.
+   * @default true
+   */
+  hasJitter?: boolean;
 }
 
 /** The path selects the server, and no request leaves the process. */
@@ -104,7 +110,7 @@ export async function startSimulatedPlatform(
   // The artifact store syncs every file, which is slow on a disk.
   const dir = await Deno.makeTempDir({ prefix: "convoy-whole-", ...existsSync("/dev/shm") && { dir: "/dev/shm" } });
   stack.defer(() => Deno.remove(dir, { recursive: true }));
-  const time = stack.use(new VirtualTime(options.repeatsRenders));
+  const time = stack.use(new VirtualTime(options.repeatsRenders, options.hasJitter));
   stack.defer(() => time.settle());
   const receiver: Platform["receiver"] = { url: "http://receiver.invalid", requests: [] };
   stack.use(patch(HttpSession.prototype, "send", (send) =>

@@ -40,13 +40,13 @@ export class VirtualTime implements TestTime, Disposable {
   readonly #pending = new Set<Promise<unknown>>();
   readonly #patches = new DisposableStack();
 
-  constructor(private readonly repeatsRenders = false) {
+  constructor(private readonly repeatsRenders = false, hasJitter = true) {
     // A test that fails during its setup leaves its time in place, which must not fail the later ones.
     const previous = getTestTime();
     if (previous instanceof VirtualTime) previous[Symbol.dispose]();
     this.#patches.use(useTestTime(this));
     const random = new Random(1);
-    this.#patches.use(patch(Math, "random", () => () => random.next()));
+    this.#patches.use(patch(Math, "random", () => () => hasJitter ? random.next() : 0.5));
     this.#patches.use(patch(Date, "now", () => () => this.hostClock.now()));
     // Without its pauses, a plan finishes before any timer fires, so every write meanwhile is its own.
     this.#patches.use(patch(Pacer.prototype, "awaitTurn", () => () => this.track(setImmediate())));
