@@ -10,7 +10,7 @@ import { getOwner } from "../../cluster/target/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import { isSameRevision, type SourceOverlap } from "../../hub/source_use/mod.ts";
+import { getSourceArtifact, isSameRevision, type SourceOverlap } from "../../hub/source_use/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { listFutureSiblings, listTemplates } from "./future_siblings.ts";
@@ -90,7 +90,8 @@ export type HandoverInputs = Uses<"release" | "peers" | "client"> & {
  * Finds the removed objects that peers claim or may still claim, and registers the wait for those peers. A pinned Render
  * has no digest and waits for no peer.
  */
-export async function decideHandovers(ctx: HandoverInputs, stale: readonly ManagedEntry[]): Promise<ChangeSet> {
+export async function decideHandovers(inputs: HandoverInputs, stale: readonly ManagedEntry[]): Promise<ChangeSet> {
+  const ctx = { ...inputs, rendered: findRemovingRevision(inputs) };
   const { release, peers, rendered } = ctx;
   const waits = release.spec.pruneHandover === "Wait" && rendered.digest !== undefined && stale.length > 0;
   const others = await listClaims(ctx, stale, waits);
@@ -106,6 +107,18 @@ export async function decideHandovers(ctx: HandoverInputs, stale: readonly Manag
     if (decision) changes.set(entry, toChange(ctx, decision, isClaimed));
   }
   return changes;
+}
+
+/**
+ * Returns a revision that has the change which removed the objects. A reused snapshot is older than that change, so the
+ * files of the peers in it cannot show a move, and the newest commit takes its place.
+ */
+function findRemovingRevision({ release, peers, rendered }: HandoverInputs): Revision {
+  const isOlder = rendered.digest !== undefined &&
+    getSourceArtifact(release, peers.sources)?.digest === rendered.digest &&
+    peers.sets?.reusesSnapshot(release, rendered.revision);
+  const head = isOlder ? peers.findHead(release) : undefined;
+  return head?.digest && head.revision ? { digest: head.digest, revision: head.revision } : rendered;
 }
 
 /** @param includesPending whether to include what the Releases may claim later */

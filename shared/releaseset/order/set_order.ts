@@ -12,6 +12,7 @@ import {
   getEnvironment,
   getHeadCommit,
   getPullRequestRef,
+  parseCommit,
   type Release,
   RELEASE_SET,
   type ReleaseSet,
@@ -236,6 +237,17 @@ export class SetOrder {
   haveSameHead(a: Followed, b: Followed): boolean {
     return isSameSource(a, b) ||
       isSameRevision({ digest: "", revision: readHead(this.deps, a) }, { revision: readHead(this.deps, b) });
+  }
+
+  /**
+   * Whether the set promotes a revision to the Release through the snapshot of an earlier commit, which has the same files.
+   * @param snapshot the revision of the Release's GitRepository
+   */
+  reusesSnapshot(release: Release, snapshot: string | undefined): boolean {
+    const position = this.#locate(release);
+    if (!position || !release.spec.source.git || getHeadCommit(release) || this.isForced(release)) return false;
+    const { sources = [] } = position.set.status!.revisions![position.index]!;
+    return !sources.some(({ revision }) => parseCommit(revision) === parseCommit(snapshot));
   }
 
   /** Returns the revision that a set's Release deploys, or undefined if the Release follows its sources. */
