@@ -3,7 +3,7 @@ import { HUB_CLUSTER } from "../../../../../shared/api/browser/mod.ts";
 
 /** Shortens the hash in a revision such as `main@sha1:…`, also within a message. */
 export function abbreviateRevision(revision: string): string {
-  return shortenCommits(revision).replace(/(?<=^|@)sha\d+:([0-9a-f]{7})[0-9a-f]+/g, "$1");
+  return shortenCommits(revision).replace(/(?<=^|@| of )sha\d+:([0-9a-f]{7})[0-9a-f]+/g, "$1");
 }
 
 /** Shortens only commits. The digest of an image or a chart may be needed to fix a failure. */
