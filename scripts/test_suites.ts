@@ -57,7 +57,7 @@ export function listRestartModes(file: string, selected: string): string[] {
 export function isSimulated(file: string): boolean {
   const source = readSource(file);
   if (/\b(startSystem|startVirtualSystem|eventually|Deno\.(Command|serve|listen))\b/.test(source)) return false;
-  return inFolder("random/whole", "random/sequences")(file) ||
+  return inFolder("random/whole", "random/week", "random/sequences")(file) ||
     /\b(testFleet|testCommitCases|SimulatedSet|Incident)\b/.test(source);
 }
 

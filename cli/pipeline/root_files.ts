@@ -131,7 +131,11 @@ function planSource(
   return planWrite(client, GIT_REPOSITORIES, { metadata: source.metadata }, live);
 }
 
-function describeSource(name: string, { url, branch, secretName, host }: Repository, flags: RootFlags): Manifest {
+export function describeSource(
+  name: string,
+  { url, branch, secretName, host }: Repository,
+  flags: RootFlags,
+): Manifest {
   const spec = {
     url,
     ref: { branch },
@@ -150,7 +154,7 @@ function describeSource(name: string, { url, branch, secretName, host }: Reposit
   };
 }
 
-function describeRelease({ metadata, spec }: NewObject, flags: RootFlags): Manifest {
+export function describeRelease({ metadata, spec }: NewObject, flags: RootFlags): Manifest {
   return {
     file: "convoy-root.yaml",
     header: [
@@ -173,7 +177,7 @@ function describeAccess(namespace: string, { allNamespaces }: RootFlags): Manife
   };
 }
 
-function describeNotification(name: string, source: string, { host, secretName }: Repository): Manifest {
+export function describeNotification(name: string, source: string, { host, secretName }: Repository): Manifest {
   const { type, repository, apiURL } = host!;
   const commitStatus = { source: { name: source }, repository, apiURL, context: "convoy", plans: {} };
   return {
