@@ -177,12 +177,11 @@ async function willHandOverEarly(
 function willHandOver(id: string, other: Peer, overlap: SourceOverlap | undefined, rendered: Revision): boolean {
   const { release: owner, lastRendered } = other;
   if (isDeletedOrRetired(owner)) return true;
-  const failed = findCondition(owner.status?.conditions, "Applied")?.status === "False";
-  if (
-    lastRendered && rendered.digest !== undefined && !isSameRevision(lastRendered, rendered) &&
-    (overlap === "object" || overlap === "ref")
-  ) {
-    return !failed;
+  const applied = findCondition(owner.status?.conditions, "Applied");
+  // The last render of an owner that waits for its parent is unknown in another shard, and after a restart.
+  const isBehind = lastRendered ? !isSameRevision(lastRendered, rendered) : applied?.reason === "WaitingForDependency";
+  if (isBehind && rendered.digest !== undefined && (overlap === "object" || overlap === "ref")) {
+    return applied?.status !== "False";
   }
   // An object in the owner's active Render is a real conflict.
   return !other.entries().some((entry) => entryId(entry) === id);

@@ -1,6 +1,7 @@
 /** The order between Releases also holds if they read one branch through two GitRepositories. */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
+import { RESTART_MODE } from "../../harness/restarts.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 
 const app = (name: string, version: string) => ({ [`${name}/map.yaml`]: versioned(name, version) });
@@ -49,7 +50,8 @@ for (const [title, apply] of Object.entries(ORDERS)) {
     await fleet.commit(app("web", "2"));
     await fleet.run(10);
     await fleet.cli("sync", "gitrepo/slow");
-    await fleet.run(8);
+    // After a restart, the next check and the next heartbeat can each be five seconds away.
+    await fleet.run(RESTART_MODE ? 11 : 8);
     assert.equal(await fleet.read("web"), "2 -");
   });
 
