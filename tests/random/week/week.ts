@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
 import { Random } from "../history/random.ts";
+import { shuffle } from "../whole/pairs.ts";
 import { type Application, createApplication, FORMATS } from "./application.ts";
 import { type Change, type ChangeName, CHANGES } from "./changes.ts";
 import { Company, FETCH_SECONDS } from "./company.ts";
@@ -135,11 +136,6 @@ async function causeTrouble(company: Company, { toggle, edit, shown }: Trouble, 
     return await company.fleet.output(`status releaseset/${app.name}`);
   }, shown);
   return commit;
-}
-
-function shuffle<T>(random: Random, items: readonly T[]): T[] {
-  const remaining = [...items];
-  return items.map(() => remaining.splice(random.below(remaining.length), 1)[0]!);
 }
 
 export function formatFinding(
