@@ -2,7 +2,7 @@
 import { listCertificateHosts, toClientHost } from "./startup/listen_hosts.ts";
 import { instrumentAuthenticator, openInstrumentedStorage } from "./middleware/instrumentation.ts";
 import type { RunningApiServer, StartApiServerOptions } from "./startup/contract.ts";
-import { releaseSourceRead, withLiveReads } from "./convoy/mod.ts";
+import { releaseSourceRead, setSourceRead, withLiveReads } from "./convoy/mod.ts";
 import { hostname } from "node:os";
 import { createMetrics, parseListenAddress, silentLogger, systemClock } from "../shared/base/runtime/mod.ts";
 import {
@@ -181,7 +181,7 @@ async function start(
       isAggregated: aggregation !== undefined,
       clock,
     }),
-    ReleaseSet: releaseSetReads(() => api, authorizer),
+    ReleaseSet: { ...releaseSetReads(() => api, authorizer), source: setSourceRead(() => api, clock) },
     Plan: planReads(() => api, authorizer),
   };
   const kinds = [

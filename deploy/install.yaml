@@ -196,6 +196,7 @@ rules:
       - healthrules
       - grants
       - releases/source
+      - releasesets/source
       - releases
       - releases/status
       - releasesets
@@ -229,6 +230,7 @@ rules:
       - healthrules
       - grants
       - releases/source
+      - releasesets/source
       - releases
       - releases/status
       - releasesets

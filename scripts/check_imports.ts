@@ -9,7 +9,20 @@ import { isProductSource, readTypeScriptFiles } from "./repository.ts";
 
 /** For each parent folder, its subfolders from lowest to highest. A subfolder may import only from lower layers. */
 const LAYERS: Record<string, string[]> = {
-  "shared": ["base", "kube", "api", "status", "masking", "cluster", "render", "role", "hub", "releaseset", "release"],
+  "shared": [
+    "base",
+    "kube",
+    "api",
+    "status",
+    "masking",
+    "cluster",
+    "render",
+    "role",
+    "hub",
+    "releaseset",
+    "relations",
+    "release",
+  ],
   "apiserver": ["storage", "generic", "serving", "builtin"],
   "controllers": ["common"],
   "controllers/sources": ["common", "registry", "git", "charts", "dependencies"],

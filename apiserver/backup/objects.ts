@@ -11,6 +11,7 @@ import {
   RESTORE_CONFIRMED,
   RESTORED,
   type RestoreState,
+  type SourceStatus,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { equalJson, isObject, stringifyJson } from "../../shared/base/json/mod.ts";
@@ -70,7 +71,9 @@ export function markRestored(object: Unstructured, revision: number, aggregated:
     object.status = { observedGeneration: 0 };
   } else if (SOURCE_KINDS.includes(kind)) {
     // The status describes artifacts, which are not in the backup.
-    delete object.status;
+    const { commitsRef } = (object.status ?? {}) as SourceStatus;
+    if (commitsRef) object.status = { commitsRef };
+    else delete object.status;
     metadata.annotations = { ...metadata.annotations, [FETCH_REQUESTED_AT]: `restore-${revision}` };
   }
 }

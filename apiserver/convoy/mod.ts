@@ -2,4 +2,4 @@
 export { openAdmission } from "./admission/mod.ts";
 export { customResourceDefinitions, kindDefinitions } from "./kinds.ts";
 export { withLiveReads } from "./live/mod.ts";
-export { releaseSourceRead } from "./release_source.ts";
+export { releaseSourceRead, setSourceRead } from "./release_source.ts";

@@ -1,4 +1,14 @@
 /** The `releases/source` subresource, through which a team sees the state of a source that it may use but not read. @module */
+import { findCondition } from "../../shared/kube/controller/mod.ts";
+import {
+  type Application,
+  type CommitRow,
+  isSet,
+  readFamily,
+  readStandIn,
+  readSupplyLags,
+  type RevisionQuery,
+} from "../../shared/relations/mod.ts";
 import { connectLazily } from "./renders/mod.ts";
 import {
   API_VERSION,
@@ -14,13 +24,13 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   RELEASES,
+  type ReleaseSet,
   requestedArtifact,
   requestedImage,
   VERSION,
 } from "../../shared/api/mod.ts";
-import { readSupplyLags } from "../../shared/release/supply/mod.ts";
-import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { failure, ignoreNotFound } from "../../shared/kube/client/mod.ts";
+import { type Clock, mapLimit } from "../../shared/base/runtime/mod.ts";
+import { failure, ignoreForbidden, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import {
   type ApiHandler,
   authorize,
@@ -48,6 +58,7 @@ const ALL_SOURCES = {
  * repository, and `part=images&registry=NAME` a registry of its images. `part=carried` adds the status fields of the
  * Release that follow from commits that do not affect it, because the paths that a commit changes are not shown.
  * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
+ * `part=commit` responds with the commit that stands for `revision`, and `part=family` with its result below a parent.
  */
 export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer, clock: Clock): ReadHandler {
   const connect = connectLazily(api);
@@ -57,6 +68,14 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
       const client = connect();
       const own = object as unknown as Release;
       const part = query.get("part");
+      const asked = { revision: query.get("revision") ?? undefined, clock, signal };
+      if (part === "commit") return await respondWithStandIn(client, own, asked);
+      if (part === "family") {
+        const mayRead = (namespace: string): Promise<unknown> =>
+          ignoreForbidden(authorize(authorizer, user, { ...ALL_SOURCES, namespace, name: "" }).then(() => true));
+        const rows = await readFamily(client, own, asked);
+        return respond({ family: await mapLimit(rows, (row) => redactRow(row, mayRead)) });
+      }
       if (part === "supply") {
         const { namespace = "" } = own.metadata;
         const labelSelector = query.get("releases");
@@ -66,11 +85,7 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
           : (await client.list<Release>(RELEASES, { namespace, labelSelector, signal })).items;
         const readers = [own, ...selected.filter(({ metadata }) => metadata.name !== own.metadata.name)];
         return respond({
-          lags: await readSupplyLags(client, readers, {
-            revision: query.get("revision") ?? undefined,
-            clock,
-            signal,
-          }),
+          lags: await readSupplyLags(client, readers, asked),
         });
       }
       const images = part === "images"
@@ -125,6 +140,45 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
         },
       });
     },
+  };
+}
+
+/** The `releasesets/source` subresource has only `part=commit`. */
+export function setSourceRead(api: () => ApiHandler, clock: Clock): ReadHandler {
+  const connect = connectLazily(api);
+  return {
+    kind: { group: GROUP, version: VERSION, kind: KIND },
+    run: ({ object, query, signal = new AbortController().signal }) =>
+      respondWithStandIn(connect(), object as unknown as ReleaseSet, {
+        revision: query.get("revision") ?? undefined,
+        clock,
+        signal,
+      }),
+  };
+}
+
+async function respondWithStandIn(
+  client: KubeClient,
+  application: Application,
+  query: RevisionQuery,
+): Promise<ServerResponse> {
+  // The controller reads no source without a Grant, and neither may the user.
+  const isGranted = isSet(application) ||
+    findCondition(application.status?.conditions, "Applied")?.reason !== "NotGranted";
+  return respond({
+    standIn: (isGranted && application.status && await readStandIn(client, application, query)) || null,
+  });
+}
+
+/** Keeps only the state of a row from a namespace that the user may not read. */
+async function redactRow(row: CommitRow, mayRead: (namespace: string) => Promise<unknown>): Promise<CommitRow> {
+  const { application, relation, state } = row;
+  if (relation === "Root" || await mayRead(application.split(/[ /]/)[1]!)) return row;
+  return {
+    application: "",
+    relation,
+    state,
+    message: `A child that you may not read is in the state ${state}. For details, ask for the role view`,
   };
 }
 

@@ -11,6 +11,7 @@ import {
   PULL_REQUESTS_LISTED,
   type Release,
   RELEASE_INVENTORIES,
+  RELEASE_SET,
   RELEASE_SETS,
   type ReleaseInventory,
   RELEASES,
@@ -43,6 +44,7 @@ import {
   type Resource,
 } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
+import { getMemberSetKey, getSetKey } from "../../shared/relations/mod.ts";
 import { listAll } from "../common/list_all.ts";
 import type { Table } from "../common/output.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
@@ -131,6 +133,8 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
 
   const releaseQuery = releaseSet ? { ...query, labelSelector: formatMemberSelector(releaseSet) } : query;
   const parents: Problem[] = [];
+  /** The Releases of each set that is not found yet. */
+  const members = new Map<string, Release[]>();
   let stale: Map<string, Staleness> | undefined;
   for await (const release of listAll<Release>(api.client, RELEASES, releaseQuery)) {
     if (!stale && api.getWarnings().length > 0) stale = await findStaleReleases(api, releaseQuery);
@@ -141,6 +145,9 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     if (states && !listStateWords(overview).some((word) => states.includes(word))) continue;
     fleet.releases[overview.overall] = (fleet.releases[overview.overall] ?? 0) + 1;
     for (const name of overview.flags) fleet.flags[name] = (fleet.flags[name] ?? 0) + 1;
+    if (release.metadata.labels?.[RELEASE_SET]) {
+      members.getOrInsert(getMemberSetKey(release), []).push({ ...release, status: {} });
+    }
     const { problems, holds } = inspectRelease(state, overview);
     for (const finding of problems) add(release, finding, release.spec.cluster.name);
     const isUnhealthy = overview.overall === "Failing" &&
@@ -159,8 +166,23 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   if (releaseSet) {
     const set = await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
     inspectReleaseSet(set, api.clock.now()).forEach((finding) => add(set, finding));
-  } else await check<ReleaseSet>(RELEASE_SETS, (set) => inspectReleaseSet(set, api.clock.now()));
+  } else {
+    await check<ReleaseSet>(RELEASE_SETS, (set) => {
+      members.delete(getSetKey(set));
+      return inspectReleaseSet(set, api.clock.now());
+    });
+  }
   if (releaseSet || selector) return fleet;
+  for (const release of fleet.unchecked.length > 0 ? [] : [...members.values()].flat()) {
+    const set = release.metadata.labels![RELEASE_SET];
+    const message = `ReleaseSet ${set} no longer exists. Its Releases keep running, and get no updates from it`;
+    add(release, {
+      state: "Waiting",
+      reason: "SetNotFound",
+      message,
+      next: `convoy delete -l ${RELEASE_SET}=${set} --dry-run`,
+    }, release.spec.cluster.name);
+  }
   await check(CLUSTERS, inspectCluster);
   for (const resource of SOURCE_RESOURCES) await check(resource, inspectSource);
   await check<Notification>(NOTIFICATIONS, (notification) => requireTrue(notification, "Ready"));

@@ -12,9 +12,9 @@ import {
   type ShownCondition,
   summarizeRelease,
 } from "../../shared/api/state/mod.ts";
+import type { Sources } from "../../shared/relations/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
-import type { Sources } from "../wait/sources.ts";
 import { type NamespaceFlag, type NextStep, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
 

@@ -2,8 +2,8 @@
 import { formatMemberSelector, setLabel } from "../../shared/hub/mod.ts";
 import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { collectionPath, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { formatSet } from "../../shared/relations/mod.ts";
 import { listAll } from "../common/list_all.ts";
-import { formatSet } from "../wait/set_progress.ts";
 
 export function setPath({ namespace = "", name }: { namespace?: string | undefined; name: string }): string {
   return `${collectionPath(RELEASE_SETS, namespace)}/${encodeURIComponent(name)}`;

@@ -1,12 +1,17 @@
 /** Waits for a ReleaseSet with an environment for each pull request. One pull request never waits for another. @module */
 import { getHeadCommit, isHeadCommit, type Release, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
-import { checkStatus, describeRollout, formatSet } from "../wait/set_progress.ts";
 import { getRevision, getRolloutCondition, hasUnrecordedInputs } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { poll, type Progress, type WaitOptions } from "../wait/poll.ts";
+import {
+  checkStatus,
+  describeRollout,
+  formatSet,
+  listMemberWarnings,
+  type Progress,
+} from "../../shared/relations/mod.ts";
+import { poll, type WaitOptions } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { listMemberWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { checkSetHealth } from "./health.ts";
 

@@ -12,10 +12,8 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { checkHealth } from "../wait/rollout.ts";
-import type { Progress } from "../wait/poll.ts";
+import { checkHealth, describeMissingClusters, formatSet, type Progress } from "../../shared/relations/mod.ts";
 import { listMembers } from "./client.ts";
-import { describeMissingClusters, formatSet } from "../wait/set_progress.ts";
 
 interface Problem {
   subject: string;

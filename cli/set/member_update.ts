@@ -10,9 +10,9 @@ import {
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { poll, type Progress, rereadRelease, type WaitOptions } from "../wait/poll.ts";
+import { formatSet, type Progress } from "../../shared/relations/mod.ts";
+import { poll, rereadRelease, type WaitOptions } from "../wait/poll.ts";
 import { findOwningSet, listMembers, rereadSet } from "./client.ts";
-import { formatSet } from "../wait/set_progress.ts";
 
 /** Returns immediately if the Release has no set that the user may read. @throws Error */
 export async function waitForSetUpdate(client: KubeClient, release: Release, options: WaitOptions): Promise<void> {

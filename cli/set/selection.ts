@@ -2,10 +2,11 @@
 import type { Command } from "commander";
 import { HISTORY_GAP_AFTER, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { describeRevision, FINAL_STEP_NAME, findRevisions, findStep } from "../../shared/api/state/mod.ts";
-import type { Resource } from "../../shared/kube/client/mod.ts";
+import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
+import { formatSet } from "../../shared/relations/mod.ts";
 import { UsageError } from "../common/output.ts";
 import type { Selection } from "../common/targets.ts";
-import { formatSet } from "../wait/set_progress.ts";
+import { resolveSetCommit } from "../wait/commit.ts";
 
 export interface StepOptions {
   step?: string;
@@ -46,10 +47,10 @@ export function resolveStep(set: ReleaseSet, { step }: StepOptions): number | un
 }
 
 /** Returns the ID of the revision that `--revision` names, if the set lists one. @throws Error if it lists several */
-export function findOnlyRevision(set: ReleaseSet, text: string): string | undefined {
+export async function findOnlyRevision(client: KubeClient, set: ReleaseSet, text: string): Promise<string | undefined> {
   // The status of an earlier version lists no revisions.
   if (text === set.status?.revision) return text;
-  const found = findRevisions(set, text);
+  const found = findRevisions(set, await resolveSetCommit(client, set, text));
   if (found.length <= 1) return found[0]?.revision;
   const lines = found.map(({ revision, createdAt }) => `\n  ${describeRevision(set, revision)}, from ${createdAt}`);
   throw new Error(`${formatSet(set)} has several revisions with ${text}. Pass one of these IDs:${lines.join("")}`);

@@ -1,9 +1,9 @@
 /** Waits for the deletions that `convoy approve --deletion` has approved. @module */
 import type { ReleaseSet } from "../../shared/api/mod.ts";
-import { formatSet } from "../wait/set_progress.ts";
 import { getRolloutCondition, isCurrent } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { formatSet } from "../../shared/relations/mod.ts";
 import { evaluateDeletion } from "../wait/deletion.ts";
 import { poll, type WaitOptions } from "../wait/poll.ts";
 import { listMembers, rereadSet } from "./client.ts";

@@ -1,5 +1,4 @@
 /** Waits until a revision of a ReleaseSet has passed a step, or has reached all of its clusters. @module */
-import { describeDeletions } from "../wait/family.ts";
 import {
   type GitRepository,
   type HelmRegistry,
@@ -11,14 +10,20 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { isRecovering, mayGetLaterValues, type Observation, pollWithValues, selectReaders } from "../wait/suppliers.ts";
 import {
   checkStatus,
+  describeDeletions,
   describeOtherRevisions,
   describeRollout,
   formatSet,
+  isRecovering,
+  listMemberWarnings,
+  type Progress,
   RevisionTracker,
-} from "../wait/set_progress.ts";
+  selectReaders,
+} from "../../shared/relations/mod.ts";
+import { describeSkipped, resolveCommit } from "../wait/commit.ts";
+import { mayGetLaterValues, type Observation, pollWithValues } from "../wait/suppliers.ts";
 import {
   describeRevision,
   describeStep,
@@ -34,9 +39,8 @@ import {
 import { ifReadable, ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WaitContext } from "../common/target_action.ts";
-import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
+import { poll, type PollOptions } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { listMemberWarnings } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { waitForEnvironments } from "./environments.ts";
 import { checkSetHealth } from "./health.ts";
@@ -130,14 +134,18 @@ function waitForPass(
     const isSameCommit = revision !== undefined || equalJson(set.status?.sources, tracked?.sources);
     if (isSameCommit && !equalJson(set.status?.references, tracked?.references)) tracker = undefined;
     if (!tracker) {
+      const isListed = revision === undefined || findRevisions(set, revision).length > 0;
+      const standIn = isListed ? undefined : await resolveCommit(client, set, revision, signal);
+      if (standIn?.isSkipped) return { failed: describeSkipped(revision!, formatSet(set), standIn) };
+      const commit = standIn?.revision ?? revision;
       const found = revision === undefined
         ? await findNewest(client, set, fetched, options.report, signal)
-        : findExpected(set, revision);
+        : findExpected(set, commit!);
       if (!("done" in found)) return found;
       // If the set holds its Releases at no commit or version, they are checked for it afterward.
       const isInRevision = set.status?.sources?.length || getRevision(set, revision);
       tracked = set.status;
-      tracker = new RevisionTracker(found.done, isInRevision ? revision : undefined);
+      tracker = new RevisionTracker(found.done, isInRevision ? commit : undefined);
     }
     const { revision: id } = tracker.revision;
     let progress = tracker.evaluate(set, step, options.clock.now());
@@ -184,7 +192,7 @@ function findExpected(set: ReleaseSet, text: string): Progress<SetRevisionStatus
   const isNewest = !isId && !hasUnrecordedInputs(set) &&
     (sources.length === 0 || sources.some(({ revision }) => matchesRevision(revision, text)));
   const found = isNewest ? newest : findRevisions(set, text)[0];
-  if (found) return { done: found };
+  if (found) return found.discarded && hasUnrecordedInputs(set) ? { pending: describeRollout(set) } : { done: found };
   if (sources.some(({ revision }) => matchesRevision(revision, text))) return { pending: describeRollout(set) };
   const at = sources.map(({ revision }) => revision ?? "no revision").join(", ") || "no revision";
   return { pending: `revision ${text} has not reached the ReleaseSet, which is at ${at}; ${describeRollout(set)}` };

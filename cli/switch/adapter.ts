@@ -7,8 +7,8 @@
 import type { Release } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { KubeClient, KubeObject } from "../../shared/kube/client/mod.ts";
+import type { Progress } from "../../shared/relations/mod.ts";
 import type { EntryKey } from "../../shared/status/inventory/mod.ts";
-import type { Progress } from "../wait/poll.ts";
 
 export interface Adapter {
   /** The product's name, such as `Argo CD`. */

@@ -1,8 +1,9 @@
 /** Performs the steps of a switch, and stops at the first one that fails. @module */
 import { hasReason } from "../../shared/kube/client/mod.ts";
+import type { Progress } from "../../shared/relations/mod.ts";
 import type { CommandIo } from "../commands/common/shared.ts";
 import { formatError } from "../common/format_error.ts";
-import { poll, type Progress } from "../wait/poll.ts";
+import { poll } from "../wait/poll.ts";
 import type { Step } from "./adapter.ts";
 import { formatReleases } from "./format_plan.ts";
 import type { Action, Group, Plan } from "./plan.ts";

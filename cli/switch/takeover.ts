@@ -12,6 +12,7 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { evaluateRolloutWait } from "../../shared/relations/mod.ts";
 import { previewHooks } from "../../shared/release/diff/mod.ts";
 import { formatObjectRef, isObserved, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { sendAction } from "../commands/common/change.ts";
@@ -24,7 +25,6 @@ import {
 import { releasePath } from "../commands/common/shared.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
-import { evaluateRolloutWait } from "../wait/evaluate.ts";
 import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
 import { planObserveOnly } from "./observe_only.ts";

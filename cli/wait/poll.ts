@@ -2,6 +2,7 @@
 import { parseDuration, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { type Clock, sleep } from "../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
+import type { Progress } from "../../shared/relations/mod.ts";
 import { UsageError } from "../common/output.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { startTimeout } from "../common/timeout.ts";
@@ -16,12 +17,6 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The number of consecutive checks after which a cause with `failsIfLasting` is final. */
 const LASTING_CHECKS = 12;
-
-/**
- * `failsIfLasting` is the error for a cause that only a user can end, but by changing another object. No generation shows
- * whether the status has caught up with such a change, so the wait allows a few seconds for that.
- */
-export type Progress<T> = { done: T } | { failed: string } | { pending: string; failsIfLasting?: string };
 
 export interface PollOptions {
   clock: Clock;

@@ -3,7 +3,8 @@ import type { Release } from "../../shared/api/mod.ts";
 import { hasExpired, readReleaseState, reasonHas } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import type { Progress, WaitOptions } from "./poll.ts";
+import type { Progress } from "../../shared/relations/mod.ts";
+import type { WaitOptions } from "./poll.ts";
 import { waitForRollout } from "./rollout.ts";
 
 type RequestField = "pin" | "mutations" | "suspend";

@@ -1,15 +1,26 @@
 /** Waits for the rollout of a Release, and of the Releases that it manages. @module */
 import { isRenderName, matchesRevision, type Release } from "../../shared/api/mod.ts";
-import { type Descendants, hasIgnoredHealth, listDescendants } from "./family.ts";
-import { listFileInputs, listInputs, mayBeRepaired, readSelectedProgress } from "../../shared/api/state/mod.ts";
+import {
+  listFileInputs,
+  listInputs,
+  listWarnings,
+  mayBeRepaired,
+  readSelectedProgress,
+} from "../../shared/api/state/mod.ts";
 import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { checkChildren } from "./children.ts";
-import { evaluateRolloutWait, type Expectation } from "./evaluate.ts";
-import { type PollOptions, type Progress, rereadRelease } from "./poll.ts";
-import { addEarlierCommits, addUnrecordedCommits, readSources, type Sources } from "./sources.ts";
-import { type Observation, pollWithValues, selectReaders } from "./suppliers.ts";
-import { readWarnings } from "./warnings.ts";
+import {
+  checkHealth,
+  describeUnpruned,
+  evaluateRolloutWait,
+  type Expectation,
+  type Progress,
+  type Sources,
+} from "../../shared/relations/mod.ts";
+import { describeSkipped, FamilyWait, resolveCommit } from "./commit.ts";
+import { type PollOptions, rereadRelease } from "./poll.ts";
+import { addEarlierCommits, addUnrecordedCommits, readSources } from "./sources.ts";
+import { type Observation, pollWithValues } from "./suppliers.ts";
 import { createWaveReporter } from "./waves.ts";
 
 /** The time that the health loop gets to notice that a sync has undone manual changes, which starts no rollout. */
@@ -33,11 +44,10 @@ export async function waitForRollout(
 ): Promise<Release> {
   const reportWaves = options.report && createWaveReporter(options.report);
   const undoesDrift = options.isSynced && findCondition(release.status?.conditions, "InSync")?.status === "False";
-  const confirmed = new Set<string | undefined>();
-  let wasAttempted = false;
+  const family = new FamilyWait(client);
+  let attempted: string | undefined;
   let rolledOutAt: number | undefined;
-  let descendants: Descendants | undefined;
-  const { revision, clock } = options;
+  const { clock } = options;
   const evaluate = async (signal: AbortSignal): Promise<Progress<{ warnings: string[] }>> => {
     // The sources are read first, so the Release's status is never older than what it is compared with.
     const { generation } = release.metadata;
@@ -46,56 +56,56 @@ export async function waitForRollout(
     release = await rereadRelease(client, release, signal, (text) => stale.push(text));
     reportWaves?.(release);
     if (release.metadata.generation !== generation) return { pending: "the Release's spec has changed" };
+    const standIn = await resolveCommit(client, release, options.revision, signal);
+    const revision = standIn?.revision ?? options.revision;
     release = await addUnrecordedCommits(client, release, sources, { signal, revision });
+    const checkFamily = (): Promise<Progress<string[]>> =>
+      family.check(release, { revision: options.revision, clock, signal });
+    const finish = (warnings: string[]): Progress<{ warnings: string[] }> => ({
+      done: { warnings: [sources.pauseWarning ?? [], stale, warnings, listWarnings(release)].flat() },
+    });
+    // The conditions of a parent also describe the applications that the commit does not change.
+    if (release.spec.hub && standIn && !options.isSynced) {
+      const progress = await checkFamily();
+      return "done" in progress ? finish(progress.done) : progress;
+    }
     const isAttempted = revision !== undefined &&
       listInputs(release, sources.generators).some(({ image, selected }) =>
         !image && matchesRevision(selected, revision)
       );
-    wasAttempted ||= isAttempted;
+    if (isAttempted) attempted = revision;
     const seen = revision === undefined || isAttempted
       ? release
       : await addEarlierCommits(client, release, sources, { signal });
-    const checkFamily = async () => {
-      descendants = await listDescendants(client, seen, signal);
-      return await checkChildren(client, seen, descendants, sources, {
-        expected: revision,
-        confirmed,
-        now: clock.now(),
-        signal,
-      });
-    };
     const replaced = options.evaluateFirst?.(release);
-    const result = replaced ??
-      evaluateRolloutWait(seen, sources, { ...options, wasAttempted: wasAttempted && !isAttempted });
+    const wasAttempted = revision !== undefined && !isAttempted &&
+      (standIn ? standIn.replacedBy !== undefined && attempted === revision : attempted !== undefined);
+    const result = replaced ?? evaluateRolloutWait(seen, sources, { ...options, revision, wasAttempted });
+    if ("pending" in result && standIn?.isSkipped) {
+      return { failed: describeSkipped(options.revision!, `release "${release.metadata.name}"`, standIn) };
+    }
     if ("failed" in result && !replaced && awaitsRepair(release, sources)) {
-      const family = await checkFamily();
-      return "children" in family ? { pending: result.failed, failsIfLasting: result.failed } : family;
+      const progress = await checkFamily();
+      return "done" in progress ? { pending: result.failed, failsIfLasting: result.failed } : progress;
     }
     if (!("done" in result)) return result;
-    const family = replaced || !release.spec.hub ? { children: [], waits: [] } : await checkFamily();
-    if (!("children" in family)) return family;
-    const { children, waits } = family;
-
-    const unhealthy = [release, ...children].map(checkHealth).find(Boolean);
+    const children = replaced || !release.spec.hub ? { done: [] } : await checkFamily();
+    if (!("done" in children)) return children;
+    const unhealthy = release.spec.hub && standIn ? undefined : checkHealth(release);
     rolledOutAt ??= options.clock.monotonic();
     if (undoesDrift && options.clock.monotonic() - rolledOutAt < (unhealthy ? RECOVER_MS : REASSESS_MS)) {
       return { pending: unhealthy?.pending ?? "the health of the corrected objects is being assessed" };
     }
-    if (unhealthy) return unhealthy;
-    return { done: { warnings: [sources.pauseWarning ?? [], stale, waits, readWarnings(release, children)].flat() } };
+    return unhealthy ?? finish([...children.done, ...describeUnpruned(release)]);
   };
   // A request, such as a rollback, is not about a commit.
   const needsValues = !options.skipsValues && !options.evaluateFirst &&
-    !isRenderName(revision ?? "");
+    !isRenderName(options.revision ?? "");
   const observe = async (signal: AbortSignal): Promise<Observation<{ warnings: string[] }>> => {
     const progress = await evaluate(signal);
-    const readers = needsValues && !release.status?.pin ? listReaders(release, descendants) : [];
-    // A child may have been read before a sibling changed its source.
-    return {
-      progress,
-      readers: descendants || readers.length > 0 ? readers : undefined,
-      isParent: descendants !== undefined,
-    };
+    const hasValues = needsValues && release.status?.references && !release.status.pin &&
+      !(release.spec.hub && "done" in progress);
+    return { progress, readers: hasValues ? [release] : undefined };
   };
   const { warnings } = await pollWithValues(client, observe, options);
   const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
@@ -103,28 +113,7 @@ export async function waitForRollout(
   return release;
 }
 
-function listReaders(
-  root: Release,
-  { releases, sets }: Descendants = { releases: [], sets: [], uninstalls: [] },
-): Release[] {
-  const children = releases.map(({ object }) => object).filter((child) => !hasIgnoredHealth(child));
-  return [
-    ...new Set([
-      ...selectReaders([root, ...children]),
-      ...sets.flatMap(({ members, object }) => selectReaders(members, object)),
-    ]),
-  ];
-}
-
 function awaitsRepair(release: Release, { states }: Sources): boolean {
   const source = states.get(listFileInputs(release)[0]!.label);
   return readSelectedProgress(release).state === "Failed" && mayBeRepaired(release, source?.object);
-}
-
-/** Returns undefined unless the Release is degraded or progressing. `Healthy` can be older than a repair, so a failure must last. */
-export function checkHealth({ metadata, status }: Release): Extract<Progress<never>, { pending: string }> | undefined {
-  const healthy = findCondition(status?.conditions, "Healthy");
-  if (healthy?.status !== "False" && healthy?.reason !== "Progressing") return undefined;
-  const pending = `Release "${metadata.name}" is not healthy: ${healthy.reason}: ${healthy.message}`;
-  return healthy.status === "False" ? { pending, failsIfLasting: pending } : { pending };
 }

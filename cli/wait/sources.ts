@@ -1,7 +1,6 @@
 /** Reads what the sources of a Release's inputs have fetched. @module */
 import {
   API_VERSION,
-  followsSameRef,
   getSourceRef,
   type GitRepository,
   listGeneratorNames,
@@ -15,39 +14,12 @@ import {
   type ReleaseSet,
   type ReleaseStatus,
   requestedArtifact,
-  type SourceRef,
 } from "../../shared/api/mod.ts";
-import {
-  activePin,
-  type Fetch,
-  listInputs,
-  readFetch,
-  type Revisions,
-  withEqualRevisions,
-} from "../../shared/api/state/mod.ts";
+import { activePin, listInputs, readFetch, type Revisions, withEqualRevisions } from "../../shared/api/state/mod.ts";
 import { ifReadable, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { digestFollowedRef } from "../../shared/hub/source_use/mod.ts";
+import type { Sources } from "../../shared/relations/mod.ts";
 import { readSource } from "../common/read_source.ts";
 import { addEqualRevisions, type Carry, carryRevisions, readCarried } from "../../shared/hub/unaffected/mod.ts";
-
-export interface SourceState extends Fetch {
-  /** Kind and name, for messages. */
-  title: string;
-  ref: SourceRef;
-  /** A user who may not read the source gets only some fields, without the address. */
-  object: GitRepository & { refDigest?: string };
-  /** The revision that the Release's ReleaseSet follows, if it has the same files for the Release as `revision`. */
-  equivalentRevision?: string | undefined;
-}
-
-/** Omits the sources and generators that do not exist or that the user may not read. */
-export interface Sources {
-  generators: Map<string, Release>;
-  /** By the label of the input. */
-  states: Map<string, SourceState>;
-  /** Set if a user paused a source. */
-  pauseWarning?: string | undefined;
-}
 
 /** The response to `part=carried` of `releases/source`. */
 interface Carried {
@@ -151,23 +123,6 @@ async function askServer(client: KubeClient, { metadata }: Release, signal: Abor
   const path = `/apis/${API_VERSION}/namespaces/${metadata.namespace}/releases/${metadata.name}/source?part=carried`;
   const { carried } = await ifReadable(client.raw<{ carried?: Carried }>({ method: "GET", path, signal })) ?? {};
   return carried?.resourceVersion === metadata.resourceVersion ? carried : undefined;
-}
-
-/** Whether the sources are two GitRepositories that get the same commits. */
-export function areTwins(a: SourceState | undefined, b: SourceState | undefined): boolean {
-  if (!a || !b || keyOf(a.object) === keyOf(b.object)) return false;
-  // The digest of a set's copy is that of its original, but the copy stays at one commit.
-  const hasSnapshot = [a, b].some(({ object }) => object.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]);
-  return !(hasSnapshot && (a.object.refDigest || b.object.refDigest)) && followSameBranch(a.object, b.object);
-}
-
-/** Compares two sources, even if the user may not read their addresses. */
-export function followSameBranch(a: SourceState["object"], b: SourceState["object"]): boolean {
-  if (a.kind === "GitRepository" && b.kind === "GitRepository") return followsSameRef(a, b);
-  const [one, other] = [a, b].map((source) =>
-    source.kind === "GitRepository" ? digestFollowedRef(source) : source.refDigest
-  );
-  return one !== undefined && one === other;
 }
 
 /** A set keeps a Release at an older commit while its files are unchanged. Returns the commit that the set checked. */

@@ -1,23 +1,14 @@
 /** Extends a wait to the Releases that apply the values of the awaited ones. @module */
 import { API_VERSION, listValueReferences, type Release, RELEASE_SET, type ReleaseSet } from "../../shared/api/mod.ts";
-import {
-  getRolloutCondition,
-  hasSucceeded,
-  listReferences,
-  listTargetSuppliers,
-  readReleaseState,
-  readSelectedProgress,
-} from "../../shared/api/state/mod.ts";
+import { listReferences } from "../../shared/api/state/mod.ts";
 import { hasReason, ifReadable, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { readSupplyLags, type SupplyLag, type SupplyQuery } from "../../shared/release/supply/mod.ts";
-import { poll, type PollOptions, type Progress } from "./poll.ts";
+import { type Progress, readSupplyLags, type RevisionQuery, type SupplyLag } from "../../shared/relations/mod.ts";
+import { poll, type PollOptions } from "./poll.ts";
 
 export interface Observation<T> {
   progress: Progress<T>;
   /** The Releases that read values. Omitted if no other Release can have changed the result during the observation. */
   readers?: readonly Release[] | undefined;
-  /** Waiting as designed does not delay a parent. */
-  isParent?: boolean;
 }
 
 /** A result counts only if it is observed after the values have arrived, because they can cause a failure or end one. */
@@ -30,13 +21,13 @@ export function pollWithValues<T extends { warnings: string[] }>(
   /** Checking a fleet is expensive, so only this reader is checked while it has to wait. */
   let slowest: Release | undefined;
   return poll<T>(async (signal) => {
-    const { progress: first, readers, isParent } = await observe(signal);
+    const { progress: first, readers } = await observe(signal);
     if (!readers || ("pending" in first && !first.failsIfLasting)) return first;
-    // A soak period does not delay the success of a parent, and a hold does not delay the report of a failure.
+    // A hold does not delay the report of a failure.
     const delaying = {
       Waiting: true,
-      Verifying: !(isParent && "done" in first),
-      Held: !isParent && "done" in first,
+      Verifying: true,
+      Held: "done" in first,
       Failed: false,
       Superseded: false,
       Behind: false,
@@ -45,7 +36,9 @@ export function pollWithValues<T extends { warnings: string[] }>(
     const lags: SupplyLag[] = [];
     for (const group of slowest ? [[slowest], ...groups] : groups) {
       const found = await listLags(client, group, { revision, clock, signal });
-      const delay = found.findLast(({ state }) => delaying[state]);
+      const delay = found.some(({ state }) => state === "Failed")
+        ? undefined
+        : found.findLast(({ state }) => delaying[state]);
       slowest = delay && group.find(({ metadata }) => metadata.name === delay.reader);
       if (delay) {
         return { pending: "failed" in first ? `${delay.message}; until then, ${first.failed}` : delay.message };
@@ -62,14 +55,8 @@ export function pollWithValues<T extends { warnings: string[] }>(
   }, options);
 }
 
-/** Returns the Releases that read values. One of them stands for the set, which reads those in the hub. */
-export function selectReaders(releases: readonly Release[], set?: ReleaseSet): Release[] {
-  const readers = releases.filter(({ status }) => status?.references);
-  return readers.length === 0 && set?.status?.references ? releases.slice(0, 1) : readers;
-}
-
 /** The API server decides, because the user may be unable to read suppliers and Renders. A kube-apiserver cannot. */
-async function listLags(client: KubeClient, readers: readonly Release[], query: SupplyQuery): Promise<SupplyLag[]> {
+async function listLags(client: KubeClient, readers: readonly Release[], query: RevisionQuery): Promise<SupplyLag[]> {
   const { namespace, name, labels } = readers[0]!.metadata;
   const { revision, signal } = query;
   const set = labels?.[RELEASE_SET];
@@ -97,14 +84,5 @@ export function mayGetLaterValues({ spec, status }: Release | ReleaseSet): boole
   return listValueReferences(template).some(({ clusterNamespace }) => clusterNamespace) ||
     listReferences(status).some(({ clusterNamespace, supplier, version }) =>
       version === "Missing" || (clusterNamespace && supplier)
-    );
-}
-
-/** Values on the clusters repair the Releases without a new revision, and the failed step takes a while to confirm that. */
-export function isRecovering(set: ReleaseSet, members: readonly Release[]): boolean {
-  return getRolloutCondition(set)?.reason === "Failed" &&
-    members.some((member) => listTargetSuppliers(member).length > 0) &&
-    members.every((member) =>
-      readSelectedProgress(member).state === "RollingOut" || hasSucceeded(readReleaseState(member))
     );
 }

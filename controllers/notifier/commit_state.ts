@@ -1,16 +1,6 @@
-/** Derives the status of a commit from all the Releases that deploy it. @module */
+/** Gives each commit of a branch its own status, and follows it until that is final. @module */
 import {
-  type CommitInputs,
-  type Progress,
-  readGroupProgress,
-  readIndirectProgress,
-  readSetProgress,
-  WORST_FIRST,
-} from "./commit_progress.ts";
-import {
-  checkSourceGrant,
   getPullRequestRef,
-  GIT_REPOSITORIES,
   type GitRepository,
   type Notification,
   type NotificationStatus,
@@ -21,241 +11,280 @@ import {
   SET_ITEM,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
-import { mapLimit } from "../../shared/base/runtime/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
+import { rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { getOwner } from "../../shared/cluster/target/mod.ts";
+import { releaseName } from "../../shared/hub/mod.ts";
+import { type Branch, loadBranch } from "../../shared/hub/unaffected/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
 import {
-  type BranchInput,
+  CommitScope,
   deploysCommits,
+  describeSetHold,
+  EFFECTS,
+  formatApplication,
   groupBranchInputs,
   hasItemsInBranch,
   listBranchSuppliers,
-} from "../../shared/release/supply/mod.ts";
+  listNamedPaths,
+  readCommit,
+  readSetResult,
+  wasSetRemoved,
+} from "../../shared/relations/mod.ts";
 import {
-  activePin,
-  describeStep,
-  DesignedWaits,
-  findRenderError,
-  findRevisions,
-  getRolloutCondition,
-  readSetHeadline,
-} from "../../shared/api/state/mod.ts";
-import { keyOf, type Resource } from "../../shared/kube/client/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { releaseName, sha256 } from "../../shared/hub/mod.ts";
-import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
-import { awaitsChildren, hasObjects, hasSucceededWith, keepsUnmatched, listDescendants } from "./commit_evidence.ts";
-import { NotificationFailure } from "./failure.ts";
+  type Commit,
+  type CommitSummary,
+  countRoots,
+  summarizeIncomplete,
+  summarizeRows,
+  SUPERSEDED,
+} from "./commit_summary.ts";
+import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_target.ts";
 import { SET_GRACE_MINUTES } from "./missing_sets.ts";
 import { isSelected } from "./selection.ts";
-import { isFailedResult } from "../../shared/api/history/mod.ts";
-import { carryRevisions } from "../../shared/hub/unaffected/mod.ts";
-
-export type Commit = NonNullable<NotificationStatus["commit"]>;
 
 export interface CommitUpdate {
   commit: Commit;
   description: string;
+  /** Whether the commit is newer than all that have a status. */
+  isNew?: boolean;
+  /** Whether the branch has a later commit. */
+  isEarlier?: boolean;
   /** Whether only the description of a failure changes. */
   isRefresh?: boolean;
 }
 
-interface Hold {
-  reason: string;
-  description: string;
-}
-
-export interface CommitSummary {
-  state: Commit["state"];
-  description: string;
-}
-
-/** What keeps a commit pending although the counted Releases have rolled it out. */
-interface Unfinished extends CommitSummary {
-  hold?: Hold | undefined;
+/** What a Notification knows beyond the caches. */
+export interface StatusContext {
+  now: number;
+  /** Returns the ReleaseSets that still have to create a Release. The map says which existing ones use the repository. */
+  findIncompleteSets(repository: GitRepository, existing: Map<string, boolean>): Promise<ReleaseSet[]>;
+  /** The labels of the ReleaseSets that are not found, but may return. */
+  missingSets: ReadonlySet<string>;
 }
 
 /** GitHub accepts 1,000 statuses per commit and context, and the final result needs one of them. */
 const MAX_REFRESHES = 100;
+/** GitHub accepts 500 writes in an hour, so only this many commits of a large push or an outage get a status. */
+const MAX_BACKLOG = 100;
+/** These limit the size of the Notification's status. */
+const MAX_EARLIER_COMMITS = 200;
+const MAX_APPLICATIONS = 20;
+/** Covers the time in which a crash still fails a Release's rollout. */
+const WATCH_MS = 120_000;
+const SUPPLY_POLL_MS = 2_000;
+const HELD_SUPPLY_POLL_MS = 15_000;
 
-/** Returns the ReleaseSets that still have to create a Release. The map says which existing ones use the repository. */
-export type FindIncompleteSets = (repository: GitRepository, existing: Map<string, boolean>) => Promise<ReleaseSet[]>;
+/** Serves one reconcile of a Notification. */
+export class CommitTracker {
+  /** When to check again, in ms, because no event reports the progress of a supplier. */
+  pollMs: number | undefined;
+  readonly #repository: GitRepository;
+  readonly #all: readonly Release[];
+  readonly #roots: Release[];
+  #managers: Release[] | undefined;
+  #incomplete: Promise<ReleaseSet[]> | undefined;
 
-/**
- * Returns the next status to send, or undefined if the last one stands.
- * @param all the Releases of the namespace
- * @param missingSets the labels of the ReleaseSets that are not found, but may return
- * @param recovering the keys of the parents whose failure the commit may still end
- * @throws NotificationFailure (SourceNotReady)
- */
-export async function planCommitStatus(
-  inputs: CommitInputs,
-  notification: Notification,
-  all: readonly Release[],
-  findIncompleteSets: FindIncompleteSets,
-  missingSets: ReadonlySet<string> = new Set(),
-  recovering: ReadonlySet<string> = new Set(),
-): Promise<CommitUpdate | undefined> {
-  const { status } = notification;
-  const repository = getFollowedRepository(inputs, notification);
-  const sha = parseCommit(repository.status?.artifact?.revision);
-  if (!sha) return undefined;
-  const target = getTargetDigest(notification);
-  const last = status?.commit?.target === target ? status.commit : undefined;
-  const reported = last?.state === "Pending" ? last.sha : sha;
-  const listRead = (release: Release): BranchInput[][] => groupBranchInputs(inputs, release, repository, reported);
-  const isUser = (release: Release): boolean => listRead(release).length > 0;
-  const selected = all.filter((release) =>
-    isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release)
-  ).map((release) => carryRevisions(inputs, release));
-  const isAffected = (release: Release): boolean =>
-    isUser(release) || listBranchSuppliers(inputs, release, repository).length > 0 ||
-    hasItemsInBranch(inputs, inputs.findSet(release), repository);
-  const releases = selected.filter((release) => isAffected(release) && !isLeftBehind(release, inputs.findSet(release)));
-  const absence = describeMissingSet(inputs, selected, repository, missingSets);
-  if (releases.length === 0) {
-    const hasReaders = selected.some((release) => groupBranchInputs(inputs, release, repository).length > 0);
-    if (last?.state !== "Pending" || absence || !hasReaders) return undefined;
-    return { ...supersede(last), description: "No ReleaseSet deploys this commit to the remaining Releases" };
-  }
-  const children = listDescendants(inputs, releases);
-  const readers = [...selected, ...children].filter((one) =>
-    one.status?.references || inputs.findSet(one)?.status?.references
-  );
-  const counted = new Set(releases.map(keyOf));
-  const parents = inputs.listParents(notification.metadata.namespace!).filter((one) =>
-    !counted.has(keyOf(one)) && deploysCommits(one) && isUser(one) &&
-    !hasObjects(inputs, one, { repository, sha: reported })
-  );
-  const supply = readers.length + parents.length > 0
-    ? inputs.checkSupply(notification, { repository, sha: reported })
-    : undefined;
-  // These descriptions name no unselected Release, because it can belong to another team.
-  const findUnfinished = async (sha: string): Promise<Unfinished | undefined> => {
-    if (absence) return { state: "Pending", description: absence.description };
-    const existing = all.flatMap((one) =>
-      listMemberNames(one, inputs.findSet(one)).map((name) => [name, isUser(one)] as const)
+  /** @throws NotificationFailure (SourceNotReady) */
+  constructor(
+    private readonly inputs: CommitInputs,
+    private readonly notification: Notification,
+    private readonly ctx: StatusContext,
+  ) {
+    const { view } = inputs;
+    this.#repository = getFollowedRepository(inputs, notification);
+    this.#all = view.listNeighbors(notification.metadata.namespace!).releases;
+    this.#roots = this.#all.filter((one) =>
+      isSelected(notification, one) && deploysCommits(one) && !getPullRequestRef(one) &&
+      !isLeftBehind(one, view.findSet(one))
     );
-    const sets = await findIncompleteSets(repository, new Map(existing));
-    if (sets.length > 0) return { ...summarizeIncomplete(sets), hold: describeHold(sets, [], sha) };
-    if (awaitsChildren(inputs, releases, children, { repository, sha })) {
-      return { state: "Pending", description: "Waiting for the children of a parent Release" };
-    }
-    for (const parent of parents) {
-      if (await supply!.mayChangeChildren(parent)) {
-        return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
-      }
-    }
-    for (const reader of readers) {
-      const lags = await supply!.listLags(reader);
-      if (lags.length > 0) {
-        return { state: "Pending", description: "Waiting for a Release that applies the values of others" };
-      }
-      if (!isAffected(reader) && supply!.lacksResult(reader)) {
-        const title = selected.includes(reader) ? `Release ${reader.metadata.name}` : "A child";
-        const description = `${title} has no successful rollout since its values have changed`;
-        return { state: "Pending", description, hold: { reason: "ValuesChanged", description } };
-      }
-    }
-    return undefined;
-  };
-  if (last?.state === "Pending" && last.sha !== sha) {
-    const closed = closeCommit(inputs, last, releases, repository);
-    return closed.commit.state === "Success" && await findUnfinished(last.sha) ? supersede(last) : closed;
   }
 
-  const known = last?.sha === sha ? last : undefined;
-  const isOpen = known === undefined || known.state === "Pending";
-  const byProgress = Map.groupBy(releases, (release): Progress => {
-    if (isOpen && recovering.has(keyOf(release))) return "RollingOut";
-    const set = inputs.findSet(release);
-    const results = listRead(release).map((group) => readGroupProgress(inputs, release, group, sha));
-    const progress = WORST_FIRST.find((progress) => results.includes(progress)) ??
-      readIndirectProgress(inputs, release, { repository, sha });
-    const verdict = set && readSetProgress(release, set, sha);
-    if (verdict === "Waiting") return progress === "Succeeded" ? verdict : progress;
-    return verdict && progress !== "Failed" ? verdict : progress;
-  });
-  let summary = summarizeProgress(byProgress, known?.state);
-  if (isOpen && summary.state === "Failure" && supply) {
-    const failed = [...byProgress.get("Failed") ?? [], ...byProgress.get("Degraded") ?? []];
-    // A failure can come from the previous values. A Release of another source has had nothing else from the commit.
-    const hasOldValues = async (release: Release): Promise<boolean> =>
-      (await supply.listLags(release)).some(({ state }) =>
-        state === "Waiting" || state === "Verifying" || !isUser(release)
+  /** Returns the next status to send, and drops the commits from `status` that need no further one. */
+  async findUpdate(status: NotificationStatus): Promise<CommitUpdate | undefined> {
+    if (!parseCommit(this.#repository.status?.artifact?.revision)) return undefined;
+    const branch = await loadBranch(this.inputs.view.client, this.#repository);
+    const target = getTargetDigest(this.notification);
+    const last = status.commit?.target === target ? status.commit : undefined;
+    const open = status.earlierCommits?.filter((one) => one.target === target) ?? [];
+    const updates: CommitUpdate[] = [];
+    const kept: Commit[] = [];
+    for (const [index, known] of [...open, ...last ? [last] : []].entries()) {
+      const isHead = branch.findAge(known.sha) === 0;
+      if (!isHead && isFinal(known, this.ctx.now)) continue;
+      const { update, commit } = index < open.length - MAX_EARLIER_COMMITS
+        ? close(known)
+        : await this.#follow(branch, known, known.state);
+      if (update) updates.push({ ...update, isEarlier: !isHead });
+      if (known === last) status.commit = commit ?? known;
+      else if (commit) kept.push(commit);
+    }
+    if (kept.length > 0) status.earlierCommits = kept;
+    else delete status.earlierCommits;
+    const due = updates.find(({ isRefresh }) => !isRefresh);
+    // Without a known predecessor, older commits are not this Notification's to report.
+    const next = branch.commits[Math.min(branch.findAge(last?.sha) ?? 1, MAX_BACKLOG) - 1];
+    if (due || !next || !this.#roots.some((one) => this.#usesRepository(one))) return due ?? updates[0];
+    const { update } = await this.#follow(
+      branch,
+      { sha: parseCommit(next.revision)!, state: "Pending", target },
+      undefined,
+    );
+    return update && { ...update, isNew: true, isEarlier: next !== branch.commits[0] };
+  }
+
+  /** `commit` is the record to keep until the update is sent. There is none once the status is final. */
+  async #follow(
+    branch: Branch,
+    known: Commit,
+    before: Commit["state"] | undefined,
+  ): Promise<{ update?: CommitUpdate | undefined; commit?: Commit }> {
+    const { inputs: { view, heartbeats }, ctx: { now } } = this;
+    const scope = new CommitScope(view, branch, known.sha, now, heartbeats);
+    const only = scope.age === 0 ? undefined : known.applications;
+    // A commit that the branch no longer lists concerns every Release that uses it.
+    const roots = scope.age === undefined ? this.#roots.filter((one) => this.#usesRepository(one)) : this.#roots;
+    const rows = await readCommit(scope, { roots, managers: this.#listManagers(), only });
+    // The change of the parent triggers another reconcile.
+    if (!rows) return { commit: known };
+    const lags = rows.filter(({ relation }) => relation === "Supplier");
+    if (lags.length > 0) {
+      this.pollMs = Math.min(
+        this.pollMs ?? Infinity,
+        lags.some(({ state }) => state === "Waiting") ? SUPPLY_POLL_MS : HELD_SUPPLY_POLL_MS,
       );
-    if (failed.length > 0 && (await mapLimit(failed, hasOldValues)).every(Boolean)) {
-      summary = summarizeProgress(new Map([["RollingOut", releases]]), undefined);
     }
-  }
-  const unfinished = summary.state === "Success" && known?.state !== "Success" ? await findUnfinished(sha) : undefined;
-  const { state, description } = unfinished ?? summary;
-  const sets = [...new Set(releases.flatMap((release) => inputs.findSet(release) ?? []))];
-  const hold = state === "Pending"
-    ? absence ?? unfinished?.hold ?? describeHold(sets, byProgress.get("Waiting") ?? [], sha)
-    : undefined;
-  if (state === "Failure" && known?.state === state) return refreshFailure(known, byProgress);
-  if (state === known?.state && hold?.reason === known.hold) return undefined;
-  const { hold: _hold, failure: _failure, ...previous } = known ?? {};
-  return {
-    commit: {
-      ...previous,
-      sha,
-      state,
-      target,
-      ...hold && { hold: hold.reason },
+    const releases = only ? known.releases : countRoots(rows);
+    const own = summarizeRows(rows, before, releases);
+    const isOpen = own.state === "Pending" || (own.state === "Success" && before !== "Success");
+    const missing = isOpen ? await this.#describeMissingReleases(scope, rows.length > 0, only) : undefined;
+    const { state, description, hold } = missing && (missing.hold || own.state === "Success") ? missing : own;
+    if (before === "Success" && scope.age !== 0 && (state !== "Failure" || rows.some((row) => row.isReplaced))) {
+      return { commit: known };
+    }
+    if (state === "Superseded" && before && before !== "Pending") return {};
+    // The evidence of an application that has succeeded can expire while others wait.
+    const unfinished = rows.filter((row) => EFFECTS[row.state].status !== "Success");
+    const applications = unfinished.map(({ application }) => application);
+    const isSettled = scope.age !== 0 && (!missing || missing.sets?.every((set) => applications.includes(set))) &&
+      unfinished.every((row) => !row.isParent && row.relation !== "Supplier" && row.hold);
+
+    const commit = isSettled && applications.length > 0 && applications.length <= MAX_APPLICATIONS
+      ? { ...known, applications, releases }
+      : known;
+    if (state === "Failure" && before === state) {
+      if (unfinished.some((row) => row.isReplaced && EFFECTS[row.state].status === "Failure")) return {};
+      const refreshes = (known.refreshes ?? 0) + 1;
+      if (!description || description === known.failure || refreshes > MAX_REFRESHES) return { commit };
+      return {
+        commit,
+        update: { commit: { ...commit, failure: description, refreshes }, description, isRefresh: true },
+      };
+    }
+    if (state === before && hold === known.hold) return { commit };
+    const { hold: _hold, failure: _failure, watchedUntil: _until, ...rest } = commit;
+    const fields = {
+      ...hold && { hold },
       ...state === "Failure" && { failure: description },
-    },
-    description: hold?.description ?? description,
-  };
-}
-
-/** A failure that stands only because health is unknown keeps its description. */
-function refreshFailure(known: Commit, byProgress: ReadonlyMap<Progress, Release[]>): CommitUpdate | undefined {
-  const { state, description } = summarizeProgress(byProgress, undefined);
-  const { failure, refreshes = 0 } = known;
-  if (state !== "Failure" || description === failure || refreshes >= MAX_REFRESHES) return undefined;
-  return { commit: { ...known, failure: description, refreshes: refreshes + 1 }, description, isRefresh: true };
-}
-
-/** Without its set, a Release does not show which steps and checks the commit has yet to pass. */
-function describeMissingSet(
-  inputs: CommitInputs,
-  releases: readonly Release[],
-  repository: GitRepository,
-  missingSets: ReadonlySet<string>,
-): Hold | undefined {
-  if (missingSets.size === 0) return undefined;
-  const readers = releases.flatMap((release) => {
-    const uses = groupBranchInputs(inputs, release, repository).flat().map(({ use }) => use);
-    const isUncached = release.spec.source.git && !inputs.repositories.get(sourceObjectKey(release));
-    return uses.length > 0 || isUncached ? [release, ...uses] : [];
-  });
-  const name = readers.map(({ metadata }) => metadata.labels?.[RELEASE_SET] ?? "").find((name) =>
-    missingSets.has(name)
-  );
-  if (!name) return undefined;
-  const description = `Waiting up to ${SET_GRACE_MINUTES} minutes in case ReleaseSet ${name} is recreated`;
-  return { reason: "SetNotFound", description };
-}
-
-/** Says what keeps the commit from a Release until a user acts or a planned time arrives. */
-function describeHold(
-  sets: readonly ReleaseSet[],
-  waiting: readonly Release[],
-  sha: string,
-): Hold | undefined {
-  const waits = new DesignedWaits();
-  const set = sets.find((set) => findRevisions(set, sha).length > 0 && waits.find(set) === "Held");
-  if (set) {
-    // The set's own sentence can quote a commit of another repository.
-    const { reason } = getRolloutCondition(set)!;
-    const { step } = readSetHeadline(set);
-    const place = step ? ` at ${describeStep(set, step.step)}` : "";
-    return { reason, description: `ReleaseSet ${set.metadata.name} waits${place}: ${reason}` };
+      ...state === "Success" && rows.length > 0 && { watchedUntil: rfc3339(now + WATCH_MS) },
+    };
+    return { commit, update: { commit: { ...rest, state, ...fields }, description } };
   }
-  const release = waiting.find((release) => activePin(release) || waits.find(release) === "Held");
-  if (!release) return undefined;
-  const reason = activePin(release) ? "Pinned" : findCondition(release.status?.conditions, "Applied")!.reason;
-  return { reason, description: `Release ${release.metadata.name} waits: ${reason}` };
+
+  /** Returns the status while a set has yet to create Releases for the commit, or is missing itself. */
+  async #describeMissingReleases(
+    scope: CommitScope,
+    hasResults: boolean,
+    only: readonly string[] | undefined,
+  ): Promise<CommitSummary & { sets?: string[] } | undefined> {
+    const { view, changes, age } = scope;
+    const orphans = this.#roots.filter((release) => {
+      if (!release.metadata.labels?.[RELEASE_SET] || view.findSet(release)) return false;
+      const isUncached = release.spec.source.git && !view.repositories.get(sourceObjectKey(release));
+      const paths = release.status?.source?.reads?.paths ?? listNamedPaths(release.spec);
+      return (isUncached || this.#readsBranch(release)) && (age === undefined || changes!.branch.touches(age, paths)) &&
+        !wasSetRemoved(view, release);
+    });
+    const absent = orphans.find(({ metadata }) => this.ctx.missingSets.has(metadata.labels![RELEASE_SET]!));
+    if (absent) {
+      const description = `Waiting up to ${SET_GRACE_MINUTES} minutes in case ReleaseSet ${
+        absent.metadata.labels![RELEASE_SET]
+      } is recreated`;
+      return { state: "Pending", description, hold: "SetNotFound" };
+    }
+    if (orphans.length > 0 && !hasResults) {
+      return { ...SUPERSEDED, description: "No ReleaseSet deploys this commit to the remaining Releases" };
+    }
+    this.#incomplete ??= this.ctx.findIncompleteSets(
+      this.#repository,
+      new Map(
+        this.#all.flatMap((one) =>
+          listMemberNames(one, view.findSet(one)).map((name) => [name, this.#readsBranch(one)])
+        ),
+      ),
+    );
+    const isFirst = age === changes!.branch.commits.length - 1;
+    const sets = (await this.#incomplete).filter((set) =>
+      [set, ...view.listMembers(set)].some((one) =>
+        only?.includes(formatApplication(one)) ?? (isFirst || scope.concerns(one))
+      )
+    );
+    if (sets.length === 0) return undefined;
+    if (
+      (age === undefined && !only) ||
+      sets.some((set) =>
+        scope.locate(set).replacedBy && EFFECTS[readSetResult(scope, set).state].status === "Superseded"
+      )
+    ) return SUPERSEDED;
+    const hold = sets.map(describeSetHold).find(Boolean);
+    return hold
+      ? { state: "Pending", description: hold.description, hold: hold.reason, sets: sets.map(formatApplication) }
+      : summarizeIncomplete(sets);
+  }
+
+  #readsBranch(release: Release): boolean {
+    return groupBranchInputs(this.inputs.view, release, this.#repository).length > 0;
+  }
+
+  #usesRepository(release: Release): boolean {
+    const { view } = this.inputs;
+    return this.#readsBranch(release) || listBranchSuppliers(view, release, this.#repository).length > 0 ||
+      hasItemsInBranch(view, view.findSet(release), this.#repository);
+  }
+
+  /** Returns the parents that are in the namespace, or that apply one of its Releases or ReleaseSets. */
+  #listManagers(): Release[] {
+    const { view } = this.inputs;
+    const { namespace = "" } = this.notification.metadata;
+    const isOwner = (key: string): boolean =>
+      Object.values(view.listNeighbors(namespace)).flat().some((one) => getOwner(one)?.release === key);
+    return this.#managers ??= view.listParents().filter((one) =>
+      one.metadata.namespace === namespace || isOwner(keyOf(one))
+    );
+  }
+}
+
+/** Records a status that was sent. */
+export function recordCommit(status: NotificationStatus, { commit, isNew }: CommitUpdate): void {
+  const last = status.commit;
+  const earlier = status.earlierCommits ?? [];
+  if (last && last.sha !== commit.sha) {
+    status.earlierCommits = isNew
+      ? [...earlier.filter(({ sha }) => sha !== commit.sha), last]
+      : earlier.map((one) => one.sha === commit.sha ? commit : one);
+  }
+  if (isNew || last?.sha === commit.sha) status.commit = commit;
+}
+
+function isFinal({ state, watchedUntil = "" }: Commit, now: number): boolean {
+  return state === "Superseded" || (state === "Success" && !(now < Date.parse(watchedUntil)));
+}
+
+function close(commit: Commit): { update?: CommitUpdate; commit?: Commit } {
+  const description = `No longer followed, because ${MAX_EARLIER_COMMITS} later commits are open`;
+  return commit.state === "Pending"
+    ? { commit, update: { commit: { ...commit, state: "Superseded" }, description } }
+    : {};
 }
 
 /** An adopted Release also stands for the one that its set would have created. */
@@ -266,84 +295,7 @@ function listMemberNames({ metadata, spec }: Release, set: ReleaseSet | undefine
 
 /** Whether a set no longer selects the Release and keeps it, so that it gets no further commit. */
 function isLeftBehind({ metadata }: Release, set: ReleaseSet | undefined): boolean {
-  return set !== undefined && keepsUnmatched(set) && set.status!.unmatched!.releases.includes(metadata.name);
-}
-
-export function summarizeIncomplete(sets: readonly ReleaseSet[]): CommitSummary {
-  const names = formatNames([...new Set(sets.map(({ metadata }) => metadata.name))].sort());
-  return { state: "Pending", description: `Waiting for the Releases of ReleaseSet ${names}` };
-}
-
-function getFollowedRef({ metadata, spec }: Notification): { resource: Resource; namespace: string; name: string } {
-  const { name, namespace = metadata.namespace! } = spec.commitStatus!.source;
-  return { resource: GIT_REPOSITORIES, namespace, name };
-}
-
-/** @throws NotificationFailure (SourceNotReady) */
-export function getFollowedRepository(inputs: CommitInputs, notification: Notification): GitRepository {
-  const ref = getFollowedRef(notification);
-  const key = keyOf({ metadata: ref });
-  const followed = inputs.repositories.get(key);
-  const problem = checkSourceGrant(inputs.listGrants, notification.metadata.namespace!, ref) ??
-    (followed ? undefined : `GitRepository ${key} not found: create it or correct spec.commitStatus.source`);
-  if (problem) throw new NotificationFailure("SourceNotReady", problem);
-  return followed!;
-}
-
-/** Identifies where statuses go. It is stored in the status, so its inputs must stay stable. */
-export function getTargetDigest(notification: Notification): string {
-  const { repository, apiURL, context } = notification.spec.commitStatus!;
-  const key = keyOf({ metadata: getFollowedRef(notification) });
-  return sha256([notification.spec.type, key, repository, apiURL, context].join("\n")).slice(0, 16);
-}
-
-/** @param before the state that was last sent for the commit. If it stands, the description does not apply. */
-export function summarizeProgress(
-  byProgress: ReadonlyMap<Progress, Release[]>,
-  before: Commit["state"] | undefined,
-): CommitSummary {
-  const releases = [...byProgress.values()].flat();
-  const total = formatCount(releases.length, "Release");
-  // An outage after a successful rollout is not the commit's result.
-  const failed = byProgress.get("Failed") ?? (before === "Success" ? undefined : byProgress.get("Degraded"));
-  const formatReleases = (list: Release[]): string => formatNames(list.map(({ metadata }) => metadata.name).sort());
-  if (failed) {
-    return { state: "Failure", description: `${failed.length} of ${total} failed: ${formatReleases(failed)}` };
-  }
-  const stopped = byProgress.get("Stopped");
-  if (stopped) return { state: "Failure", description: `Failed in a step before ${formatReleases(stopped)}` };
-  if (byProgress.get("Succeeded")?.length === releases.length) {
-    return { state: "Success", description: `Rolled out to ${total}` };
-  }
-  // Unknown health does not show that a failure has ended.
-  const isSettled = (before === "Failure" && byProgress.has("Unverified")) ||
-    (before === "Success" && !byProgress.has("Waiting"));
-  return { state: isSettled ? before : "Pending", description: `Rolling out to ${total}` };
-}
-
-/** Gives a pending commit that is no longer the newest its final status, from the Releases' history. */
-function closeCommit(
-  inputs: CommitInputs,
-  commit: Commit,
-  releases: readonly Release[],
-  repository: GitRepository,
-): CommitUpdate {
-  const results = releases.map((release) => {
-    const groups = groupBranchInputs(inputs, release, repository, commit.sha);
-    if (groups.length === 0) return "";
-    if (findRenderError(release, commit.sha)) return "Failed";
-    return release.status?.history?.findLast((entry) =>
-      groups.every((group) => group.some(({ read }) => parseCommit(read(entry)) === commit.sha))
-    )?.result ?? "";
-  });
-  const failed = results.filter(isFailedResult).length;
-  const total = formatCount(releases.length, "Release");
-  if (failed > 0) return { commit: { ...commit, state: "Failure" }, description: `${failed} of ${total} failed` };
-  return releases.every((release) => hasSucceededWith(inputs, release, { repository, sha: commit.sha }))
-    ? { commit: { ...commit, state: "Success" }, description: `Rolled out to ${total}` }
-    : supersede(commit);
-}
-
-function supersede(commit: Commit): CommitUpdate {
-  return { commit: { ...commit, state: "Superseded" }, description: "Superseded by a newer commit" };
+  const { count, releases } = set?.status?.unmatched ?? {};
+  return set?.spec.onUnmatch === "Keep" && set.spec.strategy.commits !== "Follow" && isCurrent(set.status, set) &&
+    releases !== undefined && count === releases.length && releases.includes(metadata.name);
 }

@@ -133,14 +133,16 @@ async function sendToGitHost(
     if (!update) return {};
     const { commit, description } = update;
     const pipeline = await setCommitStatus(host, buildCommitStatus(notification, { ...commit, description }));
-    return { update: { description, commit: { ...commit, ...(pipeline && { pipeline }) } } };
+    return { update: { ...update, commit: { ...commit, ...(pipeline && { pipeline }) } } };
   }
   try {
     return await withGitHost(options, send);
   } catch (error) {
     if (!(error instanceof GitHostError)) throw error;
     // A commit that a force push removed must not block the statuses of later ones.
-    if ((update?.commit ?? pullRequest?.post)?.state === "Superseded") throw toFailure(error, [...REJECTIONS, 404]);
+    if (update?.isEarlier || (update?.commit ?? pullRequest?.post)?.state === "Superseded") {
+      throw toFailure(error, [...REJECTIONS, 404]);
+    }
     // A post on a pull request blocks nothing, so it is never dropped.
     throw toFailure(error, pullRequest ? [] : REJECTIONS);
   }

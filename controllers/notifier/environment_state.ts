@@ -8,12 +8,19 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
-import { deploysCommits } from "../../shared/release/supply/mod.ts";
 import { activePin, isCurrent, listInputs, readSelectedProgress } from "../../shared/api/state/mod.ts";
-import { type CommitInputs, type Progress, readCommitProgress } from "./commit_progress.ts";
-import { type Commit, type CommitSummary, summarizeIncomplete, summarizeProgress } from "./commit_state.ts";
+import {
+  type CommitResult,
+  type CommitRow,
+  deploysCommits,
+  formatApplication,
+  readRollout,
+  readSignals,
+  SUCCEEDED,
+} from "../../shared/relations/mod.ts";
+import { type Commit, type CommitSummary, summarizeIncomplete, summarizeRows } from "./commit_summary.ts";
+import type { CommitInputs } from "./commit_target.ts";
 import { maySelect, type MemberInputs, outlineSet } from "./set_outline.ts";
-import { readSignals } from "./signals.ts";
 import { ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 
@@ -75,29 +82,35 @@ export function readEnvironmentState(
   desired: readonly EnvironmentMember[],
   before: Commit["state"] | undefined,
 ): CommitSummary | undefined {
-  const byProgress = Map.groupBy(existing.filter(deploysCommits), (release): Progress => {
-    const progress = readHeadProgress(inputs, release, commit);
+  const rows = existing.filter(deploysCommits).map((release): CommitRow => {
+    const result = readHeadResult(inputs, release, commit);
     // Without the set, its other Releases are unknown.
-    return progress === "Succeeded" && !inputs.findSet(release) ? "Unverified" : progress;
+    const state = result.state === "Succeeded" && !inputs.view.findSet(release) ? "Unverified" : result.state;
+    return { ...result, state, application: formatApplication(release), relation: "Root" };
   });
-  const summary = byProgress.size > 0 ? summarizeProgress(byProgress, before) : undefined;
+  const summary = rows.length > 0 ? summarizeRows(rows, before) : undefined;
   const byCluster = Map.groupBy(existing, ({ spec }): string | undefined => spec.cluster?.name);
   const missing = desired.filter(({ set, cluster }) =>
-    !byCluster.get(cluster)?.some((release) => inputs.findSet(release) === set && !release.metadata.deletionTimestamp)
+    !byCluster.get(cluster)?.some((release) =>
+      inputs.view.findSet(release) === set && !release.metadata.deletionTimestamp
+    )
   );
   if (missing.length === 0 || summary?.state === "Failure") return summary;
   return summarizeIncomplete(missing.map(({ set }) => set));
 }
 
-function readHeadProgress(inputs: CommitInputs, release: Release, sha: string): Progress {
-  if (getHeadCommit(release) !== sha) return "Waiting";
-  const input = listInputs(release, inputs.releases).find(({ use }) =>
-    use.spec.source.git && inputs.repositories.get(sourceObjectKey(use))?.spec.ref?.commit === sha
+function readHeadResult(inputs: CommitInputs, release: Release, sha: string): CommitResult {
+  const waiting = { state: "Waiting", message: "" } as const;
+  if (getHeadCommit(release) !== sha) return waiting;
+  const input = listInputs(release, inputs.view.releases).find(({ use }) =>
+    use.spec.source.git && inputs.view.repositories.get(sourceObjectKey(use))?.spec.ref?.commit === sha
   );
-  if (input) return readCommitProgress(inputs, release, input, sha);
+  if (input) return readRollout(inputs, release, [input], sha);
   // With another source, the commit is only in the spec, for example as an image tag.
-  if (activePin(release) || release.spec.suspend) return "Waiting";
+  if (activePin(release) || release.spec.suspend) return waiting;
   const { Failed } = readSignals(release, inputs.heartbeats);
-  if (isCurrent(Failed.present, release) && readSelectedProgress(release).state !== "RollingOut") return "Failed";
-  return Failed.absent ? "Succeeded" : "Unverified";
+  if (isCurrent(Failed.present, release) && readSelectedProgress(release).state !== "RollingOut") {
+    return { state: "Failed", message: "" };
+  }
+  return { ...SUCCEEDED, state: Failed.absent ? "Succeeded" : "Unverified" };
 }

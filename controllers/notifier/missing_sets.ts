@@ -1,6 +1,6 @@
 /** Tells a ReleaseSet that was removed from one that is being recreated or is not cached yet. @module */
 import { type Release, RELEASE_SET } from "../../shared/api/mod.ts";
-import type { BranchLookup } from "../../shared/release/supply/mod.ts";
+import type { BranchLookup } from "../../shared/relations/mod.ts";
 
 /** A set that has been missing for this long counts as removed. */
 export const SET_GRACE_MINUTES = 5;

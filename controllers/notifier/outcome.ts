@@ -2,6 +2,7 @@
 import type { NotificationStatus, PullRequestPost } from "../../shared/api/mod.ts";
 import { backoffDelay, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
+import { recordCommit } from "./commit_state.ts";
 import type { Delivery } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
 import { getPostKey, type PostUpdate } from "./pull_request_state.ts";
@@ -33,7 +34,7 @@ export function recordOutcome(status: NotificationStatus, outcome: Outcome, now:
   }
   delete status.retry;
   if (message && message.id === status.pending?.id) delete status.pending;
-  if (update) status.commit = update.commit;
+  if (update) recordCommit(status, update);
   if (!failure && (message || update || pullRequest)) status.lastDeliveryTime = rfc3339(now);
 }
 

@@ -17,8 +17,7 @@ import {
 import { findPullRequestPlan, listPullRequestPlans, readPlanInputs } from "../../shared/api/plan/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
-import type { CommitInputs } from "./commit_progress.ts";
-import { getFollowedRepository, getTargetDigest } from "./commit_state.ts";
+import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_target.ts";
 import { listEnvironmentMembers, readEnvironmentState } from "./environment_state.ts";
 import type { MemberInputs } from "./set_outline.ts";
 

@@ -19,7 +19,7 @@ import type { RoleContext } from "../../shared/role/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import { updateStatus } from "../common/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
-import { type CommitUpdate, getFollowedRepository, planCommitStatus } from "./commit_state.ts";
+import { CommitTracker, type CommitUpdate } from "./commit_state.ts";
 import { createDeliveryContext, deliver, type Delivery, type DeliveryContext } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
 import { IncompleteSetFinder } from "./incomplete_sets.ts";
@@ -27,7 +27,6 @@ import { MissingSetTracker } from "./missing_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
 import { rankPost } from "./pacing.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
-import { findRecoveringParents } from "./recovering_parents.ts";
 import { isSelected } from "./selection.ts";
 import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.ts";
 
@@ -40,7 +39,6 @@ const REFRESH_MS = 60_000;
 export interface NotifierInputs extends PullRequestInputs {
   notifications: Informer<Notification>;
   hosts: HostAllowlist;
-  listReleases(namespace: string): Release[];
   /** Whether a watch is interrupted, so that a cached success may be outdated. */
   isCacheLost(): boolean;
   enqueue(key: string): void;
@@ -85,7 +83,7 @@ export class NotificationReconciler {
       this.#cache.set(key, {
         uid,
         sets: new IncompleteSetFinder(this.inputs),
-        missingSets: new MissingSetTracker(this.inputs),
+        missingSets: new MissingSetTracker(this.inputs.view),
       });
     }
     const entry = this.#cache.get(key)!;
@@ -127,7 +125,7 @@ export class NotificationReconciler {
     try {
       if (this.inputs.isCacheLost()) after = CACHE_POLL_MS;
       else {
-        const all = this.inputs.listReleases(notification.metadata.namespace!);
+        const all = this.inputs.view.listNeighbors(notification.metadata.namespace!).releases;
         const selected = all.filter((release) => isSelected(notification, release));
         if (notification.spec.commitStatus) {
           const commit = await this.#planCommit(notification, entry, all);
@@ -170,22 +168,14 @@ export class NotificationReconciler {
   ): Promise<{ update?: CommitUpdate | undefined; waits: number[] }> {
     const elapsed = this.ctx.clock.monotonic();
     const missing = missingSets.track(all, elapsed);
-    const findIncomplete = sets.find.bind(sets, notification);
-    const recovering = findRecoveringParents(
-      getFollowedRepository(this.inputs, notification),
-      all,
-      this.ctx.clock.now(),
-    );
-    const update = await planCommitStatus(
-      this.inputs,
-      notification,
-      all,
-      findIncomplete,
-      new Set(missing.keys()),
-      new Set(recovering.keys()),
-    );
-    if (update?.isRefresh && elapsed < refreshAt) return { waits: [refreshAt - elapsed] };
-    return { update, waits: [...missing.values(), ...recovering.values()] };
+    const tracker = new CommitTracker(this.inputs, notification, {
+      now: this.ctx.clock.now(),
+      findIncompleteSets: sets.find.bind(sets, notification),
+      missingSets: new Set(missing.keys()),
+    });
+    const update = await tracker.findUpdate(notification.status!);
+    const waits = [...missing.values(), tracker.pollMs ?? []].flat();
+    return update?.isRefresh && elapsed < refreshAt ? { waits: [...waits, refreshAt - elapsed] } : { update, waits };
   }
 
   /** Queues a message once the transitions have settled. Returns the ms that remain until then. */

@@ -18,10 +18,10 @@ import {
   watchGrants,
 } from "../../shared/api/mod.ts";
 import { NO_REGISTRIES } from "../../shared/hub/unaffected/mod.ts";
-import { getMemberSetKey, getSetKey, SupplyCheck } from "../../shared/release/supply/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Enqueue } from "../../shared/kube/controller/mod.ts";
+import { createView } from "../../shared/relations/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { exportConditions, getAllowedHosts, runRoleController } from "../common/mod.ts";
 import { viewHub } from "../../shared/releaseset/resolve/mod.ts";
@@ -30,12 +30,8 @@ import { listPlannedSources } from "../../shared/api/plan/mod.ts";
 
 const BY_NAMESPACE = "notifier-by-namespace";
 const BY_SOURCE = "notifier-by-source";
-const BY_OWNER = "notifier-by-owner";
-const BY_LABEL = "notifier-by-label";
 /** A reconcile reads every Release of the namespace, so changes are collected for this long. */
 const COALESCE_MS = 1_000;
-const SUPPLY_POLL_MS = 2_000;
-const HELD_SUPPLY_POLL_MS = 15_000;
 
 export const notifierRole: Role = { name: "notifier", group: "controller-manager", run };
 
@@ -49,15 +45,8 @@ async function run(ctx: RoleContext): Promise<void> {
   const plans = informers.for<Plan>(PLANS);
   const clusters = informers.for<Cluster>(CLUSTERS);
   const watched = [releases, repositories, sets, grants, plans, clusters];
-  for (const informer of [notifications, releases, sets]) {
-    informer.addIndex(BY_NAMESPACE, ({ metadata }: KubeObject) => [metadata.namespace ?? ""]);
-  }
-  for (const informer of [releases, sets]) {
-    informer.addIndex(BY_OWNER, (child: KubeObject) => [getOwner(child)?.release ?? []].flat());
-  }
-  const findSet = (member: KubeObject): ReleaseSet | undefined => sets.byIndex(BY_LABEL, getMemberSetKey(member))[0];
-  sets.addIndex(BY_LABEL, (set) => [getSetKey(set)]);
-  releases.addIndex(BY_LABEL, (release) => [getMemberSetKey(release)]);
+  const view = createView({ client: ctx.client, releases, sets, clusters, repositories, registries: NO_REGISTRIES });
+  notifications.addIndex(BY_NAMESPACE, ({ metadata }) => [metadata.namespace ?? ""]);
   plans.addIndex(BY_SOURCE, listPlannedSources);
   notifications.addIndex(BY_SOURCE, ({ metadata, spec }) => {
     const source = spec.commitStatus?.source;
@@ -69,40 +58,11 @@ async function run(ctx: RoleContext): Promise<void> {
   const reconciler = new NotificationReconciler(ctx, {
     hub: { ...viewHub({ ...ctx, repositories, listGrants }), listClusters: () => [...clusters.list()] },
     notifications,
-    releases,
-    repositories,
-    findSet,
-    listChildren: (parent) => [
-      ...releases.byIndex(BY_OWNER, keyOf(parent)).filter((child) => !findSet(child)),
-      ...sets.byIndex(BY_OWNER, keyOf(parent)).flatMap((set) => releases.byIndex(BY_LABEL, getSetKey(set))),
-    ],
-    listParents(namespace) {
-      const near = releases.byIndex(BY_NAMESPACE, namespace);
-      const owners = new Set([...near, ...sets.byIndex(BY_NAMESPACE, namespace)].map((one) => getOwner(one)?.release));
-      return [...near, ...[...owners].flatMap((key) => releases.get(key ?? "") ?? [])].filter(({ spec }) => spec.hub);
-    },
-    checkSupply(notification, commit) {
-      const hub = { client: ctx.client, repositories, registries: NO_REGISTRIES, clusters };
-      const snapshot = { releases: [...releases.list()], sets: [...sets.list()], now: ctx.clock.now() };
-      let check: SupplyCheck | undefined;
-      const getCheck = (): SupplyCheck => check ??= new SupplyCheck(hub, snapshot, commit);
-      return {
-        mayChangeChildren: (parent) => getCheck().mayChangeChildren(parent),
-        lacksResult: (reader) => getCheck().lacksResult(reader),
-        async listLags(release) {
-          const lags = await getCheck().listLags(release);
-          const delay = lags.some(({ state }) => state === "Waiting") ? SUPPLY_POLL_MS : HELD_SUPPLY_POLL_MS;
-          // A supplier can be in any namespace, and need not be recorded yet.
-          if (lags.length > 0) queue?.addAfter(keyOf(notification), delay);
-          return lags;
-        },
-      };
-    },
+    view,
     heartbeats,
     hosts: getAllowedHosts(ctx.options),
     listGrants,
-    listReleases: (namespace) => releases.byIndex(BY_NAMESPACE, namespace),
-    listSets: (namespace) => sets.byIndex(BY_NAMESPACE, namespace),
+    listSets: (namespace) => [...view.listNeighbors(namespace).sets],
     listPlans: (key) => plans.byIndex(BY_SOURCE, key),
     isCacheLost: () => watched.some(({ isLost }) => isLost),
     enqueue: (key) => queue?.add(key),
@@ -117,7 +77,9 @@ async function run(ctx: RoleContext): Promise<void> {
   /** Returns the Notifications in the namespaces of the object and of its ancestors. */
   const listConcerned = (object: KubeObject): Notification[] => {
     const lineage = new Set([object]);
-    for (const child of lineage) lineage.add(releases.get(getOwner(findSet(child) ?? child)?.release ?? "") ?? child);
+    for (const child of lineage) {
+      lineage.add(releases.get(getOwner(view.findSet(child) ?? child)?.release ?? "") ?? child);
+    }
     const namespaces = new Set([...lineage].map(({ metadata }) => metadata.namespace ?? ""));
     return [...namespaces].flatMap((namespace) => notifications.byIndex(BY_NAMESPACE, namespace));
   };

@@ -7,7 +7,7 @@ import {
 } from "../../shared/api/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { isFailedResult } from "../../shared/api/history/mod.ts";
-import { type Problem, readSignals, type Staleness } from "./signals.ts";
+import { type Problem, readSignals, type Staleness } from "../../shared/relations/mod.ts";
 import { truncate } from "./text.ts";
 
 /** At 21 bytes for each Release, `status.reported` stays below 420 kB. */

@@ -7,6 +7,7 @@ import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { Blocked, catchTargetErrors } from "../../shared/release/common/mod.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
+import { listOtherPaths } from "./desired/source_reads.ts";
 import { handOverEarly } from "./prune/handover.ts";
 import type { Rendered } from "../../shared/release/render/renderer.ts";
 import type { Outcome } from "./status/outcome.ts";
@@ -150,8 +151,9 @@ export async function retainRenders(
   const renders = await deleteExpiredRenders({ ...ctx, status: { ...status, next } });
   const setPreview = await reconcileSetPreview({ ...ctx, status: { ...status, next, renders } });
   const recorded = hasChildren(release, ctx.inventory()) ? sourceRender : status.sourceRender;
+  const otherPaths = await listOtherPaths(ctx);
   const isSame = next === status.next && renders === status.renders && setPreview === status.setPreview &&
-    equalJson(recorded ?? null, status.sourceRender ?? null);
-  if (!isSame) await statusWriter.write({ ...status, next, renders, setPreview, sourceRender: recorded });
+    equalJson([recorded ?? null, otherPaths ?? null], [status.sourceRender ?? null, status.otherPaths ?? null]);
+  if (!isSame) await statusWriter.write({ ...status, next, renders, setPreview, otherPaths, sourceRender: recorded });
   return parentPollMs;
 }

@@ -11,9 +11,9 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { failure } from "../../shared/kube/client/mod.ts";
-import { checkStatus, RevisionTracker } from "../../cli/wait/set_progress.ts";
 import { getRevision, listSteps } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { checkStatus, RevisionTracker } from "../../shared/relations/mod.ts";
 import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixture.ts";
 
 const NS = "default";

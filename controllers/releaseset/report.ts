@@ -46,6 +46,7 @@ export async function report(
     clusters,
     assigned,
     sources: inputs?.sources.sources ?? set.status?.sources ?? [],
+    reads: inputs ? inputs.sources.reads : set.status?.reads,
     inputsDigest: inputs && usesExpressions(set.spec) ? getInputsDigest(pass, inputs) : set.status?.inputs?.digest,
     itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
     references: inputs?.references,
@@ -53,7 +54,7 @@ export async function report(
     addedSince,
     pending: removals.pending,
     unknownClusters,
-    sync: inputs || pass.sync?.error ? pass.sync : undefined,
+    sync: inputs || pass.sync?.error || ("message" in newest && newest.isSynced) ? pass.sync : undefined,
     wait: "message" in newest ? newest : undefined,
     now,
   });

@@ -1,5 +1,6 @@
 /** Turns a set's current inputs into its newest revision. @module */
 import type { ReleaseSet } from "../../shared/api/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { type Followed, getItemsSource, getsSameRevisions, qualify } from "../../shared/releaseset/order/mod.ts";
 import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
@@ -13,7 +14,7 @@ import { digestLayout, hasOtherClusters, noteSources } from "./revisions/newest.
 /** Records a new revision if the inputs have changed. Returns undefined if the attempt is to be repeated shortly. */
 export async function resolveNewest(
   deps: SetDeps,
-  { set, cache, selected, revisions, now, signal }: Pass,
+  { set, cache, selected, revisions, now, sync, signal }: Pass,
 ): Promise<CurrentInputs | InputWait | undefined> {
   const { sources = [] } = set.status ?? {};
   if (listActivePins(set, now).some(({ step }) => hasOtherClusters(set, step, selected))) {
@@ -27,7 +28,11 @@ export async function resolveNewest(
   // A commit that changes no files can still change the set, and `status.sources` would report it as rolled out.
   if (inputs.child && (isNew || !equalJson(inputs.sources.sources, sources))) {
     const wait = await findParentWait({ ...deps, signal }, inputs.child);
-    if (wait && !wait.isBrief) return { reason: "WaitingForSource", message: wait.message };
+    // A pin requests a sync for a commit that the set lacks, and must not wait until another team repairs the parent.
+    const isSynced = sync !== undefined &&
+      findCondition(wait?.parent.status?.conditions, "Applied")?.reason === "RenderFailed";
+    if (isSynced && isNew) await cache.store.addForPins(set, revisions, inputs, selected);
+    if (wait && !wait.isBrief) return { reason: "WaitingForSource", message: wait.message, isSynced };
     // The pins must not come from a commit that arrived after the one that was checked.
     const hasMoved = inputs.child.reads.some(({ use, revision }) =>
       getSourceArtifact(use, deps)?.revision !== revision

@@ -26,6 +26,7 @@ interface StatusInput {
   pinnedArtifacts: NonNullable<ReleaseSetStatus["pinnedArtifacts"]>;
   unknownClusters?: readonly string[];
   inputsDigest?: string | undefined;
+  reads?: ReleaseSetStatus["reads"];
   itemsRevision?: string | undefined;
   references?: ReferenceVersions | undefined;
   removal: Removal;
@@ -93,6 +94,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     ...(set.spec.items && { releases: { total: releases.length, succeeded } }),
     ...(steps.length > 1 && { steps: steps.slice(0, -1) }),
     finalStep: steps.at(-1)!,
+    ...(input.reads && { reads: input.reads }),
     ...(input.itemsRevision && { itemsRevision: input.itemsRevision }),
     ...(references && { references }),
     stepLayout: digestLayout(set),

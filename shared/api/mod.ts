@@ -10,7 +10,14 @@ export * from "./kinds/release_set_status.ts";
 export { type HookRecord, type InventoryEntry, releaseInventoryFields } from "./kinds/release_inventory.ts";
 export { clusterSpec, type ClusterStatus, clusterStatus, getRateLimit, RATE_LIMIT_FALLBACKS } from "./kinds/cluster.ts";
 export type { PinnedArtifact, PinnedInputs } from "./kinds/pinned_inputs.ts";
-export { PRUNE_CONFIRMED, pruneToken } from "./requests/prune.ts";
+export {
+  addPruneRequest,
+  hasPruneRequest,
+  PRUNE_CONFIRMED,
+  PRUNE_REQUESTS,
+  type PruneRequest,
+  pruneToken,
+} from "./requests/prune.ts";
 export * from "./requests/restore.ts";
 export { renderSpec } from "./kinds/render.ts";
 export * from "./kinds/sources.ts";

@@ -8,7 +8,7 @@ import type { Shard } from "../role/mod.ts";
 import type { ForeignReleases } from "./peers/foreign_releases.ts";
 import type { PeerReleases } from "./peers/peers.ts";
 import type { Rendered, Renderer } from "./render/renderer.ts";
-import type { MissingDependencyCache } from "../render/pipeline/mod.ts";
+import type { InputStore, MissingDependencyCache } from "../render/pipeline/mod.ts";
 import type { Release, ReleaseInventory, ReleaseStatus } from "../api/mod.ts";
 import type { ReleaseInformers, TargetDeps } from "./common/mod.ts";
 
@@ -74,4 +74,4 @@ export type GateContext =
     | "client"
     | "signal"
   >
-  & { artifacts: Pick<ArtifactStore, "files"> };
+  & { artifacts: InputStore };

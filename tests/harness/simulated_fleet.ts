@@ -17,7 +17,7 @@ import {
 import { ignoreNotFound, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { NamespaceLimits } from "../../shared/role/mod.ts";
-import { FullInstallation, PROCESSES } from "./full_installation.ts";
+import { FullInstallation, PROCESSES, type Tamper } from "./full_installation.ts";
 import { type SimulatedPlatform, startSimulatedPlatform } from "./platform/simulated.ts";
 import { restartAtFetches, restartingTransport } from "./restarts.ts";
 import { createPlan, untilPlanned } from "./fixtures/plans.ts";
@@ -60,11 +60,19 @@ export function testFleet(
 export async function startFleet(
   stack: AsyncDisposableStack,
   clusters: string[],
-  { limits, prepare }: { limits?: NamespaceLimits | undefined; prepare?(fleet: SimulatedFleet): Promise<void> } = {},
+  { limits, prepare, tamper }: {
+    tamper?: Tamper;
+    limits?: NamespaceLimits | undefined;
+    prepare?(fleet: SimulatedFleet): Promise<void>;
+  } = {},
 ): Promise<SimulatedFleet> {
   const platform = stack.use(await startSimulatedPlatform(clusters, false, { hasJitter: false }));
-  const convoy = stack.use(await FullInstallation.start(platform, restartAtFetches, limits));
-  const fleet = new SimulatedFleet(platform, convoy, await platform.connectCli(convoy.server, restartingTransport));
+  const convoy = stack.use(await FullInstallation.start(platform, tamper ?? restartAtFetches, limits));
+  const fleet = new SimulatedFleet(
+    platform,
+    convoy,
+    await platform.connectCli(convoy.server, tamper ? (hub) => tamper(hub, "user", "hub") : restartingTransport),
+  );
   for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {
     await fleet.apply(SECRETS, name, { stringData: { kubeconfig } });
     await fleet.apply(CLUSTERS, name, { spec: { kubeconfigSecretRef: { name } } });

@@ -6,13 +6,11 @@ import { withStaleColumns } from "../../apiserver/middleware/stale_results.ts";
 import { createTableFormat } from "../../apiserver/ui/app/fleet/model.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../cli/explain/release_report.ts";
 import { allConditionsTrue } from "../../cli/demo/live_table.ts";
-import { evaluateRolloutWait } from "../../cli/wait/evaluate.ts";
 import { readSources } from "../../cli/wait/sources.ts";
 import { exportReleaseConditions } from "../../controllers/common/mod.ts";
-import type { CommitInputs } from "../../controllers/notifier/commit_progress.ts";
-import { planCommitStatus } from "../../controllers/notifier/commit_state.ts";
+import { evaluateRolloutWait } from "../../shared/relations/mod.ts";
 import { readMemberState } from "../../shared/releaseset/members/member_state.ts";
-import { API_VERSION, type Notification, type Release, releaseSpec, RESTORED } from "../../shared/api/mod.ts";
+import { API_VERSION, type Release, releaseSpec, RESTORED } from "../../shared/api/mod.ts";
 import {
   APPLIED_REASONS,
   describeNotReady,
@@ -25,6 +23,7 @@ import { createMetrics } from "../../shared/base/runtime/mod.ts";
 import { assess } from "../../shared/cluster/health/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
+import { readFirstStatus } from "./commit_status.ts";
 
 const OLD = `main@sha1:${"a".repeat(40)}`;
 const NEW = `main@sha1:${"b".repeat(40)}`;
@@ -110,19 +109,7 @@ async function readDecisions(release: Release, heartbeats: HeartbeatMonitor, rev
   const member = readMemberState(release);
   const isRolledOut = member.rolledOutAt !== undefined && !member.isUnconfirmed;
   const repository = { metadata: { namespace: "default", name: "apps" }, spec: {}, status: { artifact: { revision } } };
-  const inputs = {
-    repositories: { get: () => repository },
-    findSet: () => undefined,
-    listParents: () => [],
-    heartbeats,
-  };
-  const notification = { metadata: { namespace: "default" }, spec: { commitStatus: { source: { name: "apps" } } } };
-  const update = await planCommitStatus(
-    inputs as unknown as CommitInputs,
-    notification as Notification,
-    [release],
-    async () => [],
-  );
+  const update = await readFirstStatus([release], { get: () => repository as never }, heartbeats);
   const source = await readSources({ get: async () => repository } as never, release);
   return [
     reached ?? "waits",

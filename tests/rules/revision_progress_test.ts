@@ -1,10 +1,7 @@
 /** Passes a new revision of every kind of input, in every state, to every reader. */
 import assert from "node:assert/strict";
-import { evaluateRolloutWait } from "../../cli/wait/evaluate.ts";
 import { readSources } from "../../cli/wait/sources.ts";
-import type { CommitInputs } from "../../controllers/notifier/commit_progress.ts";
-import { planCommitStatus } from "../../controllers/notifier/commit_state.ts";
-import { type Notification, type Release, releaseSpec, requestedImage } from "../../shared/api/mod.ts";
+import { type Release, releaseSpec, requestedImage } from "../../shared/api/mod.ts";
 import {
   describeNotReady,
   type InputKind,
@@ -14,7 +11,10 @@ import {
   type RevisionProgress,
 } from "../../shared/api/state/mod.ts";
 import { describeWait } from "../../shared/hub/parent/wait.ts";
+import { evaluateRolloutWait } from "../../shared/relations/mod.ts";
 import { PeerReleases } from "../../shared/release/peers/peers.ts";
+import { NO_ARTIFACTS } from "../../shared/release/peers/stored_peers.ts";
+import { readFirstStatus } from "./commit_status.ts";
 
 const commit = (digit: string): string => `main@sha1:${digit.repeat(40)}`;
 const image = (digit: string): string => `example.com/web:1.${digit}.0@sha256:${digit.repeat(64)}`;
@@ -206,9 +206,7 @@ async function readResults(name: InputKind, situation: Situation): Promise<Resul
   if (name !== "Source") assert.equal(wait(FIXED), wait(), "the revision of the source skips no other input");
   const named = wait(kind.format(NEW));
 
-  const inputs = { ...deps, findSet: () => undefined, listParents: () => [] } as unknown as CommitInputs;
-  const notification = { metadata: { namespace: "n" }, spec: { commitStatus: { source: { name: "apps" } } } };
-  const update = await planCommitStatus(inputs, notification as Notification, [release], async () => []);
+  const update = await readFirstStatus([release, hub.get("n/gen")], hub);
 
   const peers = new PeerReleases({ releases: hub, sources: deps } as never);
   const dependents = Object.values(KINDS).filter(({ format }) => format === kind.format).map((other) => {
@@ -219,7 +217,7 @@ async function readResults(name: InputKind, situation: Situation): Promise<Resul
 
   const use = createRelease("child", KINDS.Source, {});
   const child = { kind: "Release" as const, object: use, readerUid: "", reads: [{ use, revision: commit(fetched) }] };
-  const parent = await describeWait({ ...deps, client } as never, child, release);
+  const parent = await describeWait({ ...deps, client, artifacts: NO_ARTIFACTS } as never, child, release);
   return {
     progress: readProgress(release, input, kind.format(NEW)).state,
     wait: wait(),

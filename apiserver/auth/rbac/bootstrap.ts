@@ -18,6 +18,7 @@ const VIEWABLE = [
   "healthrules",
   "grants",
   "releases/source",
+  "releasesets/source",
   ...WITH_STATUS,
   ...WITH_STATUS.map((r) => `${r}/status`),
 ];

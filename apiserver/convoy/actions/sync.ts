@@ -2,9 +2,13 @@
 import { describeImages, findUnnamedImages } from "../../../shared/api/state/mod.ts";
 import {
   activeRender,
+  addPruneRequest,
+  hasPruneRequest,
   isRenderName,
   matchesRevision,
   PRUNE_CONFIRMED,
+  PRUNE_REQUESTS,
+  type PruneRequest,
   pruneToken,
   type Release,
   type ReleaseStatus,
@@ -17,7 +21,7 @@ import { readActionBody } from "./body.ts";
 import { requestSync, setChangeReason } from "./requested_at.ts";
 
 /**
- * The optional body is `{reason?, fetch?, revision?, prune?: "confirm", renderRef?}`; `fetch` defaults to true. A confirmation
+ * The optional body is `{reason?, fetch?, revision?, prune?: "confirm" | "held", renderRef?}`; `fetch` defaults to true. A confirmation
  * covers the deletions that `Applied` currently reports, and approves no new Render. With `renderRef`, it is rejected if a
  * newer Render exists. `revision` limits the approval of a manual sync to a revision or a Render.
  */
@@ -27,7 +31,7 @@ export const sync: ActionHandler = {
     const request = ctx.body === undefined ? undefined : readActionBody(ctx, (fields) => {
       const reason = fields.text("reason");
       const renderRef = fields.text("renderRef", { max: 253 });
-      const confirms = fields.raw("prune") !== undefined && fields.enum("prune", ["confirm"]) !== undefined;
+      const confirms = fields.raw("prune") === undefined ? undefined : fields.enum("prune", PRUNE_REQUESTS);
       if (renderRef !== undefined && fields.raw("prune") === undefined) {
         fields.fail("renderRef", "FieldValueForbidden", "Forbidden: may only be set together with prune: confirm");
       }
@@ -44,7 +48,7 @@ export const sync: ActionHandler = {
       if (revision === undefined) requestSync(release, ctx.now, fetch, confirms ? undefined : {});
       else approveRevision(release, revision, fetch, ctx.now);
       setChangeReason(release, request?.reason);
-      if (request?.confirms) confirmPrune(release, request.renderRef, ctx.name);
+      if (request?.confirms) confirmPrune(release, request.confirms, request.renderRef, ctx.name);
     });
   },
 };
@@ -74,7 +78,7 @@ function approveRevision(release: JsonObject, revision: string, fetch: boolean, 
 }
 
 /** Sets the prune confirmation annotation. @throws StatusError 409 if no matching deletions are blocked */
-function confirmPrune(release: JsonObject, renderRef: string | undefined, name: string): void {
+function confirmPrune(release: JsonObject, request: PruneRequest, renderRef: string | undefined, name: string): void {
   const status = getObject(release, "status") as ReleaseStatus;
   const annotations = (release["metadata"] as JsonObject)["annotations"] as JsonObject;
   const conflict = (detail: string) =>
@@ -86,11 +90,12 @@ function confirmPrune(release: JsonObject, renderRef: string | undefined, name: 
   }
   const applied = status.conditions?.find((c) => c.type === "Applied");
   // Accept a repeated confirmation, because the controller may already have acted on the first one.
-  const isRepeat = token !== undefined && annotations[PRUNE_CONFIRMED] === token;
-  if (token === undefined || (applied?.reason !== "PruneBlocked" && !isRepeat)) {
+  const isRepeat = hasPruneRequest(release as unknown as Release, status, request);
+  if (request === "held" && !status.heldBy && !isRepeat) throw conflict("no object waits for another Release");
+  if (token === undefined || (request === "confirm" && applied?.reason !== "PruneBlocked" && !isRepeat)) {
     throw conflict(
       `pruning is not blocked; Applied is ${applied ? `${applied.status}, ${applied.reason}` : "not set"}`,
     );
   }
-  annotations[PRUNE_CONFIRMED] = token;
+  annotations[PRUNE_CONFIRMED] = addPruneRequest(release as unknown as Release, request);
 }

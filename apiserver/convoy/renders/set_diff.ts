@@ -3,8 +3,8 @@ import { API_VERSION, GROUP, type ReleaseSet, VERSION } from "../../../shared/ap
 import { listSteps } from "../../../shared/api/state/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { failure, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
+import { getInstallPreviews, getInstallRender } from "../../../shared/relations/mod.ts";
 import { RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
-import { getInstallPreviews, getInstallRender } from "../../../shared/release/diff/mod.ts";
 import {
   type Authorizer,
   badRequest,

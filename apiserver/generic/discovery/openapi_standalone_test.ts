@@ -31,6 +31,7 @@ Deno.test("the standalone server's OpenAPI documents list every subresource of R
           log: ["get"],
         });
         assert.deepEqual(listSubresources("releasesets"), {
+          source: ["get"],
           status: ["get", "patch", "put"],
           approve: ["post"],
           diff: ["get"],

@@ -1,6 +1,7 @@
 /** Runs a request on each selected ReleaseSet, and optionally waits for its effect. @module */
 import { RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { awaitCreation } from "../../wait/commit.ts";
 import type { ChangeOptions } from "./change.ts";
 import type { CommandIo } from "./shared.ts";
 import { type ApiConnection, withConnection } from "../../common/connect.ts";
@@ -13,6 +14,8 @@ import type { SetWaitOptions, SetWaitResult } from "../../set/wait.ts";
 
 export interface SetOptions extends ChangeOptions, StepOptions {
   output: string;
+  /** A commit that may add the set, which is then awaited. */
+  addedBy?: string | undefined;
 }
 
 export interface SetRequestContext {
@@ -48,7 +51,14 @@ export async function runSetRequest(
         const { client } = api;
         const prefix = isSingleName(selection) ? "" : `${formatTargetTitle(target, selection)}: `;
         const report = (text: string): void => io.printError(prefix + text);
-        const result = await request(await client.get<ReleaseSet>(RELEASE_SETS, target), {
+        const onProgress = (text: string): void => report(`waiting: ${text}`);
+        const set = await awaitCreation<ReleaseSet>(client, RELEASE_SETS, target, {
+          revision: options.addedBy,
+          timeoutMs,
+          clock: io.clock,
+          onProgress,
+        });
+        const result = await request(set, {
           api,
           client,
           timeoutMs,

@@ -17,6 +17,7 @@ import {
   type StepRevision,
 } from "../../../shared/api/state/mod.ts";
 import { describeUnshownRevision, reportApproval, selectApproved } from "../../../shared/api/preview/mod.ts";
+import { findRevisionFailure, formatSet } from "../../../shared/relations/mod.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { formatError } from "../../common/format_error.ts";
 import { formatRows, UsageError } from "../../common/output.ts";
@@ -28,7 +29,6 @@ import {
   type SetRequestResult,
   warnIfPaused,
 } from "../common/set_run.ts";
-import { findRevisionFailure, formatSet } from "../../wait/set_progress.ts";
 import { addStepOption, findOnlyRevision, unknownRevision } from "../../set/selection.ts";
 import { waitForUnmatchedDeletion } from "../../set/unmatched.ts";
 import { waitForSet } from "../../set/wait.ts";
@@ -146,7 +146,7 @@ async function approveStep(
 ): Promise<SetRequestResult> {
   const { skip, waive, dryRun = false } = options;
   const isApproval = !skip && !waive;
-  const named = options.revision && findOnlyRevision(before, options.revision);
+  const named = options.revision && await findOnlyRevision(context.client, before, options.revision);
   if (options.revision && !named) throw unknownRevision(before, options.revision);
   const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, context.api.clock.now());
   if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);

@@ -24,6 +24,7 @@ import {
   readReleaseState,
 } from "../../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { checkStatus, describeRollout, formatSet, RevisionTracker } from "../../../shared/relations/mod.ts";
 import { sendAction, sendPatch, toWaitOptions } from "../common/change.ts";
 import { describePendingSteps } from "../common/preview/set_request.ts";
 import type { CommandIo } from "../common/shared.ts";
@@ -36,7 +37,6 @@ import type { Selection } from "../../common/targets.ts";
 import { requireUnpaused, waitForFetch } from "../../wait/fetch.ts";
 import { poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
 import { findOwningSet, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
-import { checkStatus, describeRollout, formatSet, RevisionTracker } from "../../wait/set_progress.ts";
 import { runSetRequest, type SetOptions, warnIfPaused } from "../common/set_run.ts";
 import { resolveStep } from "../../set/selection.ts";
 import { waitForSet, waitForSetSync } from "../../set/wait.ts";

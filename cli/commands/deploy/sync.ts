@@ -8,21 +8,24 @@ import {
   listAllUses,
   matchesRevision,
   pendingFetchRequest,
+  type PruneRequest,
   type Release,
   RELEASE_SET,
   RELEASE_SETS,
   RELEASES,
 } from "../../../shared/api/mod.ts";
+import { isChildId, type Sources } from "../../../shared/relations/mod.ts";
 import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../../set/selection.ts";
+import { resolveRenderCommit } from "../../wait/commit.ts";
 import { MemberFetcher, syncRepositories, syncSets } from "./set_sync.ts";
 import { formatTargetTitle, runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../../common/targets.ts";
 import { isMovingName } from "../../wait/revision.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
-import { readSources, type Sources } from "../../wait/sources.ts";
+import { readSources } from "../../wait/sources.ts";
 import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "../common/change.ts";
 import { addOverrideOption } from "../common/freeze.ts";
 import { printRequestPreview } from "../common/preview/preview_request.ts";
@@ -33,6 +36,7 @@ interface SyncOptions extends ChangeOptions, SelectOptions, StepOptions {
   output: string;
   fetch: boolean;
   confirmPrune?: boolean;
+  pruneHeld?: boolean;
   revision?: string;
 }
 
@@ -71,6 +75,7 @@ export function addSync(program: Command, io: CommandIo): void {
       "--confirm-prune",
       "confirm a prune that exceeds spec.maxPrune, deleting the objects and their data (PruneBlocked)",
     )
+    .option("--prune-held", "delete the removed objects that another Release may take over, and their data")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: SyncOptions) => {
       const format = parseFormat(options.output, ["name", "json", "yaml"]);
@@ -80,6 +85,10 @@ export function addSync(program: Command, io: CommandIo): void {
         rejectReleaseFlags(kind, options);
         return await (kind === RELEASE_SETS.kind ? syncSets : syncRepositories)(selection, options, io);
       }
+      const prunes = options.confirmPrune || options.pruneHeld;
+      if (options.pruneHeld && (options.confirmPrune || options.revision !== undefined)) {
+        throw new UsageError("Cannot use --prune-held with --confirm-prune or --revision: run two commands");
+      }
       if (options.confirmPrune && options.selector !== undefined) {
         throw new UsageError("Cannot use --confirm-prune with --selector: it deletes data, so name each Release");
       }
@@ -88,7 +97,7 @@ export function addSync(program: Command, io: CommandIo): void {
       }
       const sources = new Map<string, Sources | undefined>();
       const revisions = new Map<string, string | undefined>();
-      const fetchesNewest = options.fetch && options.revision === undefined && !options.confirmPrune;
+      const fetchesNewest = options.fetch && options.revision === undefined && !prunes;
       await withConnection(options, io.clock, (api) => {
         const members = new MemberFetcher(api.client);
         return runTargetAction<Release>(api, selection, {
@@ -97,8 +106,11 @@ export function addSync(program: Command, io: CommandIo): void {
           async request(target) {
             const revision = await selectRevision(api.client, target, options);
             revisions.set(keyOf({ metadata: target }), revision);
-            const body = options.confirmPrune
-              ? buildPruneConfirmation(await api.client.get<Release>(RELEASES, target))
+            const body = prunes
+              ? buildPruneConfirmation(
+                await api.client.get<Release>(RELEASES, target),
+                options.pruneHeld ? "held" : "confirm",
+              )
               : { revision };
             const requested = await sendAction<Release>(
               api.client,
@@ -138,6 +150,9 @@ export function addSync(program: Command, io: CommandIo): void {
               ...toWaitOptions(options, context, io),
               timeoutMessage: `Release "${requested.metadata.name}" was not synced`,
             };
+            const removal = options.confirmPrune && findRemovingCommit(requested);
+            // The other children of a parent have no part in the result.
+            if (removal) return await waitForRollout(api.client, requested, { ...polling, revision: removal });
             return await waitForRollout(api.client, await members.wait(requested, polling), {
               ...polling,
               revision: revisions.get(keyOf(requested)),
@@ -162,6 +177,7 @@ function rejectReleaseFlags(kind: string, options: SyncOptions): void {
   const flags = {
     "--revision": options.revision,
     "--confirm-prune": options.confirmPrune,
+    "--prune-held": options.pruneHeld,
     "--override-freeze": options.overrideFreeze,
     "--no-fetch": kind === GIT_REPOSITORIES.kind && !options.fetch || undefined,
   };
@@ -178,8 +194,8 @@ async function selectRevision(
   target: ObjectKey,
   options: SyncOptions,
 ): Promise<string | undefined> {
-  const { revision, fetch, confirmPrune } = options;
-  if (revision === undefined && (fetch || confirmPrune)) return undefined;
+  const { revision, fetch, confirmPrune, pruneHeld } = options;
+  if (revision === undefined && (fetch || confirmPrune || pruneHeld)) return undefined;
   const release = await client.get<Release>(RELEASES, target);
   if (revision !== undefined && isMovingName(revision, release)) {
     throw new UsageError(
@@ -187,7 +203,9 @@ async function selectRevision(
     );
   }
   const { spec, status } = release;
-  if (revision !== undefined || spec.observeOnly || spec.pin) return revision;
+  if (revision !== undefined || spec.observeOnly || spec.pin) {
+    return await resolveRenderCommit(client, target, revision);
+  }
   if (spec.syncPolicy !== "Manual" && !status?.freeze) return undefined;
   const active = activeRender(status);
   if (active && !status?.observedSince) return active.renderRef;
@@ -197,9 +215,17 @@ async function selectRevision(
 }
 
 /** Confirms the deletions of the current Render only. */
-function buildPruneConfirmation({ status }: Release): object {
+function buildPruneConfirmation({ status }: Release, prune: PruneRequest): object {
   const renderRef = activeRender(status)?.renderRef;
-  return { prune: "confirm", ...(renderRef ? { renderRef } : {}) };
+  return { prune, ...(renderRef ? { renderRef } : {}) };
+}
+
+/** Returns the last commit that has removed a child, if only the parent's prune waits for the confirmation. */
+function findRemovingCommit({ status }: Release): string | undefined {
+  const { history = [], renderRef, pin } = status ?? {};
+  if (pin || renderRef !== history.at(-1)?.renderRef) return undefined;
+  const { changes } = history.findLast((entry) => entry.changes?.some(({ removed }) => removed) ?? true) ?? {};
+  return changes?.find(({ removed, object }) => removed && isChildId(object))?.commits[0];
 }
 
 /** Explains why a successful sync may not mean that the newest revision is running. */

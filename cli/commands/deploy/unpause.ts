@@ -11,6 +11,7 @@ import {
 import { describeFreeze, findPendingRevision, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { keyOf, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
+import type { Progress } from "../../../shared/relations/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { formatError } from "../../common/format_error.ts";
 import { UsageError } from "../../common/output.ts";
@@ -20,7 +21,7 @@ import { waitForSetInstalls, waitForSetUpdate } from "../../set/member_update.ts
 import { waitForSet } from "../../set/wait.ts";
 import { waitForDeletion } from "../../wait/deletion.ts";
 import { waitForFetch } from "../../wait/fetch.ts";
-import type { Progress, WaitOptions } from "../../wait/poll.ts";
+import type { WaitOptions } from "../../wait/poll.ts";
 import { waitForRequest } from "../../wait/request.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
 import { printRequestPreview } from "../common/preview/preview_request.ts";

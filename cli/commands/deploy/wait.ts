@@ -1,19 +1,20 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { hasReason } from "../../../shared/kube/client/mod.ts";
+import { describeCurrentProblem } from "../../../shared/relations/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { requestSetSync } from "../../set/client.ts";
 import { addStepOption, RELEASES_OR_SETS, resolveStep, selectsSets, type StepOptions } from "../../set/selection.ts";
 import { waitForSet, waitForSetSync } from "../../set/wait.ts";
+import { awaitCreation } from "../../wait/commit.ts";
 import { runSetRequest, type SetOptions } from "../common/set_run.ts";
 import { runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../../common/targets.ts";
 import { parseTimeout } from "../../wait/poll.ts";
 import { isMovingName } from "../../wait/revision.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
-import { describeCurrentProblem } from "../../wait/warnings.ts";
 import { addConnectOptions, type CommandIo } from "../common/shared.ts";
 
 interface WaitOptions extends ConnectOptions, SelectOptions, StepOptions {
@@ -60,7 +61,12 @@ export function addWait(program: Command, io: CommandIo): void {
             format,
             io,
             async request(target) {
-              const release = await api.client.get<Release>(RELEASES, target);
+              const release = await awaitCreation<Release>(api.client, RELEASES, target, {
+                revision,
+                timeoutMs,
+                clock: io.clock,
+                onProgress: (text) => io.printError(`waiting: ${text}`),
+              });
               if (revision === undefined || !isMovingName(revision, release)) return release;
               throw new UsageError(
                 `Cannot wait for "${revision}": --revision takes a commit or digest of at least ${MIN_HASH_LENGTH} ` +
@@ -93,27 +99,34 @@ function waitForSets(
   io: CommandIo,
 ): Promise<void> {
   const { revision } = options;
-  return runSetRequest(selection, { ...options, wait: true }, io, async (set, { client, report }) => {
-    const step = resolveStep(set, options);
-    if (revision !== undefined && isMovingName(revision, set.spec.template as Release)) {
-      throw new UsageError(
-        `Cannot wait for "${revision}": --revision takes a revision ID, a commit or digest of at least ` +
-          `${MIN_HASH_LENGTH} digits, or a version such as 1.2.3. A branch or tag name could match the previous content`,
-      );
-    }
-    // Until the sources are fetched, the newest revision of the set can be older than the user's push.
-    const fetching = revision !== undefined ? undefined : await requestSetSync(client, set.metadata, { retry: false })
-      .catch((error) => {
-        if (!hasReason(error, "Forbidden")) throw error;
-        report("warning: you may not fetch the sources, so this waits for the last fetched revision; pass --revision");
-      });
-    return {
-      set,
-      async wait(context) {
-        if (fetching) await waitForSetSync(client, fetching, context);
-        return await waitForSet(client, set, { ...context, step, revision });
-      },
-      describe: (title, waited) => `${title} ${waited}`,
-    };
-  });
+  return runSetRequest(
+    selection,
+    { ...options, wait: true, addedBy: revision },
+    io,
+    async (set, { client, report }) => {
+      const step = resolveStep(set, options);
+      if (revision !== undefined && isMovingName(revision, set.spec.template as Release)) {
+        throw new UsageError(
+          `Cannot wait for "${revision}": --revision takes a revision ID, a commit or digest of at least ` +
+            `${MIN_HASH_LENGTH} digits, or a version such as 1.2.3. A branch or tag name could match the previous content`,
+        );
+      }
+      // Until the sources are fetched, the newest revision of the set can be older than the user's push.
+      const fetching = revision !== undefined ? undefined : await requestSetSync(client, set.metadata, { retry: false })
+        .catch((error) => {
+          if (!hasReason(error, "Forbidden")) throw error;
+          report(
+            "warning: you may not fetch the sources, so this waits for the last fetched revision; pass --revision",
+          );
+        });
+      return {
+        set,
+        async wait(context) {
+          if (fetching) await waitForSetSync(client, fetching, context);
+          return await waitForSet(client, set, { ...context, step, revision });
+        },
+        describe: (title, waited) => `${title} ${waited}`,
+      };
+    },
+  );
 }

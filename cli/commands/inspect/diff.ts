@@ -26,6 +26,7 @@ import {
   previewHooks,
 } from "../../../shared/release/diff/mod.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { resolveRenderCommit } from "../../wait/commit.ts";
 import {
   compareThroughHub,
   compareWithCluster,
@@ -171,6 +172,12 @@ async function diff(
   }
   if (options.from === "" || options.to === "") throw new UsageError("Cannot compare: --from or --revision is empty");
   if (!DEPLOYED_SIDES.includes(options.to ?? "live")) await awaitReleasePreview(convoy, name);
+  for (const side of ["from", "to"] as const) {
+    options = {
+      ...options,
+      [side]: await resolveRenderCommit(convoy.client, { namespace: convoy.namespace, name }, options[side]),
+    };
+  }
   const sides = await selectPreview(convoy, name, await selectSides(convoy, name, options));
   const result = await diffSides(convoy, name, sides, options, printError);
   if (sides.preview) return addPreviewDetails(result, name, sides.preview);

@@ -1,6 +1,11 @@
 /** Implements `convoy history`. @module */
 import type { Command } from "commander";
-import { describeHistoryRow, type HistoryRow, listHistoryRows } from "../../../shared/api/history/mod.ts";
+import {
+  describeHistoryRow,
+  type HistoryRow,
+  listHistoryRows,
+  withChangingCommit,
+} from "../../../shared/api/history/mod.ts";
 import { type Release, RELEASES, type ReleaseSet, shortenRevisions } from "../../../shared/api/mod.ts";
 import { describeHistoryGap, describeImages } from "../../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
@@ -68,7 +73,7 @@ export function addHistory(program: Command, io: CommandIo): void {
 }
 
 function formatCells(row: HistoryRow): string[] {
-  const { revision, valuesRevision, images, commit: { author, subject = "" } = {} } = row;
+  const { revision, valuesRevision, images, commit: { author, subject = "" } = {} } = withChangingCommit(row);
   return [
     row.startedAt,
     row.finishedAt,

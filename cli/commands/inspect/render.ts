@@ -26,6 +26,7 @@ import { parseFormat, serialize, serializeManifests, UsageError } from "../../co
 import { completeNames } from "../../common/targets.ts";
 import { readVariables } from "../../local/variables.ts";
 import { checkRenderedObjects } from "../../validate/rendered_objects.ts";
+import { resolveRenderCommit } from "../../wait/commit.ts";
 import { type CommandIo, KUBECONFIG_HELP, releasePath } from "../common/shared.ts";
 import { collect } from "../../common/flags.ts";
 import type { ChartInfo } from "../../../shared/masking/mod.ts";
@@ -161,7 +162,7 @@ async function fetchStoredRender(argument: string, options: RenderOptions, clock
     );
   });
   try {
-    const { revision = options.ref } = options;
+    const revision = await resolveRenderCommit(client, { namespace, name }, options.revision ?? options.ref);
     const query = revision ? `?ref=${encodeURIComponent(revision)}` : "";
     const path = `${releasePath(namespace, name)}/${options.show ? "values" : "render"}${query}`;
     if (options.show) {

@@ -6,6 +6,7 @@ import type { ApiConnection, ConnectOptions } from "../../common/connect.ts";
 import { withWarnedConnection } from "../../explain/connection.ts";
 import { findProblems } from "../../explain/fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "../../explain/fleet_report.ts";
+import { describeFirstFailure, describeWaiting } from "../../explain/neighbors.ts";
 import { readReleaseDetails } from "../../explain/objects.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../explain/release_report.ts";
 import { describeClustersElsewhere } from "../../create/existing.ts";
@@ -78,6 +79,10 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
               printError("warning: objects are not shown, because you may not get releaseinventories");
             const details = await readReleaseDetails(api, target.name, warn);
             const report = buildReleaseReport(details, await readSources(api.client, details.release), flag);
+            report.notes.push(
+              ...await describeFirstFailure(api.client, details.release),
+              ...await describeWaiting(api.client, details.release),
+            );
             print(isData ? serialize(report, format) : formatReleaseReport(report, wide));
           } else {
             const namespace = allNamespaces ? undefined : api.namespace;
@@ -89,11 +94,13 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
             const set = releaseSet &&
               await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
             const pipeline = set ? buildPipeline(set, flag, clock.now()) : undefined;
+            const notes = set ? await describeWaiting(api.client, set) : [];
             if (isData) {
-              print(serialize({ ...report, ...pipeline && { pipeline } }, format));
+              print(serialize({ ...report, ...notes.length > 0 && { notes }, ...pipeline && { pipeline } }, format));
               continue;
             }
             if (set) print(`${formatPipeline(set, pipeline!)}\n`);
+            for (const note of notes) print(`Note: ${note}\n`);
             // The pipeline has shown the state of the set itself.
             const problems = report.problems.filter(({ kind, reason }) =>
               kind !== "ReleaseSet" || reason !== pipeline?.state

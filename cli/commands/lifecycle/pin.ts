@@ -5,6 +5,7 @@ import { matchesRevision, type Release } from "../../../shared/api/mod.ts";
 import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
+import { resolveRenderCommit } from "../../wait/commit.ts";
 import { pinSets, unpinSets } from "./set_pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
 import { runTargetAction } from "../../common/target_action.ts";
@@ -95,7 +96,10 @@ export function addPin(program: Command, io: CommandIo): void {
       const expiresAt = parseExpiry("pin", options.for, io.clock.now());
       await updateReleases(selection, options, io, async (client, path) => {
         const release = await client.raw<Release>({ method: "GET", path });
-        const { renderRef, revision, valuesRevision, images } = findPinTarget(release, options.revision ?? render);
+        const { renderRef, revision, valuesRevision, images } = findPinTarget(
+          release,
+          await resolveRenderCommit(client, release.metadata, options.revision ?? render),
+        );
         // A pin to a revision selects its newest Render, but other values, images or settings can give it several.
         const isNewest = release.status?.renders?.findLast((row) => row.revision === revision)?.renderRef === renderRef;
         const namesRevision = options.revision !== undefined && !POSITIONS.includes(options.revision) &&

@@ -21,16 +21,16 @@ import {
 } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { checkStatus, describeRollout, formatSet, type Progress } from "../../../shared/relations/mod.ts";
 import { sendAction } from "../common/change.ts";
 import { parseExpiry } from "../common/requests.ts";
 import type { CommandIo } from "../common/shared.ts";
 import { UsageError } from "../../common/output.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Selection } from "../../common/targets.ts";
-import { poll, type Progress } from "../../wait/poll.ts";
+import { poll } from "../../wait/poll.ts";
 import { listMembers, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
 import { checkSetHealth } from "../../set/health.ts";
-import { checkStatus, describeRollout, formatSet } from "../../wait/set_progress.ts";
 import {
   runSetRequest,
   type SetOptions,
@@ -151,7 +151,7 @@ async function fetchRevision(
   { dryRun }: PinOptions,
   { api, client, timeoutMs, report }: SetRequestContext,
 ): Promise<string> {
-  const known = findOnlyRevision(set, text);
+  const known = await findOnlyRevision(client, set, text);
   if (known) return known;
   if (dryRun) {
     throw new Error(
@@ -164,7 +164,7 @@ async function fetchRevision(
     clock: api.clock,
     timeoutMs,
   });
-  const found = findOnlyRevision(fetched, text);
+  const found = await findOnlyRevision(client, fetched, text);
   if (found) return found;
   throw unknownRevision(fetched, text);
 }

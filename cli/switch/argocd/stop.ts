@@ -6,7 +6,7 @@
  * @module
  */
 import { formatTitle, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import type { Progress } from "../../wait/poll.ts";
+import type { Progress } from "../../../shared/relations/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import { formatRecord, SWITCH_RECORD } from "../record.ts";
 import {

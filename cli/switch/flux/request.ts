@@ -1,6 +1,6 @@
 /** Requests a reconciliation from a Flux controller, and obtains evidence that it has seen the change. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import type { Progress } from "../../wait/poll.ts";
+import type { Progress } from "../../../shared/relations/mod.ts";
 import type { Step } from "../adapter.ts";
 import { type Address, type Connection, findCondition, type FluxNode, type FluxObject } from "./objects.ts";
 import { formatTitle, ignoreNotFound } from "../../../shared/kube/client/mod.ts";

@@ -1,7 +1,7 @@
 /** Plans the first reconciliation of a HelmRelease after a switch. @module */
 import { activeRender } from "../../../shared/api/mod.ts";
 import { formatTitle, keyOf } from "../../../shared/kube/client/mod.ts";
-import type { Progress } from "../../wait/poll.ts";
+import type { Progress } from "../../../shared/relations/mod.ts";
 import type { Part, SwitchContext } from "../adapter.ts";
 import { type Connection, findCondition, type FluxNode, type FluxObject } from "./objects.ts";
 import { requestReconcile } from "./request.ts";

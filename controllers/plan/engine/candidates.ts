@@ -9,6 +9,7 @@ import {
   RELEASES,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
+import { toSnapshot } from "../../../shared/relations/mod.ts";
 import { listUnpinnedEdits } from "./order_notes.ts";
 import { followsSource, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -19,7 +20,6 @@ import type { PlanSides } from "./plan_sides.ts";
 import { readsChangedRepository } from "./inputs.ts";
 import { getSubjectRelease, type PlanContext, type Subject } from "./types.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { toSnapshot } from "../../../shared/release/peers/stored_peers.ts";
 import { addIndexes } from "../../../shared/release/common/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { digestSourcePath } from "../../../shared/release/render/source.ts";

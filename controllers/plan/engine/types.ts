@@ -35,7 +35,7 @@ export class PlanLimitError extends Error {
 /** What the role provides for all plans. */
 export interface EngineDeps
   extends
-    Omit<ParentDeps, "signal">,
+    Omit<ParentDeps, "signal" | "artifacts">,
     Pick<RoleContext, "artifacts" | "clock" | "informers" | "logger" | "options" | "targets"> {
   predictor: Predictor;
   limits: PlanLimits;

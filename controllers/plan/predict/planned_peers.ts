@@ -144,8 +144,14 @@ export class PlannedPeers {
         const isHeld = ctx.fleet?.held.has(keyOf(other));
         if (!entries) return { ...peer, isHeld };
         const release = { ...other, status: { ...other.status, next: undefined } };
-        const merged = { ...peer, release, lastRendered: { ...this.findArtifact(own), renderRef: "" } };
-        return isHeld ? { ...merged, plannedEntries: entries } : { ...merged, entries: () => entries };
+        const merged = {
+          ...peer,
+          release,
+          lastRendered: { ...this.findArtifact(own), digest: this.findHead(own)?.digest ?? "", renderRef: "" },
+        };
+        return isHeld
+          ? { ...merged, plannedEntries: entries }
+          : { ...merged, entries: () => entries, has: (id) => entries.some((entry) => entryId(entry) === id) };
       }
 
       override isBehind(other: Release): boolean {

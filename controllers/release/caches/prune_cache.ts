@@ -29,6 +29,7 @@ export interface PruneResult {
   held: string[];
   /** See `status.deferredPrune`. */
   deferred?: string | undefined;
+  heldBy?: string[] | undefined;
   /** Set if nothing can be deleted until a user confirms the prune or changes the source. */
   blocked?: Blocked | undefined;
   /** Requeue delay in ms. */

@@ -1,9 +1,14 @@
 /** Computes `status.source.reads`, from which readers tell whether a commit affects a Release. @module */
 import { listGeneratorNames, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import { unlessRejected } from "../../../shared/base/errors/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import { summarizePaths } from "../../../shared/hub/unaffected/mod.ts";
+import { containsPath, summarizePaths } from "../../../shared/hub/unaffected/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
-import type { Source } from "../../../shared/release/render/source.ts";
+import { listNamedPaths } from "../../../shared/relations/mod.ts";
+import { Blocked, conditionStatus } from "../../../shared/release/common/mod.ts";
+import type { SourceContext } from "../../../shared/release/render/render_release.ts";
+import { currentArtifact, type Source } from "../../../shared/release/render/source.ts";
+import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import { isMovingRemote, recordSourceReads, recordValuesReads } from "../../../shared/render/pipeline/mod.ts";
 import type { Uses } from "../context.ts";
 
@@ -42,4 +47,17 @@ export async function describeReads(
   if (releases.size > 0) reads.releases = [...releases].sort();
   if (charts || remotes) reads.hasDependencies = true;
   return reads;
+}
+
+/** Returns `status.otherPaths`. A pinned, held or failing Release has no `status.source.reads` of its newest revision. */
+export async function listOtherPaths(ctx: SourceContext & Uses<"status" | "artifacts">): Promise<string[] | undefined> {
+  const { release: { spec, metadata }, status, artifacts } = ctx;
+  if (!spec.source.git || (status.source?.reads && conditionStatus(status, "Applied") === "True")) return undefined;
+  const found = currentArtifact(ctx);
+  if (found instanceof Blocked || !await artifacts.has(found.artifact.digest)) return status.otherPaths;
+  const recording = recordSourceReads(artifacts, found.artifact, spec.source.git.path, spec.render, metadata.namespace);
+  const { paths = status.otherPaths ?? [] } = await unlessRejected(ArtifactError, recording) ?? {};
+  const known = [...status.source?.reads?.paths ?? [], ...listNamedPaths(spec)];
+  const others = paths.filter((path) => !known.some((outer) => containsPath(outer, path)));
+  return others.length > 0 ? summarizePaths(others, MAX_LENGTH) : undefined;
 }

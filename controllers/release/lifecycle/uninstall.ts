@@ -9,7 +9,7 @@ import { removeHookObjects } from "../hooks/cleanup.ts";
 import { type HookDeps, isDeleteHook, newRecord, refreshRecords, writeRecords } from "../hooks/context.ts";
 import { type DeleteHooks, hasPhaseStarted, runDeleteHooks } from "../hooks/uninstall.ts";
 import { removeAll, type RemoveAllContext } from "../prune/remove_all.ts";
-import { findClaims } from "../../../shared/release/changes/handover.ts";
+import { findNewOwners } from "../../../shared/release/changes/handover.ts";
 import { waitForSuccessors } from "../prune/successor.ts";
 import { findDeletionBlockers } from "../../../shared/cluster/apply/mod.ts";
 import { DiscoveryError, StatusError } from "../../../shared/kube/client/mod.ts";
@@ -29,7 +29,7 @@ export async function uninstall(
   hooks: DeleteHooks | undefined,
 ): Promise<Blocked | undefined> {
   if (!hasPhaseStarted(ctx, "PostDelete")) {
-    const blocked = (entries.length > 0 ? waitForSuccessors(ctx, hooks !== undefined) : undefined) ??
+    const blocked = waitForSuccessors(ctx, entries, hooks !== undefined) ??
       await runPhase(ctx, hooks, "PreDelete") ?? await removeObjects(ctx, entries);
     if (blocked) return blocked;
   }
@@ -64,7 +64,7 @@ async function removeObjects(ctx: UninstallContext, entries: readonly ManagedEnt
   const records = recordedHooks(ctx.inventory());
   // Orphan the hook objects before the handover. The Release that takes over runs its own hooks as soon as it owns the
   // application, and would fail if objects with the same names still belonged to this one.
-  if (records.length > 0 && !records.some(isDeleteHook) && (await findClaims(ctx, entries)).size > 0) {
+  if (records.length > 0 && !records.some(isDeleteHook) && (await findNewOwners(ctx, entries)).size > 0) {
     const blocked = await cleanUpHooks(ctx, records, true);
     if (blocked) return blocked;
   }

@@ -6,6 +6,7 @@ import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import { type DesiredState, isSettledState, type SettledState } from "../../../shared/release/desired/mod.ts";
 import { selectRender } from "../desired/select_render.ts";
+import { findRolloutOrigin } from "../status/rollout_origin.ts";
 import type { Mode } from "./mode.ts";
 import { checkOrderIsPossible } from "../../../shared/release/gates/predecessors.ts";
 import { awaitSource, checkRollout, needsFullApply } from "../restore/restore.ts";
@@ -126,7 +127,7 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   if (stored && rendered.notes?.length) events.event(release, "Normal", "RenderNotes", formatList(rendered.notes));
   const outcome: Outcome = {
     blocked,
-    started: recordStart(ctx, desired, stored),
+    started: recordStart(ctx, desired, stored, plan.rollout && await findRolloutOrigin(ctx, desired)),
     ...blocked ? {} : {
       notes: computeWarnings(ctx, desired),
       sourceRender: describeSourceRender(desired.source, rendered.renderRef),

@@ -7,6 +7,7 @@
  * @module
  */
 import { reasonHas } from "../../../shared/api/state/mod.ts";
+import type { Revision } from "../../../shared/release/changes/unrendered.ts";
 import { canTakeOver } from "../../../shared/release/peers/sharing.ts";
 import { formatOwner, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import { DiscoveryError, keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -29,7 +30,7 @@ import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../../shared/hub/source_use/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../../shared/hub/mod.ts";
-import { findClaims, type Revision } from "../../../shared/release/changes/handover.ts";
+import { findNewOwners } from "../../../shared/release/changes/handover.ts";
 import { locateEntry } from "../../../shared/release/changes/live.ts";
 
 export type HandoverContext = Uses<"release" | "client" | "peers" | "target" | "events" | "signal">;
@@ -56,7 +57,7 @@ export async function handOver(
   const result: HandoverResult = { ids: new Set(), handoverErrors: new Map() };
   if (stale.length === 0) return result;
   const { release, peers, target, events, signal } = ctx;
-  const claims = await findClaims(ctx, stale, includesNext);
+  const claims = await findNewOwners(ctx, stale, includesNext);
   const handedOver = new Map<string, string[]>();
   await forEachLimit(stale.filter((entry) => claims.has(entryId(entry))), async (entry) => {
     const id = entryId(entry);
@@ -184,7 +185,7 @@ function willHandOver(id: string, other: Peer, overlap: SourceOverlap | undefine
     return applied?.status !== "False";
   }
   // An object in the owner's active Render is a real conflict.
-  return !other.entries().some((entry) => entryId(entry) === id);
+  return !other.has(id);
 }
 
 export async function dropEntries(

@@ -29,7 +29,12 @@ import { findContent, type RemoveContext, type RemoveOptions } from "../../../sh
 import { orphanEntries, removeEntries } from "./remove.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
-import { type ChangeSet, describeWaits, selectEntries } from "../../../shared/release/changes/change_set.ts";
+import {
+  type ChangeSet,
+  describeWaits,
+  listHolders,
+  selectEntries,
+} from "../../../shared/release/changes/change_set.ts";
 
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {
@@ -82,6 +87,7 @@ export async function prune(
     removed: new Set([...result.removed, ...handover.ids, ...kept.map(entryId)]),
     pending: [...result.pending, ...handoverErrors.values(), ...handover.handoverErrors.values(), ...waits.pending],
     held: [...result.held, ...waits.held],
+    heldBy: listHolders(changes),
     deferred: await digestDeferred(ctx, changes, items),
     requeueAfter: earliestRequeue(result.requeueAfter, reportMs, getPollDelay(ctx, changes)),
   };

@@ -7,11 +7,11 @@ import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { handOver } from "./handover.ts";
 import type { RemoveContext } from "../../../shared/release/changes/removal.ts";
 import { removeEntries } from "./remove.ts";
-import { findPendingPeers } from "./successor.ts";
 import { findByOwnerLabel, type Recovery } from "../../../shared/release/changes/untracked.ts";
 import { decideUninstall, explainKept, selectEntries } from "../../../shared/release/changes/change_set.ts";
+import { waitForSuccessors } from "./successor.ts";
 
-export type RemoveAllContext = RemoveContext & Uses<"now" | "wallTime" | "events" | "pruneCache">;
+export type RemoveAllContext = RemoveContext & Uses<"now" | "wallTime" | "events" | "pruneCache" | "hookCache">;
 
 interface PendingRemoval {
   /** Messages about the objects and Releases that the uninstall is waiting for. */
@@ -42,7 +42,7 @@ export async function removeAll(
   const remaining = () => all.filter((entry) => !ids.has(entryId(entry)));
   // Look for pending peers before the handover. A peer that renders between the two steps is then either still awaited
   // or receives its objects. In the opposite order, both steps could miss it.
-  const awaited = findPendingPeers(ctx);
+  const awaited = waitForSuccessors(ctx, all, true);
   const handover = await handOver(ctx, remaining(), true);
   for (const id of handover.ids) ids.add(id);
   const unclaimed = () => remaining().filter((entry) => !handover.handoverErrors.has(entryId(entry)));
@@ -59,12 +59,8 @@ export async function removeAll(
       `Did not delete ${formatList(kept.map(formatObjectRef))}: ${reason}`,
     );
   }
-  if (awaited.length > 0 && ids.size < all.length) {
-    return {
-      pending: [`${formatList(awaited)} may take over objects, and has yet to read its source`],
-      requeueAfter: 500,
-    };
-  }
+  if (awaited && ids.size < all.length) return { pending: [awaited.message], requeueAfter: 500 };
+
   const entries = unclaimed();
   const manifests = await loadLastManifests(entries, release, client);
   const removal = await removeEntries(ctx, entries, { cause: "uninstall", manifests });

@@ -3,12 +3,12 @@
  * moves. A model of the reconciles, built from the real decision functions, shows that they never deadlock and that a
  * moving object is never deleted.
  */
+import { findClaims, type NeighborContent } from "../../../shared/relations/mod.ts";
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
 import { runs } from "../../../tests/support/base/long.ts";
 import { findBlockingReleases, findTerminatingHigherWaves } from "../../../shared/release/gates/cluster_wave.ts";
-import { type PeerClaims, planHandover } from "../../../shared/release/changes/handover.ts";
 
 interface ReleaseModel {
   name: string;
@@ -73,19 +73,29 @@ class Cluster {
     });
   }
 
-  #peerClaims(model: ReleaseModel): PeerClaims[] {
-    return this.others(model).filter((o) => !o.deleted).map((o) => ({
-      name: o.name,
-      ids: [...o.inventory].filter((id) => !o.started || o.desired.has(id)),
-      behind: !o.hasRead,
-      next: o.hasRead && !o.started ? { ids: o.desired, reason: "Suspended" } : undefined,
-    }));
+  #findClaims(model: ReleaseModel, ids: Set<string>) {
+    const neighbors = this.others(model).filter((o) => !o.deleted).flatMap((o) => {
+      const contents: NeighborContent[] = [
+        {
+          type: "Rendered",
+          isActive: true,
+          has: ({ name }) => o.inventory.has(name) && (!o.started || o.desired.has(name)),
+        },
+        o.hasRead ? { type: "Rendered", has: ({ name }) => !o.started && o.desired.has(name) } : { type: "Queued" },
+      ];
+      return contents.map((content) => ({ name: o.name, content }));
+    });
+    return findClaims(
+      neighbors,
+      [...ids].map((name) => ({ group: "", kind: "ConfigMap", namespace: "n", name })),
+      "prune",
+    );
   }
 
   #handOver(model: ReleaseModel, stale: Set<string>): void {
-    for (const [id, decision] of planHandover(stale, this.#peerClaims(model), false)) {
-      if (!("to" in decision)) continue;
-      if (this.owners.get(id) === model.name) this.owners.set(id, decision.to);
+    for (const [{ name: id }, claim] of this.#findClaims(model, stale)) {
+      if (claim.state !== "Claimed" || !claim.isActive) continue;
+      if (this.owners.get(id) === model.name) this.owners.set(id, claim.by.name);
       model.inventory.delete(id);
     }
   }
@@ -117,8 +127,9 @@ class Cluster {
     for (const id of model.desired) if (!this.owners.has(id)) this.owners.set(id, model.name);
     model.applied = this.blockers(model).length === 0;
     if (!model.applied) return;
-    const decisions = planHandover(stale(), this.#peerClaims(model), true);
-    for (const id of stale()) if (!decisions.has(id)) this.#delete(model, id);
+    for (const [{ name }, { state }] of this.#findClaims(model, stale())) {
+      if (state === "Unclaimed") this.#delete(model, name);
+    }
   }
 
   /** Serializes the mutable state, to detect when the model has converged. */

@@ -14,6 +14,7 @@ import { startHooks } from "../hooks/start.ts";
 import { pruneBlockers } from "../prune/blockers/prune_blockers.ts";
 import { awaitPendingHandovers, dropEntries } from "../prune/handover.ts";
 import { prune, type StaleObjects } from "../prune/prune.ts";
+import { findPruneBystanders } from "./bystanders.ts";
 import { nextStep, type ObjectState, type RolloutState, type Step } from "./plan.ts";
 import { discountRepair, findUnusableHealth } from "./usable_health.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
@@ -56,11 +57,12 @@ export async function executePlan(
   const deadline = isDone ? Infinity : ctx.clock.monotonic() + MAX_APPLY_MS;
   const entries = entriesById(inventory);
   const prunesOnlySets = stale.entries.every(isReleaseSet);
+  const isBystander = findPruneBystanders(ctx, stale.entries);
   for (;;) {
     const state = describeObjects(ctx, items, entries);
     const hooks = await checkHooks(ctx, state.objects.every((o) => o.sent === "accepted" && o.isHealthy));
     const staleCount = pruned ? 0 : stale.entries.length;
-    const next = nextStep({ ...state, hooks: hooks.all, stale: staleCount, prunesOnlySets, isDone });
+    const next = nextStep({ ...state, hooks: hooks.all, stale: staleCount, prunesOnlySets, isBystander, isDone });
     if (next.do === "apply" && budget > 0) {
       const wave = items.filter((item) => item.wave === next.wave);
       const unsent = wave.filter((item) => !results.has(item.id));

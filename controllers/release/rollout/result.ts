@@ -1,11 +1,23 @@
 /** Combines apply results and health into the result of a rollout. @module */
-import { durationMs, type InventoryEntry, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import {
+  durationMs,
+  hasPruneRequest,
+  type InventoryEntry,
+  PRUNE_REQUESTS,
+  type ReleaseInventory,
+  type ReleaseStatus,
+} from "../../../shared/api/mod.ts";
 import { entryId, type EntryKey, entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { earliestRequeue, isRolloutSucceeded, rolloutStatus } from "../../../shared/release/common/mod.ts";
+import {
+  earliestRequeue,
+  isHealthyOrSuspended,
+  isRolloutSucceeded,
+  rolloutStatus,
+} from "../../../shared/release/common/mod.ts";
 import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
-import { isConfirmed } from "../../../shared/release/changes/fleet_limit.ts";
+import { findRolloutBystanders } from "./bystanders.ts";
 import {
   addHealthStates,
   computeWaves,
@@ -32,6 +44,7 @@ export interface RolloutResult {
   /** The new `status.unpruned`. */
   unpruned?: string | undefined;
   deferredPrune?: string | undefined;
+  heldBy?: string[] | undefined;
   requeueAfter: number | undefined;
   /** Whether OnFailure hooks are still running, which a retry or a rollback must not cut short. */
   awaitsFailureHooks?: boolean;
@@ -88,8 +101,13 @@ export function toRolloutResult(
   const recoveredAt = isRunning ? Math.max(ctx.healthRecoveredAt, promotedAt) : 0;
   const notBefore = Math.max(getHooksEndTime(ctx.inventory(), ctx), recoveredAt);
   const isTolerated = isTransient && rolloutStatus(status) === "Unknown";
+  const isBystander = findRolloutBystanders(ctx);
+  // Until all is applied, a lower wave can be what the rollout waits for.
+  const isIgnored = (entry: RolloutEntry): boolean =>
+    result.completed !== undefined && !hooks && !isHealthyOrSuspended(entry.state) && entry.state !== undefined &&
+    isBystander(entry);
   const verdict = evaluateRollout({
-    entries,
+    entries: entries.filter((entry) => !isIgnored(entry)),
     applied: {
       // PruneBlocked does not fail the rollout, because the Render itself is fully applied.
       status: applied.reason === "PruneBlocked" ? "True" : isTolerated ? "Unknown" : appliedStatus(applied.reason),
@@ -104,9 +122,10 @@ export function toRolloutResult(
     healthOutage: isRunning ? ctx.healthOutage : undefined,
     now,
   });
-  // A user has confirmed deletions that spec.maxPrune held back. The rollout has already succeeded, which is final, so
+  // A user has confirmed deletions that were held back. The rollout has already succeeded, which is final, so
   // only Applied can report that they are in progress.
-  const isDeleting = pruning?.pending.length && isRolloutSucceeded(status) && isConfirmed(ctx.release, status);
+  const isDeleting = pruning?.pending.length && isRolloutSucceeded(status) &&
+    PRUNE_REQUESTS.some((one) => hasPruneRequest(ctx.release, status, one));
   if (isDeleting && applied.reason === "Applied") result.applied = { reason: "Progressing", message: applied.message };
   const requeueAfter = earliestRequeue(result.requeueAfter, verdict.requeueAfter);
   const unpruned = pruning?.held.length ? formatList(pruning.held) : undefined;

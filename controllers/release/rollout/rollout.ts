@@ -106,6 +106,7 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
     pruning,
     // It lasts until the objects are gone, also while pruning is not due.
     deferredPrune: pruned?.deferred ?? (pruning.pending.length > 0 ? status.deferredPrune : undefined),
+    heldBy: pruned?.heldBy ?? (pruning.pending.length > 0 ? status.heldBy : undefined),
     isTransient: summary.onlyTransient === true && cache.retry.attempts < MAX_TRANSIENT_ATTEMPTS,
     requeueAfter: isSettled ? untilDue : earliestRequeue(requeueAfter ?? POLL_MS, corrects ? untilDue : undefined),
   });

@@ -36,7 +36,7 @@ import type { Outcome } from "./outcome.ts";
 import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
 import { recordRunningVersion } from "./versions.ts";
-import { recordReferences, withFailedPolls } from "../../../shared/api/state/mod.ts";
+import { recordReferences, repeatsFailure, withFailedPolls } from "../../../shared/api/state/mod.ts";
 
 /** Limits the size of `status.warnings`. */
 const MAX_WARNINGS = 20;
@@ -120,7 +120,10 @@ function recordSource(
 }
 
 /** A revision that cannot be rendered starts no rollout, so the history does not keep its result. */
-function recordFailedRevisions({ status, now }: StatusBuilder, { attempted, blocked, rollout }: Outcome): void {
+function recordFailedRevisions(
+  { status, now }: StatusBuilder,
+  { attempted, blocked, rollout }: Outcome,
+): void {
   const hasFailed = blocked?.reason === "RenderFailed" || blocked?.reason === "SourceFailed";
   if (!attempted || !(hasFailed || (rollout?.completed && !blocked))) return;
   const tried = [attempted.revision, ...attempted.valuesRevision ? [attempted.valuesRevision] : []];
@@ -131,9 +134,15 @@ function recordFailedRevisions({ status, now }: StatusBuilder, { attempted, bloc
   for (const revision of hasFailed ? subjects : []) {
     const message = blocked!.message.slice(0, MAX_FAILURE_LENGTH);
     const known = status.failedRevisions?.find((one) => one.revision === revision && one.message === message);
-    failures.push(known ?? { revision, message, time: rfc3339(now) });
+    failures.push(
+      known ?? { revision, message, time: rfc3339(now), ...status.source && { applied: status.source.revision } },
+    );
   }
-  status.failedRevisions = failures.length > 0 ? failures.slice(-MAX_FAILED_REVISIONS) : undefined;
+  while (failures.length > MAX_FAILED_REVISIONS) {
+    const repeated = failures.slice(0, -1).findIndex(repeatsFailure);
+    failures.splice(Math.max(0, repeated), 1);
+  }
+  status.failedRevisions = failures.length > 0 ? failures : undefined;
 }
 
 /**
@@ -156,6 +165,7 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   status.waves = waves;
   status.unpruned = rollout.unpruned;
   status.deferredPrune = rollout.deferredPrune;
+  status.heldBy = rollout.heldBy;
   if (corrections && !equalJson(corrections, status.corrections)) {
     status.corrections = corrections;
     status.history = appendOperations(status.history, [{ trigger: "DriftCorrection" }], builder.now);

@@ -31,9 +31,12 @@ export function appendRollout(
   const { revision, renderRef, action } = row;
   // The source reports only its newest commit, so a rollback takes the commit from the earlier rollout.
   const commit = row.commit ?? history?.findLast((entry) => entry.revision === revision && entry.commit)?.commit;
+  const changedBy = row.changedBy ?? history?.findLast((entry) => entry.revision === revision)?.changedBy;
   const next: HistoryEntry = {
     ...pickRevisions(row),
     ...(commit ? { commit } : {}),
+    ...(changedBy && { changedBy }),
+    ...(row.changes && { changes: row.changes }),
     renderRef,
     ...(action === undefined ? {} : { action }),
     startedAt,

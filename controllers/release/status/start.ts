@@ -14,6 +14,7 @@ import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { takeCauses } from "./causes.ts";
 import { appendOperations, appendRollout } from "./history.ts";
 import { cancelSchedule, endRemediation } from "./remediation.ts";
+import type { RolloutOrigin } from "./rollout_origin.ts";
 import { recordAppliedVersion } from "./versions.ts";
 
 /** Limits the size of `status.degradedBeforeRollout`. */
@@ -33,6 +34,7 @@ export function recordStart(
   ctx: StatusInputs & Uses<"status" | "inventory" | "repositories">,
   desired: DesiredState,
   stored: RenderSize | undefined,
+  origin?: RolloutOrigin,
 ): ReleaseStatus {
   const builder = new StatusBuilder(ctx, ctx.status);
   const { release, status, now, wallTime } = builder;
@@ -45,7 +47,7 @@ export function recordStart(
   recordInputs(status, rendered);
   const hasDrift = managedEntries(ctx.inventory()).some(hasDrifted);
   const causes = takeCauses(builder, ctx.status, desired, hasDrift);
-  if (plan.rollout) openRollout(ctx, builder, desired, causes.shift());
+  if (plan.rollout) openRollout(ctx, builder, desired, causes.shift(), origin);
   else if (changesUnfinishedRollout(builder)) continueRollout(builder, causes.shift());
   status.history = appendOperations(status.history, causes, now);
   recordAppliedVersion(builder, rendered, desired.objects);
@@ -108,8 +110,19 @@ function continueRollout({ status, now }: StatusBuilder, cause: Cause | undefine
 
 /** Returns the fields that a further entry for the same rollout repeats. */
 function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "result"> {
-  const { commit, renderRef, action, rollbackOf, completesInstall, moved, clusterReplaced } = entry;
-  return { ...pickRevisions(entry), commit, renderRef, action, rollbackOf, completesInstall, moved, clusterReplaced };
+  const { commit, changedBy, changes, renderRef, action, rollbackOf, completesInstall, moved, clusterReplaced } = entry;
+  return {
+    ...pickRevisions(entry),
+    commit,
+    changedBy,
+    changes,
+    renderRef,
+    action,
+    rollbackOf,
+    completesInstall,
+    moved,
+    clusterReplaced,
+  };
 }
 
 function openRollout(
@@ -117,6 +130,7 @@ function openRollout(
   builder: StatusBuilder,
   { plan, rendered, items, action, completesInstall, moved, cluster }: DesiredState,
   cause: Cause | undefined,
+  origin: RolloutOrigin | undefined,
 ): void {
   const { status } = builder;
   const { revision, renderRef } = rendered;
@@ -130,7 +144,7 @@ function openRollout(
     ? inheritRollout(reopened)
     : { ...pickRevisions(rendered), commit, renderRef, action, clusterReplaced, completesInstall, moved, ...remedy };
   const isAutomaticRetry = plan.rollout === "Retry" && status.interruptedBy === "Remediation" && !cause;
-  status.history = appendRollout(status.history, { ...row, ...cause }, now, isAutomaticRetry);
+  status.history = appendRollout(status.history, { ...row, ...origin, ...cause }, now, isAutomaticRetry);
   if (!reopened) status.waves = computeWaves(items.map((item) => ({ ...item, applied: false })), [], now);
   if (clusterReplaced) delete status.renderRef;
   if (reopened || status.interruptedBy === "Retirement") {

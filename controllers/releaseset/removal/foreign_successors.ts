@@ -1,7 +1,7 @@
 /** Delays the deletions that would wait at their gate, because a revert cannot bring a terminating Release back. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { findSuccessorWait } from "../../../shared/release/changes/successors.ts";
+import { describeSuccessorWait, findSuccessorWait } from "../../../shared/release/changes/successors.ts";
 import { addIndexes, isOrphaned } from "../../../shared/release/common/mod.ts";
 import { RecordedPeers } from "../../../shared/release/peers/stored_peers.ts";
 import type { SetOrder } from "../../../shared/releaseset/order/mod.ts";
@@ -22,7 +22,7 @@ export async function waitForForeignSuccessors(
   for (const release of candidates) {
     const wait = await findSuccessorWait({ ...deps, peers, release }, await peers.readEntries(keyOf(release)));
     if (!wait) continue;
-    const message = `The deletion of ${release.metadata.name} waits because ${wait.message}`;
+    const message = `The deletion of ${release.metadata.name} waits because ${describeSuccessorWait(wait, release)}`;
     waits.set(release, { reason: "WaitingForSuccessor", message });
   }
   if (waits.size === 0) return plan;

@@ -42,6 +42,8 @@ export interface CurrentInputs {
 export interface InputWait {
   reason: "WaitingForSource" | "LimitExceeded" | "PinOutdated";
   message: string;
+  /** Whether the sync request is handled nevertheless. */
+  isSynced?: boolean;
   /** The new value of `status.sources`, if the sources were resolved. */
   sources?: ResolvedSources["sources"];
   /** What has to be added to `status.pinnedArtifacts`, so that the wait can end. */

@@ -1,10 +1,36 @@
-/** Finds the commit behind a revision of a set that a parent Release applies from Git. @module */
-import { GROUP, type Release, RELEASES, type ReleaseSet, type SetRevisionStatus } from "../../../shared/api/mod.ts";
+/** Finds the commit behind a revision of a set. @module */
+import {
+  GROUP,
+  type Release,
+  RELEASES,
+  type ReleaseSet,
+  type ReleaseSetStatus,
+  type SetRevisionStatus,
+} from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../../shared/hub/mod.ts";
+import { loadBranch } from "../../../shared/hub/unaffected/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { Changes, createView } from "../../../shared/relations/mod.ts";
 import type { SetDeps } from "../deps.ts";
+
+export type CommittedSource = NonNullable<SetRevisionStatus["specSource"]>;
+
+/** Adds the last commit that changed the set, if that is not the fetched one. */
+export async function addChangingCommit(
+  deps: SetDeps,
+  set: ReleaseSet,
+  source: CommittedSource,
+  reads: ReleaseSetStatus["reads"],
+): Promise<CommittedSource> {
+  const key = `${source.namespace ?? set.metadata.namespace}/${source.name}`;
+  const repository = source.kind === "GitRepository" && !source.reference && deps.repositories.get(key);
+  if (!repository) return source;
+  const changes = new Changes(createView(deps), await loadBranch(deps.client, repository));
+  const changedBy = changes.findLastChange(set, source.revision, reads?.[key] ?? []);
+  return changedBy ? { ...source, changedBy } : source;
+}
 
 /**
  * Returns the parent's last commit that changed the set or its values since the previous revision, if there is one.

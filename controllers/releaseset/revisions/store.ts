@@ -1,7 +1,8 @@
 /** Keeps the revisions of one set: it records a new one, loads the retained ones and deletes the others. @module */
 import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
-import { listSteps } from "../../../shared/api/state/mod.ts";
+import { getRevision, listSteps } from "../../../shared/api/state/mod.ts";
 import { cloneJson } from "../../../shared/base/json/mod.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { deleteRender } from "../../../shared/render/pipeline/mod.ts";
 import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../deps.ts";
@@ -17,7 +18,7 @@ import {
   restartSteps,
   yieldsSameReleases,
 } from "./newest.ts";
-import { findSpecSource } from "./spec_source.ts";
+import { addChangingCommit, type CommittedSource, findSpecSource } from "./spec_source.ts";
 
 /** The revisions of a set during one reconcile. */
 export interface Revisions {
@@ -77,7 +78,17 @@ export class RevisionStore {
     loaded.set(revision, inputs.candidate);
     // The newest revision is stored again if its Render was lost.
     if (progress.revisions[0]?.revision === revision) progress.revisions[0].renderRef = renderRef;
-    else addRevision(this.deps, set, progress, { revision, renderRef, sources, specSource, now });
+    else {
+      const name = (source: CommittedSource): Promise<CommittedSource> =>
+        addChangingCommit(this.deps, set, source, inputs.sources.reads);
+      addRevision(this.deps, set, progress, {
+        revision,
+        renderRef,
+        sources: await mapLimit(sources, name),
+        specSource: specSource && await name(specSource),
+        now,
+      });
+    }
     if (isLegacy) {
       const { startedAt, finishedAt, steps = [] } = set.status!;
       progress.revisions[0]!.createdAt = startedAt ?? progress.revisions[0]!.createdAt;
@@ -88,6 +99,27 @@ export class RevisionStore {
         finishedAt !== undefined,
       ];
     } else if (set.status?.stepLayout !== layout) restartSteps(set, progress, clusters);
+  }
+
+  /** Stores the current inputs behind the newest revision, so that only a pin deploys them. */
+  async addForPins(
+    set: ReleaseSet,
+    { progress, loaded }: Revisions,
+    inputs: CurrentInputs,
+    clusters: readonly Cluster[],
+  ): Promise<void> {
+    const [newest] = progress.revisions;
+    if (!newest || set.status?.stepLayout !== digestLayout(set)) return;
+    const known = getRevision(set, identify(inputs.candidate, clusters, digestLayout(set)));
+    if (known?.renderRef) {
+      return noteSources(
+        progress.revisions.find(({ revision }) => revision === known.revision)!,
+        inputs.sources.sources,
+      );
+    }
+    await this.add(set, { progress, loaded }, inputs, clusters);
+    const [added, , ...older] = progress.revisions;
+    progress.revisions = [newest, { ...added!, sequence: newest.sequence, discarded: true }, ...older];
   }
 
   /** Keeps the newest revision, and notes that the current source revisions belong to it. */

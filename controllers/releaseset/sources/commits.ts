@@ -13,8 +13,15 @@ import {
   parseCommit,
   type ReleaseSet,
 } from "../../../shared/api/mod.ts";
+import { summarizePaths } from "../../../shared/hub/unaffected/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
-import { digestSourceInputs, digestValuesInputs, selectFileSettings } from "../../../shared/render/pipeline/mod.ts";
+import {
+  digestSourceInputs,
+  digestValuesInputs,
+  recordSourceReads,
+  recordValuesReads,
+  selectFileSettings,
+} from "../../../shared/render/pipeline/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { type Condition, ignoreReasons, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
@@ -42,6 +49,8 @@ import { sha256, sortByKey } from "../../../shared/hub/mod.ts";
  * therefore not compared, so that upgrading Convoy starts no rollout.
  */
 const BASELINE = "convoy.kumodo.io/baseline-commit";
+/** Limits each list in `status.reads`, in characters. */
+const MAX_READS_LENGTH = 4_096;
 
 /**
  * Pins each Git source to a snapshot that has the files of the followed commit, and creates missing snapshots.
@@ -81,6 +90,7 @@ export async function resolveCommits(
   const pins = new Map<string, SourcePin | SourceProblem>();
   const result = { pins };
   const requested = new Set<string>();
+  const paths = new Map<string, string[]>();
   /** Creates the snapshot of a commit unless it exists. The head of a pull request keeps its first one. */
   const request = async (source: GitRepository, commit: string, isHead = false): Promise<RequestedSnapshot> => {
     const candidates = snapshotsByOriginal.get(keyOf(source)) ?? [];
@@ -150,6 +160,15 @@ export async function resolveCommits(
       block(digest.message);
       continue;
     }
+    const artifact = source.status!.artifact!;
+    const tenant = set.metadata.namespace;
+    const helm = { valuesFiles: render.helm?.valuesFiles };
+    const recordings = isValues
+      ? [recordValuesReads(artifacts, artifact, helm, tenant)]
+      : variants.map((settings) => recordSourceReads(artifacts, artifact, git.path, { ...settings, helm }, tenant));
+    for (const recording of await Promise.all(recordings)) {
+      paths.getOrInsert(keyOf(source), []).push(...recording.paths);
+    }
     const candidates = snapshotsByOriginal.get(keyOf(source)) ?? [];
     const isFixed = source.spec.ref?.commit !== undefined;
     const findMatch = async (among: readonly GitRepository[]): Promise<GitRepository | undefined> => {
@@ -189,7 +208,8 @@ export async function resolveCommits(
       await writeSnapshot(client, set, source, commit, snapshot.metadata.name, snapshot, signal);
     }
   }
-  return { ...result, sources: [...sources.values()] };
+  const reads = Object.fromEntries(paths.entries().map(([key, all]) => [key, summarizePaths(all, MAX_READS_LENGTH)]));
+  return { ...result, sources: [...sources.values()], ...paths.size > 0 && { reads } };
 }
 
 interface RequestedSnapshot {

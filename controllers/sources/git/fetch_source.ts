@@ -4,7 +4,7 @@ import { type ArtifactLimits, type ArtifactStore, defaultLimits } from "../../..
 import { type Address, parseAddress } from "./address.ts";
 import { type FailureReason, printable, SourceFailure } from "../common/mod.ts";
 import type { CloneCache, StoredCommit } from "./clone_cache.ts";
-import { readCommit } from "./read_commit.ts";
+import { fetchNewCommits, type NewCommit, readCommit } from "./read_commit.ts";
 import {
   readCommitChanges,
   readCommitFiles,
@@ -72,6 +72,8 @@ export interface FetchResult {
   /** Paths of the Git LFS pointers. Empty if the previous artifact was reused. */
   pointers: string[];
   rewrite?: HistoryRewrite;
+  /** The commits since the previous revision, newest first, if their history was fetched. */
+  commits?: NewCommit[];
 }
 
 const MAX_LISTED_POINTERS = 3;
@@ -117,7 +119,7 @@ export async function fetchSource(
     const storing = storeCommit(remote, fetched.commit, base, artifacts, options);
     // Reading a partial clone changes the repository, so no other command may run at the same time.
     if (omit) await storing;
-    const steps = [storing, describeCommit(remote, fetched, previous)] as const;
+    const steps = [storing, describeCommit(remote, fetched, previous, current !== undefined)] as const;
     // Every command must have exited before a failure deletes the repository.
     await Promise.allSettled(steps);
     const [stored, description] = await Promise.all(steps);
@@ -159,10 +161,13 @@ async function describeCommit(
   remote: RemoteRepository,
   fetched: FetchedCommit,
   previous: PreviousFetch | undefined,
-): Promise<Pick<FetchResult, "commit" | "rewrite">> {
+  hasPreviousFiles: boolean,
+): Promise<Pick<FetchResult, "commit" | "commits" | "rewrite">> {
   const { summary, parents = [] } = await readCommit(remote.git, fetched.commit) ?? {};
-  const rewrite = previous && await detectRewrite(remote, fetched, parents, parseRevision(previous.revision));
-  return { commit: summary, ...(rewrite ? { rewrite } : {}) };
+  const old = previous && parseRevision(previous.revision);
+  // Most pushes add one commit or a merge, whose paths follow from the two artifacts.
+  const needsHistory = !hasPreviousFiles || !parents.includes(old!.commit);
+  return { commit: summary, ...old && await compareHistory(remote, fetched, old, needsHistory) };
 }
 
 /** Returns the remote, which the caller must close, and the options for reading its files. @throws SourceFailure */
@@ -214,26 +219,27 @@ export function formatLfsPointers(paths: readonly string[]): string {
   }`;
 }
 
-async function detectRewrite(
+async function compareHistory(
   remote: RemoteRepository,
   fetched: ResolvedRef,
-  parents: readonly string[],
   old: { name: string; commit: string },
-): Promise<HistoryRewrite | undefined> {
+  needsHistory: boolean,
+): Promise<Pick<FetchResult, "commits" | "rewrite"> | undefined> {
   if (old.name !== fetched.name || old.commit === fetched.commit || fetched.ref === "") return undefined;
   const from = old.commit.slice(0, 12);
   const to = fetched.commit.slice(0, 12);
   if (fetched.ref.startsWith("refs/tags/")) {
     const message = `The tag ${fetched.name} was moved from ${from} to ${to}, which is treated as a new revision`;
-    return { reason: "TagMoved", message };
+    return { rewrite: { reason: "TagMoved", message } };
   }
-  // Most pushes add one commit or a merge, which needs no second fetch for the history.
-  if (parents.includes(old.commit)) return undefined;
+  if (!needsHistory) return undefined;
+  const commits = await fetchNewCommits(remote, fetched, old.commit);
+  if (commits) return { commits };
   if (await remote.hasInHistory(fetched, old.commit) !== false) return undefined;
   const subject = fetched.ref.startsWith("refs/heads/") ? "branch" : "ref";
   const message =
     `The ${subject} ${fetched.name} was force-pushed to ${to}; the previous commit ${from} is no longer in its history`;
-  return { reason: "ForcePushed", message };
+  return { rewrite: { reason: "ForcePushed", message } };
 }
 
 /** @throws SourceFailure (InvalidPattern) */

@@ -1,18 +1,27 @@
-/** Reads the author, subject and parents of a fetched commit. @module */
+/** Reads the authors, subjects, parents and paths of fetched commits. @module */
 import type { Commit } from "../../../shared/api/mod.ts";
+import { type BranchCommit, MAX_COMMITS } from "../../../shared/hub/unaffected/mod.ts";
+import { SourceFailure } from "../../common/remote/mod.ts";
 import { printable } from "../common/mod.ts";
 import { type GitOptions, runGit } from "./process.ts";
+import { formatRevision, type ResolvedRef } from "./remote_refs.ts";
+import type { RemoteRepository } from "./repository.ts";
 
 const MAX_AUTHOR = 64;
 const MAX_SUBJECT = 120;
+/** Git truncates the fields, because a commit can be arbitrarily large. */
+const SUMMARY_FORMAT = `%<(${MAX_AUTHOR + 9},trunc)%an%x00%<(${MAX_SUBJECT + 9},trunc)%s`;
+const DEPTHS = [16, 128, MAX_COMMITS];
+const MAX_OUTPUT_BYTES = 32 * 2 ** 20;
+
+export type NewCommit = Pick<BranchCommit, "revision" | "commit" | "paths">;
 
 /** Returns undefined if git cannot read them. They are informational, so that never fails a fetch. */
 export async function readCommit(
   git: GitOptions,
   id: string,
 ): Promise<{ summary: Commit; parents: string[] } | undefined> {
-  // Git truncates the fields, because a commit can be arbitrarily large.
-  const format = `--format=%<(${MAX_AUTHOR + 9},trunc)%an%x00%<(${MAX_SUBJECT + 9},trunc)%s%x00%P`;
+  const format = `--format=${SUMMARY_FORMAT}%x00%P`;
   // A shallow clone hides the parents. With --no-walk, git does not look for their objects.
   const unshallow = { ...git, env: { ...git.env, GIT_SHALLOW_FILE: "/dev/null" } };
   try {
@@ -23,13 +32,72 @@ export async function readCommit(
     );
     if (code !== 0) return undefined;
     const [author = "", subject = "", parents = ""] = stdout.toString("utf8").split("\0");
-    const summary = {
-      author: printable(author, MAX_AUTHOR).toWellFormed(),
-      subject: printable(subject, MAX_SUBJECT).toWellFormed(),
-    };
-    return { summary, parents: parents.trim().split(" ") };
+    return { summary: toSummary(author, subject), parents: parents.trim().split(" ") };
   } catch {
     git.signal.throwIfAborted();
     return undefined;
   }
+}
+
+/** Returns the commits after `old`, newest first, or undefined if it is no recent ancestor or they cannot be fetched. */
+export async function fetchNewCommits(
+  remote: RemoteRepository,
+  head: ResolvedRef,
+  old: string,
+): Promise<NewCommit[] | undefined> {
+  try {
+    for await (const git of remote.deepen(head, DEPTHS)) {
+      const line = await listLine(git, head.commit, old);
+      if (line) return await readPaths(git, head, line);
+    }
+  } catch (error) {
+    remote.git.signal.throwIfAborted();
+    if (!(error instanceof SourceFailure)) throw error;
+  }
+  return undefined;
+}
+
+/** Returns "COMMIT PARENT" along the first parents. A merge by `git pull` has the branch as its second parent. */
+async function listLine(git: GitOptions, head: string, old: string): Promise<string[] | undefined> {
+  const args = ["rev-list", "--parents", "--ancestry-path", `${old}..${head}`, "--"];
+  const { code, stdout } = await runGit(args, git, MAX_OUTPUT_BYTES);
+  const rows = stdout.toString("latin1").split("\n").map((row) => row.split(" "));
+  const parents = new Map(rows.map(([id, ...others]) => [id, others]));
+  const line: string[] = [];
+  for (let id = head; id !== old;) {
+    const parent = parents.get(id)?.find((one) => one === old || parents.has(one));
+    if (code !== 0 || !parent) return undefined;
+    line.push(`${id} ${parent}\n`);
+    id = parent;
+  }
+  return line;
+}
+
+async function readPaths(
+  git: GitOptions,
+  head: ResolvedRef,
+  line: readonly string[],
+): Promise<NewCommit[] | undefined> {
+  const flags = ["--stdin", "--always", "-r", "-z", "--no-renames", "--ignore-submodules=none", "--encoding=UTF-8"];
+  const args = ["diff-tree", ...flags, `--format=%H%x00${SUMMARY_FORMAT}`];
+  const { code, stdout } = await runGit(args, git, MAX_OUTPUT_BYTES, line.join(""));
+  const fields = stdout.toString("utf8").split("\0").slice(0, -1).values();
+  const take = (): string => fields.next().value ?? "";
+  const commits: (NewCommit & { paths: string[] })[] = [];
+  for (const field of fields) {
+    // The modes and IDs of a file start with a colon, and precede its path.
+    if (field.trim().startsWith(":")) commits.at(-1)?.paths.push(take());
+    else {
+      const revision = formatRevision({ ...head, commit: field.trim() });
+      commits.push({ revision, commit: toSummary(take(), take()), paths: [] });
+    }
+  }
+  return code === 0 && commits.length === line.length ? commits : undefined;
+}
+
+function toSummary(author: string, subject: string): Commit {
+  return {
+    author: printable(author, MAX_AUTHOR).toWellFormed(),
+    subject: printable(subject, MAX_SUBJECT).toWellFormed(),
+  };
 }

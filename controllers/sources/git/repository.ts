@@ -236,8 +236,8 @@ export class RemoteRepository {
   }
 
   /** Removes the partial clone settings. Otherwise git would request each missing object separately. */
-  async #disableLazyFetch(): Promise<void> {
-    await runGit(["config", "--local", "--remove-section", "remote.origin"], this.git);
+  async #disableLazyFetch(git: GitOptions = this.git): Promise<void> {
+    await runGit(["config", "--local", "--remove-section", "remote.origin"], git);
   }
 
   /** Uses one command, because starting a process blocks this one for longer than git runs. */
@@ -252,10 +252,7 @@ export class RemoteRepository {
    * fetched. Downloads commits without their trees.
    */
   async hasInHistory(resolved: ResolvedRef, old: string): Promise<boolean | undefined> {
-    // Commits without trees must stay out of the fetched repository, which may be used again. This one borrows from it.
-    const git = await this.#init("history", resolved.commit);
-    await writeFile(join(git.cwd, "objects/info/alternates"), "../../repo/objects\n");
-    if (existsSync(join(this.git.cwd, "shallow"))) await writeFile(join(git.cwd, "shallow"), `${resolved.commit}\n`);
+    const git = await this.#borrow("history", resolved);
     for (const depth of ["--deepen=200", "--deepen=5000"]) {
       const result = await this.#fetch(git, [depth, "--filter=tree:0"], [`${resolved.ref}:refs/convoy/history`]);
       if (result.code !== 0) return undefined;
@@ -265,6 +262,26 @@ export class RemoteRepository {
       if (shallow.stdout.toString("utf8").trim() === "false") return false;
     }
     return undefined;
+  }
+
+  /** Downloads more of the history for each depth, without the contents of files. It stops if a fetch fails. */
+  async *deepen(resolved: ResolvedRef, depths: readonly number[]): AsyncGenerator<GitOptions> {
+    const git = await this.#borrow("commits", resolved);
+    for (const depth of depths) {
+      const flags = [`--deepen=${depth}`, "--filter=blob:none"];
+      if ((await this.#fetch(git, flags, [`${resolved.ref}:refs/convoy/history`])).code !== 0) return;
+      await this.#disableLazyFetch(git);
+      yield git;
+      if (!existsSync(join(git.cwd, "shallow"))) return;
+    }
+  }
+
+  /** Incomplete commits must stay out of the fetched repository, which may be used again. This one borrows from it. */
+  async #borrow(name: string, { commit }: ResolvedRef): Promise<GitOptions> {
+    const git = await this.#init(name, commit);
+    await writeFile(join(git.cwd, "objects/info/alternates"), "../../repo/objects\n");
+    if (existsSync(join(this.git.cwd, "shallow"))) await writeFile(join(git.cwd, "shallow"), `${commit}\n`);
+    return git;
   }
 
   async #init(name: string, commit: string): Promise<GitOptions> {

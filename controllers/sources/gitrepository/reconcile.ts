@@ -11,8 +11,9 @@ import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { type Action, findCondition } from "../../../shared/kube/controller/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
-import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { hasReason, keyOf } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { deleteRender } from "../../../shared/render/pipeline/mod.ts";
 import {
   asFailure,
   type DependencyReports,
@@ -40,7 +41,8 @@ import {
   type Secrets,
 } from "../git/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import { addChanges } from "../../../shared/hub/unaffected/mod.ts";
+import { addChanges, loadBranch } from "../../../shared/hub/unaffected/mod.ts";
+import { recordCommits } from "./record_commits.ts";
 
 interface GitSourceDeps extends SourceDeps {
   artifacts: ArtifactStore;
@@ -164,12 +166,14 @@ export class GitSourceReconciler {
     const keys = hashSecret(secrets.keys);
     const last = this.#fetched.get(key);
     const known = last?.generation === generation ? last : lastFetchFromStatus(repository);
-    const previous = status?.artifact && {
-      revision: status.artifact.revision,
-      digest: status.artifact.digest,
-      commit: status.artifact.commit,
+    // A restored repository has its commits, but no artifact.
+    const [head] = status?.artifact ? [status.artifact] : (await loadBranch(client, repository)).commits;
+    const previous = head && {
+      revision: head.revision,
+      digest: status?.artifact?.digest ?? "",
+      commit: head.commit,
       message: known?.message ?? "",
-      sameSpec: known !== undefined,
+      sameSpec: known !== undefined && status?.artifact !== undefined,
       sameKeys: !spec.verify || known?.keys === keys,
     };
     if (last?.generation !== generation) clones?.delete(key);
@@ -201,7 +205,7 @@ export class GitSourceReconciler {
     requests: string[],
     signal: AbortSignal,
   ): Promise<void> {
-    const { events, clock, artifacts, artifactUrl } = this.deps;
+    const { client, events, clock, artifacts, artifactUrl } = this.deps;
     const { digest, revision, commit, message, pointers, rewrite } = fetched;
     const old = repository.status?.artifact;
     const same = old !== undefined && old.digest === digest && old.revision === revision;
@@ -215,21 +219,26 @@ export class GitSourceReconciler {
       },
       ...(same ? {} : { lastFetchTime: now }),
     };
+    // Without the list, every Release is reconciled, and reports an artifact that cannot be read.
+    const paths = old && !same ? await artifacts.changedPaths(old, status.artifact!).catch(() => undefined) : undefined;
+    const commitsRef = same ? undefined : await recordCommits(client, repository, fetched, paths, now);
+    if (commitsRef) status.commitsRef = commitsRef;
     if (old && !same) {
-      // Without the list, every Release is reconciled, and reports an artifact that cannot be read.
-      const paths = await artifacts.changedPaths(old, status.artifact!).catch(() => undefined);
       const replaced = { revision: old.revision, digest: old.digest, replacedAt: now };
       if (paths) status.changes = addChanges(status.changes ?? [], { ...replaced, paths });
       else delete status.changes;
     }
     if (fetched.ref) status.observedRef = fetched.ref;
     else delete status.observedRef;
-    const written = await this.#status.write(
-      repository,
-      status,
-      { status: "True", reason: "Succeeded", message },
-      signal,
-    );
+    const deleteCommits = async (renderRef: string | undefined): Promise<void> => {
+      if (!renderRef || status.commitsRef === repository.status?.commitsRef) return;
+      await deleteRender(client, repository.metadata.namespace!, { renderRef, size: 0 });
+    };
+    const ready = { status: "True", reason: "Succeeded", message } as const;
+    const written = await this.#status.write(repository, status, ready, signal).catch(async (error) => {
+      if (hasReason(error, "Conflict")) await deleteCommits(commitsRef);
+      throw error;
+    });
     if (!written || same) return;
     if (rewrite) events.event(repository, "Warning", rewrite.reason, rewrite.message);
     if (pointers.length > 0) {
@@ -238,6 +247,7 @@ export class GitSourceReconciler {
     }
     events.event(repository, "Normal", "NewArtifact", message);
     this.deps.onNewArtifact?.();
+    await deleteCommits(repository.status?.commitsRef);
   }
 
   async #reportFailure(

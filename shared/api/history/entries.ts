@@ -50,3 +50,9 @@ export function groupByRender(history: readonly HistoryEntry[]): HistoryEntry[][
   }
   return groups;
 }
+
+/** Returns the record as users see it: named after the last commit that changed its inputs. */
+export function withChangingCommit<T extends Pick<HistoryEntry, "changedBy" | "commit">>(record: T): T {
+  const { changedBy, commit: _, ...rest } = record;
+  return changedBy ? { ...rest, ...changedBy } as unknown as T : record;
+}

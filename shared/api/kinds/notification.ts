@@ -105,19 +105,30 @@ const post = commit.extend({
   ),
 });
 
+const branchCommit = commit.extend({
+  hold: z.string().optional().describe("The reason of the hold that the status names, such as WaitingForApproval."),
+  failure: z.string().optional().describe("The description of a failed status."),
+  refreshes: int(1).optional().describe("How often only that description was updated."),
+  pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status."),
+  applications: atomicList(z.string()).optional().describe(
+    "The Releases and ReleaseSets that still decide the status, once they are known.",
+  ),
+  releases: int(0).optional().describe("With applications, the number of Releases that the commit changes."),
+  watchedUntil: time().optional().describe(
+    "Time until which a crash turns a success into a failure, even after later commits.",
+  ),
+});
+
 export const notificationStatus = z.object({
   observedGeneration: observedGeneration(),
   conditions: conditions().optional(),
   since: time().optional().describe("Earlier transitions of a newly selected Release are not sent."),
   reported: z.string().optional().describe("The last reported state of each Release, in an internal format."),
   pending: message.optional().describe("The message that has not been delivered yet. Later transitions wait for it."),
-  commit: commit.extend({
-    hold: z.string().optional().describe("The reason of the hold that the status names, such as WaitingForApproval."),
-    failure: z.string().optional().describe("The description of a failed status."),
-    refreshes: int(1).optional().describe("How often only that description was updated."),
-    pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status."),
-  })
-    .optional().describe("The last commit status that was sent."),
+  commit: branchCommit.optional().describe("The status of the newest commit that has one."),
+  earlierCommits: atomicList(branchCommit).optional().describe(
+    "The earlier commits whose status can still change, oldest first.",
+  ),
   pullRequests: atomicList(post).optional().describe("The comments and statuses of pull requests."),
   retry: retry.optional().describe("Backoff after a failure."),
   lastDeliveryTime: time().optional().describe("Time of the last successful delivery."),

@@ -2,6 +2,7 @@
 import * as z from "zod";
 import {
   atomicList,
+  changedBy,
   commit,
   conditions,
   expiredTimes,
@@ -26,7 +27,7 @@ const source = z.object({
   revision: z.string().optional().describe("Revision of the source."),
 });
 
-const committedSource = source.extend({ commit: commit() });
+const committedSource = source.extend({ commit: commit(), changedBy: changedBy() });
 
 const revision = z.object({
   revision: z.string().describe("Identifies the revision."),
@@ -35,7 +36,9 @@ const revision = z.object({
   withdrawn: z.boolean().optional().describe(
     "Whether a failure, drift or a pin in one step keeps it from the later ones.",
   ),
-  discarded: z.boolean().optional().describe("Whether the steps were edited since. Only a pin or rollback deploys it."),
+  discarded: z.boolean().optional().describe(
+    "Whether the steps were edited since, or the parent could not render it. Only a pin or rollback deploys it.",
+  ),
   renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
   sources: atomicList(committedSource).optional().describe("The revisions of its first 5 sources and 10 images."),
   specSource: committedSource.optional().describe(
@@ -186,6 +189,9 @@ export const releaseSetStatus = z.object({
   }).optional().describe("Tracks the results of expressions, so that a change to them starts a new rollout."),
   sources: atomicList(source).optional().describe(
     "The branches, tags, version ranges and images that the set follows, with their newest revisions.",
+  ),
+  reads: z.record(z.string(), atomicList(z.string())).optional().describe(
+    "For each GitRepository in sources, as NAMESPACE/NAME, the files and directories that the Releases read in it.",
   ),
   pinnedArtifacts,
   startedAt: time().optional().describe("Time when the controller first saw this revision."),

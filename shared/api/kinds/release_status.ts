@@ -2,6 +2,7 @@
 import * as z from "zod";
 import {
   atomicList,
+  changedBy,
   commit,
   conditions,
   expiredTimes,
@@ -90,6 +91,9 @@ export const releaseStatus = z.object({
       hasDependencies: z.boolean().optional().describe("Whether it needs fetched chart dependencies or remote bases."),
     }).optional().describe("What a commit must change to affect the Release. If omitted, every commit is reconciled."),
   }).optional().describe("The source revision that the Release was last rendered from."),
+  otherPaths: atomicList(z.string()).optional().describe(
+    "What the newest commit's render reads outside the Release's directory and source.reads.",
+  ),
   renderRef: z.string().optional().describe("Name of the Render that is applied."),
   versions: z.object({
     running: version.optional().describe(
@@ -116,7 +120,10 @@ export const releaseStatus = z.object({
     revision: z.string().describe("Revision of the source or of the values repository."),
     message: z.string().describe("The start of the error."),
     time: time().optional().describe("Time when the revision first had this error."),
-  })).optional().describe("The last 10 revisions that could not be rendered, and have not been applied since."),
+    applied: z.string().optional().describe("The revision that was applied last at that time."),
+  })).optional().describe(
+    "Up to 10 revisions that could not be rendered, and have not been applied since. The first one with an error stays longest.",
+  ),
   handledSyncRequest: z.string().optional().describe(
     "Value of the sync-requested-at annotation that the conditions reflect.",
   ),
@@ -143,7 +150,10 @@ export const releaseStatus = z.object({
   ),
   unpruned: z.string().optional().describe("The objects whose deletion is held, and what each waits for."),
   deferredPrune: z.string().optional().describe(
-    "A digest of the held deletions that keep a ReleaseSet's step from passing.",
+    "A digest of the held deletions that a ReleaseSet's later steps must not carry out first. Without heldBy, they keep the step from passing.",
+  ),
+  heldBy: atomicList(z.string()).optional().describe(
+    "The first 10 Releases and ReleaseSets that those objects wait for, as KIND NAMESPACE/NAME.",
   ),
   degradedBeforeRollout: atomicList(z.string()).optional().describe(
     "Objects that were already degraded and that this rollout has not changed. They fail it only at its timeout.",
@@ -176,6 +186,15 @@ export const releaseStatus = z.object({
           "For a parent or a child, other revisions that had the same objects. They are recorded when a commit changes its files, and the history keeps the last 10.",
         ),
       commit: commit(),
+      changedBy: changedBy(),
+      changes: atomicList(z.object({
+        object: z.string().describe("The object, as group|kind|namespace|name."),
+        commits: atomicList(z.string()).describe("The commits that changed it, abbreviated."),
+        removed: z.boolean().optional().describe("Whether the Render no longer has it."),
+        path: z.string().optional().describe("For a removed child, its directory in Git."),
+      })).optional().describe(
+        "For a parent, its hooks and the objects that differ from the previous rollout. If omitted, any object may differ.",
+      ),
       renderRef: z.string().describe("Name of the Render that was rolled out."),
       action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(
         "Determines which Helm hooks run. Install means that no Render was fully applied before, or that the chart has moved. Rollback means that a pin or spec.remediation selected an earlier Render.",

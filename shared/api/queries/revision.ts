@@ -25,6 +25,11 @@ export function parseCommit(revision: string | undefined): string | undefined {
   return /(?:^|@)sha(?:1|256):([0-9a-f]+)$/.exec(removeImageName(revision ?? ""))?.[1];
 }
 
+/** Whether the text names a revision by its hash. */
+export function isHash(text: string): boolean {
+  return new RegExp(`^((.*@)?sha\\d+:)?[0-9a-f]{${MIN_HASH_LENGTH},}$`, "i").test(text);
+}
+
 /** Whether the text is the full name of a Render. */
 export function isRenderName(text: string): boolean {
   return /^sha256-[0-9a-f]+$/.test(text);

@@ -1,7 +1,8 @@
-/** Confirmation of a prune that exceeds `spec.maxPrune`. @module */
+/** Requests to prune beyond `spec.maxPrune`, or to prune objects that another Release may take over. @module */
 import type { ReleaseStatus } from "../kinds/release_status.ts";
+import type { Release } from "../kinds/types.ts";
 
-/** Release annotation that holds the confirmed {@link pruneToken}. The API server sets it on /sync. */
+/** Release annotation that lists the requests, each with its {@link pruneToken}. The API server sets it on /sync. */
 export const PRUNE_CONFIRMED = "convoy.kumodo.io/prune-confirmed";
 
 /**
@@ -11,4 +12,29 @@ export const PRUNE_CONFIRMED = "convoy.kumodo.io/prune-confirmed";
 export function pruneToken({ renders }: Pick<ReleaseStatus, "renders">): string | undefined {
   const row = renders?.at(-1);
   return row && `${row.renderRef} ${row.time}`;
+}
+
+export const PRUNE_REQUESTS = ["confirm", "held"] as const;
+export type PruneRequest = typeof PRUNE_REQUESTS[number];
+
+function formatRequest(status: ReleaseStatus, request: PruneRequest): string {
+  return `${pruneToken(status)}${request === "held" ? " held" : ""}`;
+}
+
+/** Whether a user has made the request for the current rollout. */
+export function hasPruneRequest(
+  { metadata }: Pick<Release, "metadata">,
+  status: ReleaseStatus,
+  request: PruneRequest,
+): boolean {
+  const listed = metadata.annotations?.[PRUNE_CONFIRMED]?.split(",") ?? [];
+  return pruneToken(status) !== undefined && listed.includes(formatRequest(status, request));
+}
+
+/** Returns the new value of {@link PRUNE_CONFIRMED}. */
+export function addPruneRequest(release: Release, request: PruneRequest): string {
+  const { status = {} } = release;
+  return PRUNE_REQUESTS.filter((one) => one === request || hasPruneRequest(release, status, one)).map((one) =>
+    formatRequest(status, one)
+  ).join();
 }

@@ -84,6 +84,11 @@ export const commit = () =>
     subject: z.string().max(256).describe("First line of the commit message. A long line is truncated."),
   }).optional().describe("The Git commit of the revision.");
 
+export const changedBy = () =>
+  z.object({ revision: z.string().describe("Revision of that commit."), commit: commit() }).optional().describe(
+    "The last commit that changed the inputs, if that is an earlier one than the revision.",
+  );
+
 export const references = () =>
   atomicList(z.object({
     supplier: z.string().optional().describe(
@@ -156,6 +161,7 @@ export const sourceStatusFields = {
   })).optional().describe(
     "The last 20 replaced artifacts, and any others of the minute up to the current one, newest first.",
   ),
+  commitsRef: z.string().optional().describe("Name of the Render that lists the last 1,000 commits and their paths."),
   lastFetchTime: time().optional().describe("Time when the source was last checked for changes."),
   observedRef: z.string().optional().describe("The ref that the artifact came from, such as refs/heads/main."),
   handledSyncRequests: handledSyncRequests(),

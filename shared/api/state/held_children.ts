@@ -6,16 +6,16 @@
 import type { HistoryEntry } from "../history/mod.ts";
 import type { SetHistoryEntry } from "../kinds/release_set_status.ts";
 import type { GitRepository, Release, ReleaseSet } from "../kinds/types.ts";
-import { matchesRevision, parseCommit } from "../queries/revision.ts";
+import { matchesRevision } from "../queries/revision.ts";
 import { type Input, listFileInputs } from "./inputs.ts";
 import { findRenderError, findRollout, type RevisionProgress } from "./progress.ts";
 import { isNewerRevision } from "./sets/set_actions.ts";
 
 export interface AwaitedCommit {
   revision: string;
-  /** The source that has fetched it. */
-  source: GitRepository | undefined;
-  /** Whether that source has a later revision by now. */
+  /** The recent commits of its branch, newest first. */
+  revisions: readonly string[];
+  /** Whether a later revision changes the child. */
   isReplaced: boolean;
   /** The child's parent and the suppliers of its values, which can change a child that does not read the commit. */
   managers: readonly Release[];
@@ -27,11 +27,11 @@ export type UnsuccessfulAttempt = Pick<RevisionProgress, "rollout" | "renderErro
 /**
  * Returns undefined if the held Release is excused.
  * @param child must have the equal revisions of its last rollout if the commit is replaced
- * @param inputs those that get the commit, each with its source
+ * @param inputs those that get the commit
  */
 export function findUnsuccessfulAttempt(
   child: Release,
-  inputs: readonly (Input & { followed: GitRepository | undefined })[],
+  inputs: readonly Input[],
   commit: AwaitedCommit,
 ): UnsuccessfulAttempt | undefined {
   const { history = [], failedRevisions = [], source, observedSince } = child.status ?? {};
@@ -42,15 +42,17 @@ export function findUnsuccessfulAttempt(
   }
   const renderError = findRenderError(child, commit.revision);
   if (renderError) return { renderError };
-  for (const { read, followed } of direct) {
+  for (const { read } of direct) {
     const rollout = findRollout(history, read, commit.revision);
     const hasChangedOthers = child.spec.hub && rollout !== history.at(-1);
     if (rollout && (!isSuccess(rollout) || hasChangedOthers)) return { rollout };
     if (rollout || !commit.isReplaced || observedSince) continue;
     // The records are limited, and a reconcile can skip a commit. Their silence counts only if the hold came first.
-    const later = listLaterRevisions(commit, followed);
+    const later = listLaterRevisions(commit);
     const tried = [read(source), ...history.map(read), ...failedRevisions.map(({ revision }) => revision)];
-    if (tried.some((one) => one !== undefined && (!later || later.includes(one)))) return {};
+    if (tried.some((one) => one !== undefined && (later?.some((other) => matchesRevision(one, other)) ?? true))) {
+      return {};
+    }
   }
   return undefined;
 }
@@ -85,23 +87,15 @@ export function listFetchedRevisions(repository: GitRepository | undefined): str
   return artifact ? [artifact, ...changes].map(({ revision }) => revision) : [];
 }
 
-/** Returns what a source of the same branch has fetched after the commit, or undefined if that is no longer known. */
-function listLaterRevisions(
-  { revision, source }: AwaitedCommit,
-  other: GitRepository | undefined,
-): string[] | undefined {
-  const fetched = listFetchedRevisions(source);
-  const position = fetched.findIndex((one) => matchesRevision(one, revision));
-  if (position < 0) return undefined;
-  const earlier = new Set(fetched.slice(position).map(parseCommit));
-  const revisions = listFetchedRevisions(other);
-  const end = revisions.findIndex((one) => earlier.has(parseCommit(one)));
-  return end < 0 ? undefined : revisions.slice(0, end);
+/** Returns the commits after this one, or undefined if they are unknown. */
+function listLaterRevisions({ revision, revisions }: AwaitedCommit): string[] | undefined {
+  const age = revisions.findIndex((one) => matchesRevision(one, revision));
+  return age < 0 ? undefined : revisions.slice(0, age);
 }
 
 /** Returns when the first manager started to apply the commit's changes, in ms, or Infinity if it changed none of them. */
 function findChangeTime(commit: AwaitedCommit): number {
-  const revisions = [commit.revision, ...listLaterRevisions(commit, commit.source) ?? []];
+  const revisions = [commit.revision, ...listLaterRevisions(commit) ?? []];
   const rollouts = commit.managers.flatMap((manager) =>
     listFileInputs(manager).flatMap(({ read }) =>
       manager.status?.history?.find((entry) => revisions.some((one) => matchesRevision(read(entry), one))) ?? []

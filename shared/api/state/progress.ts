@@ -1,4 +1,5 @@
 /** Decides how far a revision of an input has come. docs/reference/revisions.md has the table. @module */
+import type { ReleaseStatus } from "../kinds/release_status.ts";
 import type { GitRepository, Release } from "../kinds/types.ts";
 import { getSelectedRevisions, haveSameRevisions, type Revisions } from "../queries/input_revisions.ts";
 import { describeRemediation } from "../queries/remediation.ts";
@@ -54,6 +55,23 @@ export function hasSucceededOnce({ spec }: Release, results: readonly RevisionPr
 
 export function findRenderError({ status }: Release, revision: string): string | undefined {
   return status?.failedRevisions?.find((failed) => matchesRevision(failed.revision, revision))?.message;
+}
+
+type FailedRevision = NonNullable<ReleaseStatus["failedRevisions"]>[number];
+
+/** Whether the entry before it has the same error, with no apply in between. */
+export function repeatsFailure(
+  { revision, message, applied }: FailedRevision,
+  index: number,
+  all: readonly FailedRevision[],
+): boolean {
+  const last = all[index - 1];
+  return last !== undefined && last.applied === applied && last.message.replaceAll(last.revision, revision) === message;
+}
+
+/** Returns the revisions that were the first to have a render error. */
+export function listNewFailures({ status }: Release): FailedRevision[] {
+  return status?.failedRevisions?.filter((...entry) => !repeatsFailure(...entry)) ?? [];
 }
 
 /** Returns the history entry that has the result of a revision. */

@@ -1,12 +1,14 @@
 /** The inputs of the comparison between a child and its parent. @module */
 import type { Release } from "../../api/mod.ts";
 import type { Informer, KubeClient, KubeObject } from "../../kube/client/mod.ts";
+import type { ArtifactStore } from "../../render/artifact/mod.ts";
 import type { Shard } from "../../role/mod.ts";
 import type { SourceDeps } from "../source_use/mod.ts";
 
 export interface ParentDeps extends SourceDeps {
   releases: Informer<Release>;
   client: KubeClient;
+  artifacts: Pick<ArtifactStore, "files">;
   shard?: Shard;
   signal: AbortSignal;
 }

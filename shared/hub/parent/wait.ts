@@ -10,6 +10,7 @@ import type { Child, ParentDeps } from "./types.ts";
 import { describeUnapplied, isListed, isRemovedBy } from "./unapplied.ts";
 import { findGeneratedObject, listGeneratedReferences, ValuesPendingError } from "../../render/inputs/mod.ts";
 import { withCarriedRevisions } from "../unaffected/mod.ts";
+import { hasUnchangedManifest } from "./unchanged_manifest.ts";
 
 /** Limits the search for Releases that manage each other. */
 const MAX_DEPTH = 10;
@@ -44,9 +45,15 @@ export async function describeWait(deps: ParentDeps, child: Child, stored: Relea
     const rendered = input.read(sourceRender);
     return rendered !== revision && !isSameRevision({ digest: "", revision: rendered }, { revision });
   });
-  const cause = unrendered ? `has not rendered ${unrendered.revision}` : await describeUnapplied(deps, child, parent);
-  if (!cause) return undefined;
   const applied = findCondition(conditions, "Applied");
+  const hasFailed = applied?.reason === "RenderFailed";
+  const isUnknown = unrendered && !(hasFailed && await hasUnchangedManifest(deps, child, parent, unrendered.revision));
+  const cause = isUnknown ? `has not rendered ${unrendered.revision}` : await describeUnapplied(deps, child, parent);
+  if (!cause) return undefined;
+  // Users of another namespace may not read the parent.
+  const error = hasFailed && parent.metadata.namespace === child.object.metadata.namespace
+    ? `: ${applied.message}`
+    : "";
   const state = applied && applied.status !== "True" ? ` (Applied is ${applied.status}, ${applied.reason})` : "";
   const isUnread = unrendered !== undefined && unrendered.input.selected !== unrendered.revision &&
     sourceOverlap(unrendered.use, unrendered.input.use, deps) === "object";
@@ -55,7 +62,7 @@ export async function describeWait(deps: ParentDeps, child: Child, stored: Relea
   const subject = isReader ? `this ${child.kind}` : `${child.kind} ${child.object.metadata.name}`;
   return {
     parent,
-    message: `Waiting for Release ${keyOf(parent)}, which manages ${subject} and ${cause}${state}${fix}`,
+    message: `Waiting for Release ${keyOf(parent)}, which manages ${subject} and ${cause}${state}${error}${fix}`,
     isBrief: isUnread && applied?.status === "True" && !pin,
   };
 }

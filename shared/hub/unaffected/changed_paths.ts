@@ -1,6 +1,5 @@
 /** Writes and reads `status.changes` of a GitRepository. A path includes everything below it, and "." is the root. @module */
-import { posix } from "node:path";
-import type { GitRepository, Release, SourceStatus } from "../../api/mod.ts";
+import type { GitRepository, SourceStatus } from "../../api/mod.ts";
 import { isCurrent } from "../../api/state/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 
@@ -98,19 +97,6 @@ export function listUnchangedRevisions(
   return artifacts.slice(newest, oldest + 1).map(({ revision }) => revision);
 }
 
-/** Whether one commit may have changed what the Release has read. @param position 0 for the newest commit */
-export function mayChangeFiles({ status }: GitRepository, position: number, release: Release): boolean {
-  const entry = status?.changes?.[position];
-  if (!entry) return true;
-  const { reads } = release.status?.source ?? {};
-  // A pinned Release, and one that has never rendered, has no record of its files.
-  const assumed = (release.spec.pin || !release.status?.source) && release.spec.source.git
-    ? posix.join(".", release.spec.source.git.path, ".")
-    : ".";
-  const paths = reads ? [...reads.paths ?? [], ...reads.valuesPaths ?? []] : [assumed];
-  return hasChanged(indexes.getOrInsertComputed(entry, () => indexChanges([entry])), paths, 0);
-}
-
 function isSame({ revision, digest }: Artifact, known: Artifact): boolean {
   return revision === known.revision && digest === (known.digest ?? digest);
 }
@@ -133,7 +119,7 @@ function indexChanges(changes: Changes): Index {
   return { at, below };
 }
 
-function listDirectories(path: string): string[] {
+export function listDirectories(path: string): string[] {
   const directories = ["."];
   for (let end = path.indexOf("/"); end > 0; end = path.indexOf("/", end + 1)) directories.push(path.slice(0, end));
   return directories;

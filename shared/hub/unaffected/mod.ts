@@ -4,7 +4,8 @@
  * @module
  */
 export { carryRevisions, hasRecordedCommits, hasSameFiles, hasUnchangedFiles } from "./carry_revisions.ts";
-export { addChanges, isFetched, mayChangeFiles, summarizePaths } from "./changed_paths.ts";
+export { addChanges, isFetched, listDirectories, summarizePaths } from "./changed_paths.ts";
 export { addEqualRevisions } from "./equal_revisions.ts";
 export { type Carry, type KnownObjects, loadCarried, readCarried, withCarriedRevisions } from "./read_carried.ts";
 export { type CommitLookup, NO_REGISTRIES } from "./release_inputs.ts";
+export { Branch, type BranchCommit, containsPath, loadBranch, MAX_COMMITS, storeBranch } from "./branch.ts";

@@ -4,6 +4,8 @@ import { formatList, formatObjectRef } from "../../base/format/mod.ts";
 import { goesToHub, type Release } from "../../api/mod.ts";
 import { isOrphaned } from "../common/mod.ts";
 
+const MAX_HOLDERS = 10;
+
 export type ObjectChange =
   | { action: "Delete" }
   /** The object stays, and no Release manages it any longer. */
@@ -17,10 +19,29 @@ export type ObjectChange =
     action: "Wait";
     reason: "Frozen" | "Fallback" | "NotReadYet" | "Claimed" | "MayBeClaimed" | "Limit";
     message: string;
+    /** The application that it waits for, as in `ReleaseSet default/web`. */
+    heldBy?: string;
+    /** Whether a user can release the object. */
+    isDoubt?: boolean;
   }
   | { action: "Unknown"; message: string };
 
 export type ChangeSet = Map<ManagedEntry, ObjectChange>;
+
+/** Keeps an object that another application may need, until that is known or a user releases it. */
+export function toDoubt({ metadata: { namespace, name } }: Release, heldBy: string, cause: string): ObjectChange {
+  const message =
+    `${cause}. To delete it now, with any data in it, run "convoy sync ${name} -n ${namespace} --prune-held"`;
+  return { action: "Wait", reason: "MayBeClaimed", message, heldBy, isDoubt: true };
+}
+
+/** Returns the value for `status.heldBy`. */
+export function listHolders(changes: ChangeSet): string[] | undefined {
+  const holders = new Set(
+    changes.values().flatMap((change) => change.action === "Wait" && change.heldBy ? [change.heldBy] : []),
+  );
+  return holders.size > 0 ? [...holders].sort().slice(0, MAX_HOLDERS) : undefined;
+}
 
 export function selectEntries(changes: ChangeSet, action: ObjectChange["action"]): ManagedEntry[] {
   return [...changes].flatMap(([entry, change]) => change.action === action ? [entry] : []);

@@ -16,9 +16,10 @@ import { forEachLimit } from "../../base/runtime/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
 import { type ApplyItem, applyOverridesOrBlock, resolveItems } from "../desired/mod.ts";
-import { findClaims, isSameHelmRelease } from "./handover.ts";
+import { findNewOwners } from "./handover.ts";
 import { findLive, isOwned, type LiveObject } from "./live.ts";
 import { areHooksDisabled, type RenderHook, selectHooks } from "../diff/mod.ts";
+import { isSameHelmRelease } from "./receivers.ts";
 
 /**
  * Returns why the delete hooks must be skipped, or undefined if they must run. They are skipped if another Release
@@ -34,7 +35,7 @@ export async function findSkipReason(
   const all = await resolveItems(selectManagedObjects(ctx.objects), release, target);
   // Namespaces and CRDs are often shared, so their owner does not identify the application's owner.
   const items = all instanceof Blocked ? [] : filterOrKeepAll(all, ({ object }) => !isContainerKind(object));
-  const owners = await findClaims(ctx, items);
+  const owners = await findNewOwners(ctx, items);
   const foreign = new Set<string>();
   let hasInstalled = hasStartedHook(ctx);
   await forEachLimit(items, async (item) => {

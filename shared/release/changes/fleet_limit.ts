@@ -3,9 +3,8 @@ import {
   explainDeletedSets,
   goesToHub,
   GROUP,
+  hasPruneRequest,
   isReleaseSet,
-  PRUNE_CONFIRMED,
-  pruneToken,
   type Release,
   type ReleaseStatus,
 } from "../../api/mod.ts";
@@ -97,6 +96,5 @@ export function isOverLimit(count: number, before: number, max: Release["spec"][
  * rollout, so it survives a restart and does not carry over to a later rollout.
  */
 export function isConfirmed({ metadata }: Pick<Release, "metadata">, status: ReleaseStatus): boolean {
-  const token = pruneToken(status);
-  return token !== undefined && metadata.annotations?.[PRUNE_CONFIRMED] === token;
+  return hasPruneRequest({ metadata }, status, "confirm");
 }

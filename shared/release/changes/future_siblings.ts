@@ -1,4 +1,5 @@
 /** Finds the Releases that a parent has yet to create, or to point at other files, for example in a later wave. @module */
+import { findCondition } from "../../kube/controller/mod.ts";
 import { isDeletedOrRetired } from "../common/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 import { mergePatch } from "../../kube/patch/mod.ts";
@@ -16,10 +17,9 @@ import { cloneJson, equalJson, type JsonObject } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, ignoreForbidden, ignoreNotFound, keyOf, type Unstructured } from "../../kube/client/mod.ts";
-import { getGroupVersionKind } from "../../render/pipeline/mod.ts";
+import { getGroupVersionKind, hasTemplates } from "../../render/pipeline/mod.ts";
 import { loadStoredObjects, parseReleaseKey } from "../../hub/mod.ts";
 import type { Uses } from "../context.ts";
-import { describeSearch } from "./might_render.ts";
 
 type Context = Uses<"release" | "peers" | "client">;
 
@@ -36,7 +36,7 @@ interface Children {
 const knownChildren = new WeakMap<readonly Unstructured[], Children>();
 
 export interface FutureSibling {
-  parent: string;
+  parent: Release;
   /** Undefined if its files are unknown. */
   future: Release | undefined;
 }
@@ -47,7 +47,7 @@ export async function listFutureSiblings(ctx: Context): Promise<FutureSibling[]>
   const existing = new Map([...peers.listAll(release), release].map((one) => [keyOf(one), one]));
   const findOwner = (one: Release): string => getOwner(peers.sets?.findSet(one) ?? one)?.release ?? "";
   const family = new Set([release, ...existing.values()].map(findOwner));
-  // The Release has waited for its ancestors to render its revision.
+  // The Release has waited for its ancestors to render its revision, unless they cannot.
   const ancestors = new Set([findOwner(release)]);
   const siblings: FutureSibling[] = [];
   for (const name of family) {
@@ -59,11 +59,15 @@ export async function listFutureSiblings(ctx: Context): Promise<FutureSibling[]>
     const children = await loadChildren(ctx, parent);
     family.add(findOwner(parent));
     for (const child of children.parents.filter((one) => mayAddPeers(one, release))) family.add(keyOf(child));
-    const isUnread = !ancestors.has(name) && peers.sourceOverlap(release, parent) &&
+    const hasFailed = findCondition(parent.status?.conditions, "Applied")?.reason === "RenderFailed";
+    const isUnread = (hasFailed || !ancestors.has(name)) && peers.sourceOverlap(release, parent) &&
       peers.hasUnrenderedRevision(parent);
     const isApplied = parent.status?.sourceRender?.renderRef === parent.status?.renderRef;
-    const futures = isUnread ? [undefined] : await listUnapplied(ctx, parent, isApplied ? [] : children.all, existing);
-    siblings.push(...futures.map((future) => ({ parent: name, future })));
+    const futures = [
+      ...isUnread ? [undefined] : [],
+      ...await listUnapplied(ctx, parent, isApplied ? [] : children.all, existing),
+    ];
+    siblings.push(...futures.map((future) => ({ parent, future })));
   }
   return siblings;
 }
@@ -155,10 +159,15 @@ export function listTemplates({ metadata, spec: { template, overrides = [] } }: 
     if (data) sources.push(data);
   }
   // An override can change the namespace and the renderer, so that the names in the files say nothing.
-  const render = { ...overrides.length > 0 && { helm: {} }, ...template.spec.render };
+  const render = { ...overrides.length > 0 && { substitute: {} }, ...template.spec.render };
   return sources.map((source) =>
     ({ metadata, spec: { ...template.spec, cluster: peer.spec.cluster, source, render } }) as Release
   );
+}
+
+/** Returns the settings that decide which objects a Release can have. */
+function describeSearch({ spec: { source, render } }: Release): unknown[] {
+  return [source, render.targetNamespace ?? "", hasTemplates(render)];
 }
 
 function hasExpression(value: unknown): boolean {

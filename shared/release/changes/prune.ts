@@ -1,7 +1,8 @@
 /** Decides what happens to the objects that were removed from a Render. @module */
-import { RELEASE_SET } from "../../api/mod.ts";
+import { hasPruneRequest, RELEASE_SET } from "../../api/mod.ts";
 import { removeHashSuffix } from "../../render/inputs/mod.ts";
 import { loadLastManifests, sha256 } from "../../hub/mod.ts";
+import { waitForEarlierSteps } from "./earlier_steps.ts";
 import { type OwnRenderInputs, waitForOwnRender } from "./restored_objects.ts";
 import { waitForSuccessorsOfChildren } from "./successors.ts";
 import {
@@ -19,8 +20,9 @@ import type { ApplyItem } from "../desired/mod.ts";
 import { Blocked, isPruneFrozen } from "../common/mod.ts";
 import { isSyncHook } from "../../render/pipeline/mod.ts";
 import { type ChangeSet, type ObjectChange, selectEntries } from "./change_set.ts";
-import { decideHandovers, type HandoverInputs } from "./handover.ts";
+import { decideHandovers } from "./handover.ts";
 import { waitForUnfinishedSets } from "./unfinished_sets.ts";
+import type { HandoverInputs } from "./unrendered.ts";
 
 /** Keeps a source that renders nothing by mistake from deleting the application. */
 export function checkAllowEmpty(
@@ -56,10 +58,22 @@ export async function decidePrune(
   const obstacle = findPruneObstacle(ctx);
   if (obstacle) return new Map(stale.map((entry) => [entry, obstacle]));
   const handovers: ChangeSet = new Map();
+  const isReleased = hasPruneRequest(ctx.release, ctx.status, "held");
   // The first decision counts, except that a lasting one replaces a brief wait.
-  for (const find of [decideHandovers, waitForUnfinishedSets, waitForSuccessorsOfChildren, waitForOwnRender]) {
+  for (
+    const find of [
+      decideHandovers,
+      waitForUnfinishedSets,
+      waitForSuccessorsOfChildren,
+      waitForOwnRender,
+      waitForEarlierSteps,
+    ]
+  ) {
     const open = stale.filter((entry) => isUndecided(handovers.get(entry)));
     const found = await find(ctx, stale);
+    for (const [entry, change] of isReleased ? found : []) {
+      if (change.action === "Wait" && change.isDoubt) found.delete(entry);
+    }
     for (const entry of open.filter((entry) => found.has(entry))) handovers.set(entry, found.get(entry)!);
   }
   const waiting = selectEntries(handovers, "Wait");

@@ -1,14 +1,14 @@
 /** Keeps a removed object if a later commit, such as the revert of a move, gives it back to its Release. @module */
 import { getOwner } from "../../cluster/target/mod.ts";
 import { activeRender, GROUP, isHubOnly, type Release } from "../../api/mod.ts";
+import { formatApplication, loadSetPreview } from "../../relations/mod.ts";
 import { Blocked, FAST_POLL_MS, isDeletedOrRetired } from "../common/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../hub/mod.ts";
 import { isSameRevision } from "../../hub/source_use/mod.ts";
 import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ChangeSet } from "./change_set.ts";
-import { loadSetPreview } from "./handover.ts";
+import { type ChangeSet, toDoubt } from "./change_set.ts";
 
 export type OwnRenderInputs = Uses<"release" | "peers" | "client" | "rendered"> & {
   /** Without it, as in a preview, only objects that are already held are checked. */
@@ -32,7 +32,11 @@ export async function waitForOwnRender(ctx: OwnRenderInputs, stale: readonly Man
     find ? "contains" : "is not rendered yet or cannot be, and may contain"
   } it again`;
   const restored = stale.filter((entry) => !find || find(entryKey(entry)));
-  return new Map(restored.map((entry) => [entry, { action: "Wait", reason: "MayBeClaimed", message }]));
+  return new Map(
+    restored.map((
+      entry,
+    ) => [entry, toDoubt(release, formatApplication(peers.sets?.findSet(release) ?? release), message)]),
+  );
 }
 
 /** Returns the objects of the newest revision, none if it does not change the Release, or undefined if they are unknown. */

@@ -3,6 +3,20 @@
  * uninstall, the prune of a parent and the deletions of a set all execute this decision.
  * @module
  */
+import type { HistoryEntry } from "../../api/history/mod.ts";
+import { getDefaultNamespace } from "../../cluster/apply/mod.ts";
+import {
+  type Application,
+  type ChangedObject,
+  type Claim,
+  findClaims,
+  formatApplication,
+  getChildId,
+  isSet,
+  loadSetPreview,
+  type NeighborContent,
+  toRenderedContent,
+} from "../../relations/mod.ts";
 import { isStaleChild } from "../peers/peers.ts";
 import {
   activeRender,
@@ -16,21 +30,16 @@ import {
 } from "../../api/mod.ts";
 import { isContainerKind } from "../../cluster/deletion/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { createManifestFinder } from "../../hub/mod.ts";
 import { ignoreNotFound, keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
+import type { ManagedEntry } from "../../status/inventory/mod.ts";
 import { isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
 import { readPeersOf } from "../peers/stored_peers.ts";
 import type { ChangeSet } from "./change_set.ts";
-import {
-  describeDelay,
-  type HandoverInputs,
-  listClaims,
-  loadSetPreview,
-  type PeerClaims,
-  qualifyEstimate,
-} from "./handover.ts";
+import { listTemplates } from "./future_siblings.ts";
+import { describeSign } from "./handover.ts";
+import { describeDelay, isBeingRemoved, listLaterReceivers, type Receiver } from "./receivers.ts";
+import type { HandoverInputs, Removal } from "./unrendered.ts";
 
 type Context = Omit<HandoverInputs, "rendered">;
 
@@ -38,6 +47,8 @@ export interface SuccessorWait {
   /** Whether it is expected to end within moments. */
   isBrief: boolean;
   message: string;
+  /** The application that it waits for. */
+  heldBy?: string;
 }
 
 /** @param removed the keys of other Releases that are about to be uninstalled */
@@ -50,43 +61,71 @@ export async function findSuccessorWait(
   const { release, peers } = ctx;
   if (release.spec.pruneHandover !== "Wait") return undefined;
   const entries = all.filter(({ group }) => !goesToHub(release, group));
-  const set = await findContinuingSet(ctx, entries);
-  if (set) return { isBrief: false, message: `ReleaseSet ${set.metadata.name} is going to take over its objects` };
-  if (entries.length === 0 || getPullRequestRef(release)) return undefined;
+  if (entries.length === 0) return undefined;
   // Only a commit can both move objects and cause an uninstall.
   const own = peers.sets?.findSet(release);
   const parent = await peers.readRelease(getOwner(own ?? release)?.release);
-  if (!parent && !own?.spec.items?.git) return undefined;
-  return findPendingFetch(ctx, parent) ?? await findPendingClaim(ctx, entries, removed);
+  const isFromCommit = !getPullRequestRef(release) && Boolean(parent || own?.spec.items?.git);
+  const receivers = [
+    ...await listSetReceivers(ctx, parent),
+    ...isFromCommit ? await listUnrendered(ctx, entries, removed) : [],
+  ];
+  const waits = [...findClaims(receivers, entries, "uninstall").values()].flatMap((claim) =>
+    claim.state === "Unclaimed" ? [] : toWait(ctx, claim)
+  );
+  return (isFromCommit && findPendingFetch(ctx, parent)) || (waits.find(({ isBrief }) => isBrief) ?? waits[0]);
 }
 
-/** A removed Release of a set stays at its old revision, but the other sets must be compared with the newest one. */
-function withoutPosition(release: Release): Release {
+/** A removed or planned Release of a set is at an old revision, but the other sets must be compared with the newest one. */
+export function withoutPosition(release: Release): Release {
   const { [SET_ROLLOUT]: _, ...annotations } = release.metadata.annotations ?? {};
   return { ...release, metadata: { ...release.metadata, annotations } };
 }
 
-/** Returns a set of any source that is known to continue the application. */
-async function findContinuingSet(
+/** Returns what the other sets of any source have yet to deploy to the cluster. An uninstall cannot hand objects over to that. */
+async function listSetReceivers(
   { release, peers, peers: { sets }, client }: Context,
-  entries: readonly ManagedEntry[],
-): Promise<ReleaseSet | undefined> {
-  if (!sets) return undefined;
+  parent: Release | undefined,
+): Promise<Receiver[]> {
+  if (!sets) return [];
   const isOther = (set: ReleaseSet): boolean => set !== sets.findSet(release) && !set.spec.items?.pullRequests;
   const future = await sets.listFutureReleases(release, peers.listAll(release), isOther);
   const candidates = [
     ...future.map(({ set, name = "", spec }) => ({ set, member: name, spec })),
     ...peers.list(release).map(({ release: member }) => ({ set: sets.findSet(member), member, spec: undefined })),
   ];
+  const receivers: Receiver[] = [];
   for (const { set, member, spec } of candidates) {
-    if (!set || !isOther(set)) continue;
+    if (!set || !isOther(set) || await isBeingRemoved(peers, set)) continue;
+    const add = (content: NeighborContent): unknown =>
+      receivers.push({ name: keyOf(set), application: set, reason: "NotCreated", content });
     const preview = await loadSetPreview(client, set, member);
     if (preview) {
-      const objects = preview.objects.filter((object) => !isContainerKind(object));
-      if (entries.map(entryKey).some(createManifestFinder(objects, preview.release))) return set;
-    } else if (spec && identifyApplication(spec) === identifyApplication(release.spec)) return set;
+      add(toRenderedContent(preview.objects.filter((object) => !isContainerKind(object)), preview.release));
+      continue;
+    }
+    // The commit that removes a child can also change a set whose files are elsewhere, such as in a chart.
+    const mayBeEdited = parent !== undefined && getOwner(set) !== undefined && !sets.sharesSource(set, release) &&
+      (typeof member === "string" || await sets.describeBehind(member, release, true) !== undefined);
+    const templates = mayBeEdited ? spec ? [{ ...release, spec }] : listTemplates(set, release) : [];
+    add({
+      type: "Unrendered",
+      text: "",
+      hasTemplates: mayBeEdited,
+      namespaces: new Set(templates.map((one) => getDefaultNamespace(one, ""))),
+      isChangedTogether: mayBeEdited && mayShareRollout(parent, release, set),
+      isSameApplication: spec !== undefined && identifyApplication(spec) === identifyApplication(release.spec),
+    });
   }
-  return undefined;
+  return receivers;
+}
+
+/** Whether the parent's rollout that has removed the child may have changed the set too. */
+function mayShareRollout({ status }: Release, child: Release, set: ReleaseSet): boolean {
+  const find = ({ changes }: HistoryEntry, one: Application): ChangedObject | undefined =>
+    changes?.find(({ object }) => object === getChildId(one));
+  const rollout = status?.history?.findLast((entry) => find(entry, child));
+  return !rollout || !find(rollout, child)!.removed || find(rollout, set) !== undefined;
 }
 
 function identifyApplication({ source: { git, chart, oci }, render }: Release["spec"]): string {
@@ -104,44 +143,55 @@ function findPendingFetch({ release, peers }: Context, parent: Release | undefin
   return { isBrief: false, message };
 }
 
-/** Asks what a prune of all objects at the newest revision would wait for. */
-async function findPendingClaim(
+/** Returns the neighbors without a Render of the newest revision. The others can get their objects. */
+async function listUnrendered(
   ctx: Context,
   entries: readonly ManagedEntry[],
   removed: ReadonlySet<string>,
-): Promise<SuccessorWait | undefined> {
+): Promise<Receiver[]> {
   const { release, peers } = ctx;
   const { digest, revision = "" } = peers.findHead(release) ?? {};
-  if (digest === undefined) return undefined;
-  const own = peers.sets?.findSet(release);
-  const waits: SuccessorWait[] = [];
-  for (const claim of await listClaims({ ...ctx, rendered: { digest, revision } }, entries)) {
-    const { name, release: other, set, behind, next } = claim;
-    const isUnknown = behind || (next && !next.isCertain && next.ids.size > 0);
+  if (digest === undefined) return [];
+  const removal: Removal = { ...ctx, rendered: { digest, revision }, entries, cause: "uninstall" };
+  const receivers: Receiver[] = [];
+  for (const receiver of await listLaterReceivers(removal, peers.list(release))) {
+    const { content, application } = receiver;
     // A set orders the removal of its own Releases.
-    if (!isUnknown || (set && (set === own || set.spec.items?.pullRequests))) continue;
-    if (await awaitsRemoval(ctx, claim, removed)) continue;
-    if (other) peers.onAwaited(name);
-    waits.push(toWait(ctx, claim));
+    const isOrdered = isSet(application) &&
+      (application === peers.sets!.findSet(release) || application.spec.items?.pullRequests);
+    if (content.type === "Rendered" || isOrdered || await awaitsRemoval(ctx, receiver, removed)) continue;
+    if (receiver.release) peers.onAwaited(receiver.name);
+    receivers.push(receiver);
   }
-  return waits.find(({ isBrief }) => isBrief) ?? waits[0];
+  return receivers;
 }
 
-function toWait(ctx: Context, { name, release, behind = false, next }: PeerClaims): SuccessorWait {
-  const { title, cause } = describeDelay(name, next?.reason ?? "NotReadYet");
+function toWait(ctx: Context, claim: Exclude<Claim<Receiver>, { state: "Unclaimed" }>): SuccessorWait {
+  const { application, release } = claim.by;
+  const heldBy = formatApplication(application);
+  if (claim.state === "Claimed" || (claim.state === "Possible" && claim.sign === "SameApplication")) {
+    return {
+      isBrief: false,
+      message: `ReleaseSet ${application.metadata.name} is going to take over its objects`,
+      heldBy,
+    };
+  }
+  const { title, cause } = describeDelay(claim.by, ctx.release);
+  const message = `${title} may take over its objects (${cause})`;
+  if (claim.state === "Possible") {
+    return { isBrief: false, message: `${message}, ${describeSign(ctx, claim.sign)}`, heldBy };
+  }
   const { reason = "Progressing" } = findCondition(release?.status?.conditions, "Applied") ?? {};
-  return {
-    isBrief: behind && (reason === "Applied" || reason === "Progressing"),
-    message: qualifyEstimate(ctx, `${title} may take over its objects (${cause})`),
-  };
+  return { isBrief: reason === "Applied" || reason === "Progressing", message };
 }
 
 /** Whether the claimant or one of its ancestors is about to be deleted. It reads no commit before that. */
 async function awaitsRemoval(
   { peers }: Context,
-  { name, release, set }: PeerClaims,
+  { name, release, application }: Receiver,
   removed: ReadonlySet<string>,
 ): Promise<boolean> {
+  const set = isSet(application) ? application : undefined;
   if (release && set?.spec.onUnmatch === "Delete" && await peers.sets!.isUnmatched(release)) return true;
   const lineage = new Set([set ? getOwner(set)?.release : name]);
   for (const key of lineage) {
@@ -178,14 +228,22 @@ export async function waitForSuccessorsOfChildren(ctx: Context, stale: readonly 
   for await (const { entry, child, objects } of listRemovedChildren(ctx, stale)) {
     const wait = await findSuccessorWait(child, objects, removed);
     if (!wait) continue;
-    const message = `waits because ${describeSuccessorWait(wait)}`;
-    changes.set(entry, { action: "Wait", reason: wait.isBrief ? "NotReadYet" : "MayBeClaimed", message });
+    const message = `waits because ${describeSuccessorWait(wait, child.release)}`;
+    changes.set(entry, {
+      action: "Wait",
+      reason: wait.isBrief ? "NotReadYet" : "MayBeClaimed",
+      message,
+      ...wait.heldBy && { heldBy: wait.heldBy },
+    });
   }
   return changes;
 }
 
-export function describeSuccessorWait({ isBrief, message }: SuccessorWait): string {
-  if (isBrief) return message;
-  return `${message}. Let it continue, or set spec.pruneHandover: None on the waiting Release to uninstall the ` +
-    "application, which can destroy its data";
+export function describeSuccessorWait({ isBrief, message }: SuccessorWait, release: Release): string {
+  return isBrief ? message : `${message}. ${describeForcedUninstall(release)}`;
+}
+
+export function describeForcedUninstall({ metadata: { namespace, name } }: Release): string {
+  return "To uninstall the application now, which can destroy its data, set spec.pruneHandover: None: " +
+    `kubectl patch releases.${GROUP} ${name} -n ${namespace} --type merge -p '{"spec":{"pruneHandover":"None"}}'`;
 }

@@ -1,23 +1,21 @@
-/** A parent succeeds while its sets wait. This keeps it from pruning what they still use, or are going to take over. @module */
+/** A parent succeeds while its sets wait. This keeps it from pruning what they still use or adopt. @module */
 import {
   GROUP,
   type Release,
-  RELEASE_INVENTORIES,
   RELEASE_SET,
   RELEASE_SETS,
-  type ReleaseInventory,
   RELEASES,
   type ReleaseSet,
   SET_REVISION,
 } from "../../api/mod.ts";
-import { findClusterStep, getRolloutCondition, hasCurrentSteps, listSteps } from "../../api/state/mod.ts";
+import { getRolloutCondition, isCurrent } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
-import { createManifestFinder, releaseName, setLabel } from "../../hub/mod.ts";
+import { setLabel } from "../../hub/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
-import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
+import { formatApplication, isChildId } from "../../relations/mod.ts";
+import { entryId, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ChangeSet, ObjectChange } from "./change_set.ts";
-import { loadSetPreview } from "./handover.ts";
+import { type ChangeSet, type ObjectChange, toDoubt } from "./change_set.ts";
 import type { ApplyItem } from "../desired/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 
@@ -40,7 +38,7 @@ export async function waitForUnfinishedSets(
       const isRemoved = removed.has(entryId({ group: GROUP, kind: "ReleaseSet", namespace, name: set.metadata.name }));
       if (isRemoved || !owners.has(getOwner(set)?.release ?? "") || followsPullRequests(set)) continue;
       for (const entry of stale.filter((entry) => changes.get(entry)?.action !== "Keep")) {
-        const change = await decide(client, set, entry, releases.get(entry));
+        const change = decide(release, set, entry, releases.get(entry));
         if (change) changes.set(entry, change);
       }
     }
@@ -83,37 +81,26 @@ function followsPullRequests({ spec }: ReleaseSet | Unstructured): boolean {
   return Boolean(getField(spec, "items", "pullRequests"));
 }
 
-async function decide(
-  client: KubeClient,
+function decide(
+  parent: Release,
   set: ReleaseSet,
   entry: ManagedEntry,
   removed: Release | undefined,
-): Promise<ObjectChange | undefined> {
-  const message = `waits for ReleaseSet ${keyOf(set)} to finish, because it may still need it`;
-  const isFinished = getRolloutCondition(set)?.status === "True";
-  const wait: ObjectChange | undefined = isFinished ? undefined : { action: "Wait", reason: "MayBeClaimed", message };
-  // Deleting a set leaves its Releases in place.
-  if (entry.group !== GROUP || entry.kind !== "Release") return entry.kind === "ReleaseSet" ? undefined : wait;
-  if (!isWithinReach(set, removed)) return undefined;
+): ObjectChange | undefined {
+  const heldBy = formatApplication(set);
+  const message = `waits for ${heldBy} to finish, because it may still need it`;
+  if (!isChildId(entryId(entry))) {
+    // Its earlier revisions can use the object, which its spec does not show.
+    const mayUse = entry.group !== GROUP || entry.kind !== "Notification";
+    return mayUse && getRolloutCondition(set)?.status !== "True" ? toDoubt(parent, heldBy, message) : undefined;
+  }
+  // Without a parent, an adopted Release would follow its source until the set has written it.
   const adoption = decideAdoption(set, removed);
-  if (!adoption) return wait && await mayNeed(client, set, removed) ? wait : undefined;
-  // Without a parent, the Release would follow its source until the set has written it.
-  return removed.metadata.annotations?.[SET_REVISION] ? adoption : { action: "Wait", reason: "Claimed", message };
-}
-
-async function mayNeed(client: KubeClient, set: ReleaseSet, removed: Release): Promise<boolean> {
-  if (!hasCurrentSteps(set)) return true;
-  const cluster = removed.spec.cluster.name;
-  const step = listSteps(set)[(findClusterStep(set, cluster) ?? 0) - 1];
-  if (!step) return listSteps(set).some(({ ownClusters = 0, clusterNames = [] }) => ownClusters > clusterNames.length);
-  // Once the set's Releases have the revision, the uninstall hands the objects over.
-  if (step.revision === set.status!.revision && step.updated === step.clusters) return false;
-  const key = { ...removed.metadata, name: releaseName(set.metadata.name, cluster) };
-  const member = await ignoreNotFound(client.get<Release>(RELEASES, key));
-  const preview = await loadSetPreview(client, set, member ?? key.name);
-  if (!preview) return true;
-  const owned = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, removed.metadata));
-  // A Release that has never rendered has no inventory.
-  if (!owned) return removed.status?.renderRef !== undefined;
-  return managedEntries(owned).map(entryKey).some(createManifestFinder(preview.objects, preview.release));
+  if (adoption) {
+    return removed!.metadata.annotations?.[SET_REVISION] ? adoption : { action: "Wait", reason: "Claimed", message };
+  }
+  // The search for successors reads caches, which can lack a spec that this rollout has just applied.
+  return isWithinReach(set, removed) && !isCurrent(set.status, set)
+    ? { action: "Wait", reason: "NotReadYet", message }
+    : undefined;
 }

@@ -2,7 +2,6 @@
 export { type RenderHook, selectHooks } from "./select_hooks.ts";
 export * from "./rollout_hooks.ts";
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";
-export * from "./install_previews.ts";
 export * from "./find_render.ts";
 export { assessBase } from "./unknown_base.ts";
 export * from "./plan_report.ts";

@@ -57,7 +57,8 @@ function describeEnd({ metadata: { name }, spec, status }: ReleaseSet): string {
 /** Keeps an uninstall from deleting what another Release may take over. */
 async function checkWaitingSuccessors(ctx: GateContext): Promise<Blocked | undefined> {
   const wait = await findSuccessorWait(ctx, managedEntries(ctx.inventory()));
-  return wait && new Blocked("Deleting", describeSuccessorWait(wait), wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS);
+  return wait &&
+    new Blocked("Deleting", describeSuccessorWait(wait, ctx.release), wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS);
 }
 
 /** The commit that ends the wait for a successor can be a revert. */

@@ -7,6 +7,8 @@
  *
  * @module
  */
+import { mapLimit } from "../../base/runtime/mod.ts";
+import { type Application, Changes } from "../../relations/mod.ts";
 import { readRecordedRender, type RenderedRevision } from "./recorded_render.ts";
 import { parseReleaseKey } from "../../hub/mod.ts";
 import {
@@ -45,12 +47,14 @@ import {
   RELEASE_SET,
   type ReleaseInventory,
   RELEASES,
+  type ReleaseSet,
+  SET_ITEM,
 } from "../../api/mod.ts";
 import { canonicalJson } from "../../base/json/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
+import { entryId, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import type { WriteThroughCache } from "../../status/release/mod.ts";
 import { isDeletedOrRetired, parentsInNamespace, releasesOfTenant } from "../common/mod.ts";
 import {
@@ -59,11 +63,12 @@ import {
   isCurrent,
   listFetchedRevisions,
   listInputs,
+  listSuppliers,
   readFetch,
   reasonHas,
   type Revisions,
 } from "../../api/state/mod.ts";
-import { carryRevisions, type CommitLookup, hasSameFiles } from "../../hub/unaffected/mod.ts";
+import { carryRevisions, type CommitLookup, hasSameFiles, loadBranch } from "../../hub/unaffected/mod.ts";
 
 export interface Peer {
   release: Release;
@@ -71,6 +76,8 @@ export interface Peer {
   lastRendered: RenderedRevision | undefined;
   /** Returns the inventory entries of the peer's active Render, without stale ones. */
   entries(): ManagedEntry[];
+  /** Whether one of those has this ID. */
+  has(id: string): boolean;
   /** In a plan, whether it is not going to roll the change out by itself. `plannedEntries` are then its later objects. */
   isHeld?: boolean | undefined;
   plannedEntries?: ManagedEntry[];
@@ -148,6 +155,23 @@ export class PeerReleases {
     return await ifReadable(this.deps.uncached!.get<Release>(RELEASES, key));
   }
 
+  /** Returns the Release of the same set and item on another cluster. */
+  async readCounterpart(member: Release, name: string): Promise<Release | undefined> {
+    const { uncached } = this.deps;
+    const { namespace = "", labels = {} } = member.metadata;
+    const options = {
+      namespace,
+      labelSelector: `${RELEASE_SET}=${labels[RELEASE_SET]}`,
+      fieldSelector: `spec.cluster.name=${name}`,
+    };
+    const all = uncached
+      ? (await uncached.list<Release>(RELEASES, options)).items
+      : this.listAll({ ...member, spec: { ...member.spec, cluster: { ...member.spec.cluster, name } } });
+    return all.find(({ metadata }) =>
+      [RELEASE_SET, SET_ITEM].every((label) => metadata.labels?.[label] === labels[label])
+    );
+  }
+
   /** Includes the stale entries. */
   async readEntries(name = ""): Promise<ManagedEntry[]> {
     const { inventories, writeCache, uncached } = this.deps;
@@ -160,7 +184,12 @@ export class PeerReleases {
   async readPeer(other: Release): Promise<Peer> {
     if (this.isCached(keyOf(other))) return this.toPeer(other);
     const entries = (await this.readEntries(keyOf(other))).filter(({ stale }) => !stale);
-    return { release: other, lastRendered: this.readRecord(other), entries: () => entries };
+    return {
+      release: other,
+      lastRendered: this.readRecord(other),
+      entries: () => entries,
+      has: (id) => entries.some((entry) => entryId(entry) === id),
+    };
   }
 
   protected readRecord(other: Release): RenderedRevision | undefined {
@@ -178,14 +207,35 @@ export class PeerReleases {
     const key = keyOf(other);
     const last = this.#lastRendered.get(key);
     const isOld = (last?.generation ?? 0) < (other.metadata.generation ?? 0);
+    const renderRef = last?.renderRef ?? activeRender(other.status)?.renderRef;
     const read = () => last && !isOld ? this.#carry(other, last) : undefined;
     return {
       release: other,
       get lastRendered() {
         return read();
       },
-      entries: () => this.#activeEntries(key, other, last),
+      entries: () => managedEntries(this.#getInventory(key)).filter((entry) => entry.renderRef === renderRef),
+      has: (id) => renderRef !== undefined && indexInventory(this.#getInventory(key))?.get(id) === renderRef,
     };
+  }
+
+  /** Reads the commits of the branch that the Release follows. Only the parents of these applications are consulted. */
+  async readChanges(
+    client: KubeClient,
+    release: Release,
+    others: readonly Application[] = [],
+  ): Promise<Changes | undefined> {
+    const repository = release.spec.source.git &&
+      this.sources.repositories.get(keyOf({ metadata: getFollowed(this.sources, release) }));
+    if (!repository) return undefined;
+    const findSet = (member: Release): ReleaseSet | undefined => this.sets?.findSet(member);
+    const keys = new Set(
+      [findSet(release) ?? release, ...others].flatMap((one) => [getOwner(one)?.release, ...listSuppliers(one)]),
+    );
+    const parents = (await mapLimit([...keys], (key) => this.readRelease(key))).flatMap((one) =>
+      one?.spec.hub ? one : []
+    );
+    return new Changes({ ...this.hub, findSet, listParents: () => parents }, await loadBranch(client, repository));
   }
 
   /** Returns the newest artifact of what the Release follows, even if its set holds it at an earlier one. */
@@ -340,11 +390,8 @@ export class PeerReleases {
     return isPartial(release, this.deps.sources);
   }
 
-  #activeEntries(key: string, release: Release, lastRendered: RenderedRevision | undefined): ManagedEntry[] {
-    const { inventories, writeCache } = this.deps;
-    const renderRef = lastRendered?.renderRef ?? activeRender(release.status)?.renderRef;
-    return managedEntries(writeCache.latest("ReleaseInventory", key, inventories.get(key)))
-      .filter((m) => m.renderRef === renderRef);
+  #getInventory(key: string): ReleaseInventory | undefined {
+    return this.deps.writeCache.latest("ReleaseInventory", key, this.deps.inventories.get(key));
   }
 
   /** Records a rendered revision, after the inventory is written. Enqueues Releases whose wait ends. */
@@ -405,6 +452,17 @@ export class PeerReleases {
       this.enqueue(waiter);
     }
   }
+}
+
+const inventoryIndexes = new WeakMap<ReleaseInventory, Map<string, string>>();
+
+/** Returns the Render of each entry by its ID. All Releases of a cluster search the same inventories. */
+function indexInventory(inventory: ReleaseInventory | undefined): Map<string, string> | undefined {
+  return inventory &&
+    inventoryIndexes.getOrInsertComputed(
+      inventory,
+      () => new Map(managedEntries(inventory).map((entry) => [entryId(entry), entry.renderRef])),
+    );
 }
 
 /** Whether a parent's inventory shows that it no longer renders the child. */

@@ -1,16 +1,17 @@
 /** Gives a preview the controller's view of the other Releases, from what the hub has stored. @module */
+import { toSnapshot } from "../../relations/mod.ts";
+import type { InputStore } from "../../render/pipeline/mod.ts";
 import { type PeerDelayReason, type RenderedRevision, UNRENDERED } from "./recorded_render.ts";
 import {
   ignoreNotFound,
   type Informer,
-  InformerCache,
   keyOf,
   type KubeClient,
   type KubeObject,
   type ListOptions,
   type Resource,
 } from "../../kube/client/mod.ts";
-import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts";
+import { ArtifactError } from "../../render/artifact/mod.ts";
 import { type Peer, type PeerDeps, PeerReleases } from "./peers.ts";
 import {
   type Cluster,
@@ -32,15 +33,17 @@ import {
 import { findCondition } from "../../kube/controller/mod.ts";
 import { getSourceArtifact } from "../../hub/source_use/mod.ts";
 import { unlessForbidden } from "../../cluster/deletion/mod.ts";
-import { mapLimit, silentLogger } from "../../base/runtime/mod.ts";
+import { mapLimit } from "../../base/runtime/mod.ts";
 import { addIndexes, toObjectKey } from "../common/mod.ts";
 import { SetOrder } from "../../releaseset/order/mod.ts";
 import { WriteThroughCache } from "../../status/release/mod.ts";
 
 /** Only a role can read the files of a source. */
-export const NO_ARTIFACTS: Pick<ArtifactStore, "files"> = {
-  files: () => Promise.reject(new ArtifactError("NotFound", "the files of the source are not available to a preview")),
-};
+export const NO_ARTIFACTS: InputStore = { files: rejectRead, pathDigest: rejectRead };
+
+function rejectRead(): Promise<never> {
+  return Promise.reject(new ArtifactError("NotFound", "the files of the source are not available to a preview"));
+}
 
 /** Assumes that each peer has rendered the newest revision of its source, unless its status shows that it cannot. */
 export class StoredPeers extends PeerReleases {
@@ -140,11 +143,4 @@ async function readHub(
   addIndexes(hub.releases);
   const sets = new SetOrder({ ...hub, client, artifacts: NO_ARTIFACTS, listGrants: () => [] });
   return { hub, deps: { ...hub, sets, sources: hub, writeCache: new WriteThroughCache(), uncached: client } };
-}
-
-/** Returns an informer whose objects never change. A later object replaces an earlier one with its name. */
-export function toSnapshot<T extends KubeObject>(resource: Resource, objects: Iterable<T>): Informer<T> {
-  const cache = new InformerCache<T>(resource, silentLogger);
-  for (const object of objects) cache.set(object);
-  return cache.toInformer({ synced: true, whenSynced: () => Promise.resolve() });
 }

@@ -1,5 +1,6 @@
 /** Asks for every step of a prune or an uninstall at once, where the controller asks for one at a time. @module */
 import { type ChangeSet, decideUninstall, describeWaits, explainKept, selectEntries } from "../changes/change_set.ts";
+import { withoutPosition } from "../changes/successors.ts";
 import { type ObjectPreview, type ObjectsInput, orUnknown, previewDeletion, unlessBlocked } from "./object_preview.ts";
 import type { ApplyItem, DesiredState } from "../desired/mod.ts";
 import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
@@ -13,7 +14,7 @@ import type { RenderHook } from "../diff/mod.ts";
 import { Blocked, isOrphaned } from "../common/mod.ts";
 import type { Denial } from "../../cluster/deletion/mod.ts";
 import type { Uses } from "../context.ts";
-import { findClaims } from "../changes/handover.ts";
+import { findNewOwners } from "../changes/handover.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { previewNamespaceRemoval } from "../changes/namespace.ts";
 import { findSkipReason, isRetired, selectDeleteHooks } from "../changes/delete_hooks.ts";
@@ -41,12 +42,15 @@ export async function previewPrune(
   const { freeze: _freeze, ...current } = input.release.status ?? {};
   const { remediation: _remediation, renders, ...later } = current;
   const status = renderRef === current.renderRef ? current : later;
-  const release = { ...input.release, status };
+  const release = { ...plan ? withoutPosition(input.release) : input.release, status };
   const { peers, artifacts } = plan ?? { ...await readSurroundings(client, release), artifacts: NO_ARTIFACTS };
   const isRollback = renderRef !== current.next?.renderRef &&
     renders?.slice(0, -1).some((row) => row.renderRef === renderRef);
   const isPinned = isRollback || (!plan && activePin(release, input.now) !== undefined);
-  const rendered = { ...input.rendered, ...!isPinned && { digest: peers.findArtifact(release).digest } };
+  const rendered = {
+    ...input.rendered,
+    ...!isPinned && { digest: (plan && peers.findHead(release)?.digest) ?? peers.findArtifact(release).digest },
+  };
   const ctx = { ...input, release, status, peers, artifacts, rendered, objects, inventory: () => input.inventory };
   unlessBlocked(checkAllowEmpty(ctx, items, stale));
   const adoptions = release.spec.hub ? await previewAdoptions(client, items, stale) : [];
@@ -90,7 +94,7 @@ export async function previewUninstall(
   const { release, client, peers } = ctx;
   const changes = decideUninstall(release, managedEntries(ctx.inventory()), isDeletion);
   const entries = selectEntries(changes, "Delete");
-  const claims = await findClaims(ctx, isDeletion && isOrphaned(release) ? [] : [...changes.keys()]);
+  const claims = await findNewOwners(ctx, isDeletion && isOrphaned(release) ? [] : [...changes.keys()]);
   for (const entry of changes.keys()) {
     const to = claims.get(entryId(entry));
     if (to) changes.set(entry, { action: "HandOver", to });

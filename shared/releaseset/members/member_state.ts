@@ -83,6 +83,8 @@ export function readMemberState(stored: Release, now = 0, inventory?: ReleaseInv
 }
 
 function readDeferredPrune({ metadata: { name }, status }: Release): MemberState["deferredPrune"] {
+  // The later Releases keep such objects themselves.
+  if (status?.heldBy) return undefined;
   const { deferredPrune: digest, unpruned = "pruning has not finished" } = status ?? {};
   return digest ? { digest, message: `${name} still has removed objects: ${unpruned}` } : undefined;
 }

@@ -207,6 +207,15 @@ export class SetOrder {
     return desired?.every(({ item }) => item !== release.metadata.labels?.[SET_ITEM]) ?? false;
   }
 
+  /** Returns the spec that the Release's set wants for it, once the set has read its inputs. */
+  async findNewestSpec(release: Release): Promise<Release["spec"] | undefined> {
+    const set = this.findSet(release);
+    const cluster = set && hasReadInputs(this.deps, set) && await this.#getCluster(release);
+    const desired = cluster ? await this.#resolve(set, set.status!.revision!, cluster) : undefined;
+    const { content } = desired?.find(({ item }) => item === release.metadata.labels?.[SET_ITEM]) ?? {};
+    return content && "digest" in content ? content.spec as Release["spec"] : undefined;
+  }
+
   /** Like {@link listFutureReleases}, for those in a lower cluster wave. */
   async listFutureLowerWaves(release: Release, existing: readonly Release[]): Promise<FutureRelease[]> {
     const isLower = ({ clusterWave = 0 }: { clusterWave?: number | undefined }): boolean =>

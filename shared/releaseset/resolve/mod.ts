@@ -7,3 +7,4 @@ export { findUsableSource } from "./usable_source.ts";
 export * from "./source_pins.ts";
 export { loadRevision, type PinnedRelease, SetRevision } from "./revision.ts";
 export { findListingFailure, type PullRequestSelection } from "./pull_requests.ts";
+export { type Item } from "./items.ts";

@@ -52,6 +52,7 @@ export interface ResolvedSources {
   pins: SourcePins;
   /** The value of `status.sources`. */
   sources: NonNullable<ReleaseSetStatus["sources"]>;
+  reads?: ReleaseSetStatus["reads"];
   /** Describes a fetch that has to finish before the rollout can be planned. */
   waiting?: string | undefined;
 }

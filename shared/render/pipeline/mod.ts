@@ -98,3 +98,4 @@ export { normalizeImageName } from "./images/image_name.ts";
 export { isChartFile } from "./kustomize/kustomize_charts.ts";
 export { secretData } from "./secrets/secret_data.ts";
 export { removeEscapes } from "./common/set_value.ts";
+export { definesObject, type Definition, hasTemplates, listDefinitions } from "./files/manifest_files.ts";

@@ -60,6 +60,8 @@ const OWNED_FIELDS = [
   "setPreview",
   "unpruned",
   "deferredPrune",
+  "heldBy",
+  "otherPaths",
   "freeze",
   "pin",
   "expired",

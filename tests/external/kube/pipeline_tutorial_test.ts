@@ -1,8 +1,6 @@
 /** Runs the tutorial from an empty private repository, with a real Gitea and two real control planes. */
 import assert from "node:assert/strict";
-import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { getItems } from "../../../shared/base/json_fields/mod.ts";
-import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import { createKubeClient, ignoreNotFound, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
 import { startGuide } from "../../guides/harness/guide.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
@@ -10,22 +8,12 @@ import { eventually } from "../../support/base/mod.ts";
 import { codeBlocks, readPage } from "../../support/docs/markdown.ts";
 import { Gitea, REPO } from "../../support/git_host/gitea.ts";
 import { hasMicromamba } from "../../support/programs/conda.ts";
-import { ownControlPlane, provideCluster, realCluster } from "./suite.ts";
+import { mergeKubeconfigs, ownControlPlane, provideCluster, realCluster } from "./suite.ts";
 
 const PAGE = "docs/tutorial/pipeline.md";
 
 const until = (read: () => Promise<unknown>, expected: unknown) =>
   eventually(async () => (assert.deepEqual(await read(), expected), true), { timeout: 180_000, every: 500 });
-
-function mergeKubeconfigs(files: Record<string, string>): JsonObject {
-  const rename = (list: string): JsonObject[] =>
-    Object.entries(files).map(([name, file]) => ({
-      ...getItems(parseYaml(Deno.readTextFileSync(file)).value, list)[0],
-      name,
-    }));
-  const contexts = Object.keys(files).map((name) => ({ name, context: { cluster: name, user: name } }));
-  return { "current-context": "staging", clusters: rename("clusters"), users: rename("users"), contexts };
-}
 
 Deno.test("the README has the tutorial's four commands before the push", () => {
   const listSetup = (page: string): string[] =>

@@ -1,4 +1,7 @@
 /** Provides the Kubernetes cluster that a test of the kube suite runs against. @module */
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import { getItems } from "../../../shared/base/json_fields/mod.ts";
+import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import {
   createKubeClient,
   type KubeClient,
@@ -94,4 +97,15 @@ async function hasSimulatedPods(kubeconfig: string): Promise<boolean> {
   const client = createKubeClient(await kubeconfigFileTransport(kubeconfig));
   const nodes = await listNodes(client).finally(() => client.close());
   return nodes.length > 0 && nodes.every(({ metadata }) => metadata.annotations?.["kwok.x-k8s.io/node"] === "fake");
+}
+
+/** Returns one kubeconfig with a context for each file. */
+export function mergeKubeconfigs(files: Record<string, string>): JsonObject {
+  const rename = (list: string): JsonObject[] =>
+    Object.entries(files).map(([name, file]) => ({
+      ...getItems(parseYaml(Deno.readTextFileSync(file)).value, list)[0],
+      name,
+    }));
+  const contexts = Object.keys(files).map((name) => ({ name, context: { cluster: name, user: name } }));
+  return { "current-context": "staging", clusters: rename("clusters"), users: rename("users"), contexts };
 }

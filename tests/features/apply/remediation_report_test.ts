@@ -57,7 +57,10 @@ Deno.test("a chart that generates values is rolled back once, with its rollback 
   const texts = () => receiver.at("slack").map(({ body }) => JSON.stringify(body));
   const states = (sha: string) => receiver.requests.filter(({ path }) => path.endsWith(sha)).map((r) => r.body.state);
   await eventually(() => texts().some((text) => text.includes("RolledBack")), { ...options, on: "the message" });
-  await eventually(() => states(unrelated).includes("failure"), { ...options, on: "the commit status" });
+  await eventually(() => states(broken).includes("failure") && states(unrelated).includes("success"), {
+    ...options,
+    on: "the commit status",
+  });
   assert.ok(texts().length <= 2, "a retry is not a new failure");
-  assert.ok(![...states(broken), ...states(unrelated)].includes("success"));
+  assert.ok(!states(broken).includes("success"));
 });

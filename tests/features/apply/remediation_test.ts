@@ -1,6 +1,6 @@
 /** Tests `spec.remediation` on a virtual clock. */
 import assert from "node:assert/strict";
-import { evaluateRolloutWait } from "../../../cli/wait/evaluate.ts";
+import { evaluateRolloutWait } from "../../../shared/relations/mod.ts";
 import { readMemberState } from "../../../shared/releaseset/members/member_state.ts";
 import { API_VERSION, RELEASES } from "../../../shared/api/mod.ts";
 import type { KubeObject, Unstructured } from "../../../shared/kube/client/mod.ts";

@@ -79,7 +79,7 @@ Deno.test("a sync that names a revision deploys no other one, and a rollback nee
   await t.untilWaiting(await t.commit("3"));
   const stale = await convoy("sync", "web", "--revision", reviewed, "--wait");
   assert.deepEqual([stale.code, await t.value()], [1, undefined]);
-  assert.match(stale.err, /WaitingForSync/);
+  assert.match(stale.err, /was superseded by/);
   assert.match((await convoy("sync", "web", "--revision", reviewed, "--no-fetch")).err, /is pending; review it/);
   assert.equal((await convoy("sync", "web", "--revision", "main")).code, 2);
 

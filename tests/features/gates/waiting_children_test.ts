@@ -159,7 +159,10 @@ Deno.test("a waiting approval keeps only the removed Release whose objects move 
   await system.client.patch(RELEASES, { namespace: NS, name: "fleet" }, { type: "merge", body });
   const moved = { "web/db.yaml": configMap("db", { v: "${VERSION}" }, NS), "hub/db.yaml": null };
   await system.repository.commit({ ...set("web", "v2", APPROVAL), ...moved, "hub/other.yaml": null });
-  assert.match(await convoy(system, "sync fleet --wait"), /default\/db.* waits for ReleaseSet default\/web to finish/);
+  assert.match(
+    await convoy(system, "sync fleet --wait"),
+    /default\/db.* waits because ReleaseSet web is going to take over/,
+  );
   await eventually(async () => await readVersion(system, "prod", "other") === undefined, WAIT);
   assert.equal(await readVersion(system, "prod", "db"), "v1");
 });
@@ -206,7 +209,7 @@ Deno.test("a commit that edits a set of another source succeeds only once produc
   const readStates = () => receiver.requests.filter(({ path }) => path.endsWith(sha)).map(({ body }) => body.state);
   await convoy(system, "sync fleet --wait");
   await convoy(system, "wait releaseset/web --timeout 60", 1);
-  assert.deepEqual(readStates(), ["pending"]);
+  assert.deepEqual([...new Set(readStates())], ["pending"]);
   await convoy(system, "approve web");
   await eventually(() => readStates().includes("success"), WAIT);
   assert.equal(await readVersion(system, "prod", "web"), "v2");
@@ -228,10 +231,10 @@ Deno.test("the parent and the commit status name a set's approval, and a failed 
     receiver.requests.filter(({ path }) => path.endsWith(sha)).map(({ body }) => body.description);
   await eventually(() => readTexts().length > 1, WAIT);
   await convoy(system, "approve web");
-  await eventually(() => readTexts().includes("Rolled out to 4 Releases"), WAIT);
+  await eventually(() => readTexts().includes("Rolled out to 3 Releases"), WAIT);
   assert.deepEqual(readTexts().slice(1, -1), [
     "ReleaseSet web waits at step 2: WaitingForApproval",
-    "Rolling out to 4 Releases",
+    "Rolling out to 3 Releases",
   ]);
 
   const broken = await commit("img:broken");
@@ -263,15 +266,13 @@ function untilMatch(read: () => Promise<string> | string | undefined, expected: 
 
 const webImage = (image: string) => ({ "web/app.yaml": deployment("web", { image, namespace: NS }) });
 
-Deno.test("the Releases of a deleted set hold a commit status briefly, and again once another set adopts them", async () => {
+Deno.test("the Releases of a deleted set hold no commit status until another set adopts them", async () => {
   await using receiver = new Receiver();
   await using system = await start(set("web", "v1"), { flags: { notificationHosts: receiver.url } });
   await addNotification(system, receiver);
   const removal = await system.repository.commit({ "hub/web.yaml": null });
   await convoy(system, "sync fleet --wait");
-  await untilMatch(() => listStatuses(receiver, removal).at(-1), /^pending: .* in case ReleaseSet web is recreated/);
-  await eventually(() => listStatuses(receiver, removal).at(-1)!.startsWith("success"), { ...WAIT, timeout: 330_000 });
-  await untilMatch(() => listStatuses(receiver, removal).at(-1), /^success: Rolled out to 2 Releases/);
+  await untilMatch(() => listStatuses(receiver, removal).at(-1), /^success: Rolled out to 1 Release/);
 
   const body = { metadata: { labels: { [RELEASE_SET]: "shop" } } };
   for (const name of ["web-staging", "web-prod"]) {
@@ -282,7 +283,7 @@ Deno.test("the Releases of a deleted set hold a commit status briefly, and again
   await untilMatch(() => listStatuses(receiver, rename).at(-1), /shop waits at step 2/);
   assert.doesNotMatch(listStatuses(receiver, rename).join(), /success/);
   await convoy(system, "approve shop");
-  await untilMatch(() => listStatuses(receiver, rename).at(-1), /^success: Rolled out to 4 Releases/);
+  await untilMatch(() => listStatuses(receiver, rename).at(-1), /^success: Rolled out to 3 Releases/);
   assert.equal(await readVersion(system, "prod", "web"), "v2");
 });
 
@@ -293,10 +294,10 @@ Deno.test("a commit status blames no later step for a rollback, and is pending d
   const sha = await system.repository.commit(webImage("img:broken"));
   await untilMatch(() => convoy(system, "status fleet"), /was rolled back/);
   await addNotification(system, receiver);
-  await untilMatch(() => listStatuses(receiver, sha)[0], /^failure: . of 4 Releases failed: (fleet, )?web-staging$/);
+  await untilMatch(() => listStatuses(receiver, sha)[0], /^failure: 1 of 2 Releases failed: web-staging$/);
   await convoy(system, "sync fleet");
   await convoy(system, "sync releaseset/web");
-  await untilMatch(() => listStatuses(receiver, sha).slice(1).join(), /^pending: Rolling out to 4 Releases,failure/);
+  await untilMatch(() => listStatuses(receiver, sha).slice(1).join(), /^pending: Rolling out to 2 Releases,failure/);
 
   const body = { spec: { releases: { names: ["web-prod"] }, commitStatus: { context: "prod" } } };
   await system.client.patch(NOTIFICATIONS, { namespace: NS, name: "github" }, { type: "merge", body });

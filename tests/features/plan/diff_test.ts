@@ -136,7 +136,9 @@ Deno.test("render prints a Render, and diff compares it with live objects, Rende
   await system.untilRolledOut("web");
   await system.addRelease("web", { spec: { retentionPolicy: { count: 1 } } });
   const last = await system.until("web", (r) => r.status?.renders?.length === 1, "one Render left");
-  const stored = (await system.client.list<Render & KubeObject>(RENDERS, { namespace: NS })).items;
+  const stored = (await system.client.list<Render & KubeObject>(RENDERS, { namespace: NS })).items.filter(({ spec }) =>
+    spec.release !== "apps"
+  );
   assert.deepEqual(stored.map((r) => r.metadata.name), [last.status!.renderRef]);
   const missing = await convoy("diff", "web", "--from", first.status!.renderRef!);
   assert.deepEqual([missing.code, /no such Render: nothing matches/.test(missing.err)], [2, true]);
@@ -175,7 +177,9 @@ Deno.test("a suspended Release reports its pending Render until the commit is ro
   assert.deepEqual(await live(), { a: "1" });
 
   // A newer commit replaces the pending Render, and a revert deletes it.
-  const names = async () => (await system.client.list(RENDERS, { namespace: NS })).items.map((r) => r.metadata.name);
+  const names = async () =>
+    (await system.client.list<Render>(RENDERS, { namespace: NS })).items.filter(({ spec }) => spec.release !== "apps")
+      .map((r) => r.metadata.name);
   const other = await system.repository.commit({ "web/config.yaml": configMap("cfg", { a: "3" }) });
   const replaced = await system.until(
     "web",

@@ -90,8 +90,8 @@ Deno.test("a plan shows the waiting revision that an edit of a set lets through"
   await run(system, "approve web --wait");
   assert.match(await plan(system, pipeline([STAGING, OPEN])), /^Objects in the hub change\./);
   const deployed = await system.repository.head();
-  await system.repository.commit(app(2));
-  const head = await system.repository.commit({ "README.md": "Text" }, "Merge docs");
+  const head = await system.repository.commit(app(2));
+  await system.repository.commit({ "README.md": "Text" }, "Merge docs");
   await untilSet(system, "WaitingForApproval");
 
   await t.step("the approval names the range of its commits", async () => {

@@ -23,27 +23,36 @@ async function install(fleet: SimulatedFleet, cluster: string, soak?: string): P
   await fleet.expect({ old: "1 1" }, 5);
 }
 
-testFleet("a step soaks a deletion that a broken neighbor has delayed", FILES, async (fleet) => {
-  await install(fleet, "c1", "20s");
-  await fleet.commit({ ...DELETE, ...BREAK });
-  await fleet.expect({ web: "2 1", old: "1 1" }, 60);
-  assert.match(await describeSet(fleet), /^WaitingForClusters.*web-c1.*default\/old.*default\/other.*--skip/);
-  await fleet.commit({ "other/bad.yaml": undefined });
-  await fleet.expect({ old: "- 1" }, 15);
-  await fleet.expect({ web: "2 2", old: "- -" });
-});
+testFleet(
+  "a step passes with a held deletion, and the next one keeps the object until it is deleted there",
+  FILES,
+  async (fleet) => {
+    await install(fleet, "c1", "20s");
+    await fleet.commit({ ...DELETE, ...BREAK });
+    await fleet.expect({ web: "2 2", old: "1 1" }, 60);
+    assert.match(await describeSet(fleet), /^Succeeded/);
+    assert.match(await fleet.output("status web-c2"), /default\/old waits until step 1 has deleted it/);
+    assert.match(await fleet.output("status other"), /keep removed objects .*: web-c1, web-c2/);
+    await fleet.commit({ "other/bad.yaml": undefined });
+    await fleet.expect({ old: "- -" });
+  },
+);
 
-testFleet("later commits do not pass a held deletion, and one skip covers it", FILES, async (fleet) => {
+testFleet("later commits flow past a held deletion, and one command releases it", FILES, async (fleet) => {
   await install(fleet, "c1");
+  assert.match(await fleet.output("sync web-c1 --prune-held"), /no object waits for another Release/);
   for (const change of [{ ...DELETE, ...BREAK }, notes("1"), version("3")]) {
     await fleet.commit(change);
     await fleet.run(15);
   }
-  await fleet.expect({ web: "3 1", old: "1 1" });
-  await fleet.cli(..."approve web --step 1 --skip --reason urgent".split(" "));
-  await fleet.expect({ web: "3 3", old: "1 -" });
-  await fleet.commit(version("4"));
-  await fleet.expect({ web: "4 4" });
+  await fleet.expect({ web: "3 3", old: "1 1" }, 20);
+  assert.match(await fleet.output("sync web-c1 --confirm-prune"), /pruning is not blocked/);
+  const [, command] = /run "convoy (.*?)"/.exec(await fleet.output("status web-c1"))!;
+  await fleet.output(`${command} --wait`);
+  assert.match(await fleet.read("old"), /^-/);
+  await fleet.expect({ old: "- -" });
+  await fleet.commit({ "web/generated.yaml": undefined });
+  await fleet.expect({ "env-2b4cdfgh6k": "1 1" }, 60);
 });
 
 testFleet("restoring the object lets a step with a held deletion pass", FILES, async (fleet) => {

@@ -57,8 +57,6 @@ for (const [giver, [addition, removal]] of Object.entries(GIVERS)) {
       assert.equal(await readUid(fleet), uid);
     });
 
-    // Such a set holds every deletion on its cluster.
-    if (neighbor === "a set that cannot render") continue;
     test("deletes an object next to", async (fleet) => {
       await fleet.commit({ ...removal, ...obstacle });
       await fleet.run(20);

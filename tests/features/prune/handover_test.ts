@@ -113,7 +113,7 @@ Deno.test("a handover waits until the new owner can render the revision", async 
   await t.fixture.untilApplied(
     "a",
     "Applied",
-    /cfg waits for Release default\/b .*\(it reports RenderFailed\).*pruneHandover: None/,
+    /cfg waits for Release default\/b .*\(it reports RenderFailed: .*b\/cfg.yaml.*its files name the object.*--prune-held/,
   );
   assert.equal(getOwner(await live(t.target, "cfg")), `${NS}/a`);
   await t.fixture.push(SECOND);

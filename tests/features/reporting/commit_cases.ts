@@ -82,7 +82,7 @@ export interface Case {
   selected?: string[][];
   /** Runs before the root is installed. */
   prepare?(fleet: SimulatedFleet): Promise<unknown>;
-  /** The versions of ConfigMaps on the clusters when the wait for a target has ended. */
+  /** The versions of ConfigMaps on the clusters when the wait for a target has ended, or its status has succeeded. */
   deployed?: Record<string, string> | ((target: string) => Record<string, string>);
 }
 
@@ -158,14 +158,19 @@ export function testCommitCases(cases: Record<string, Case>): void {
       // Each wait is checked as soon as it ends, so that a slower one cannot hide an early success.
       while (waits.size > 0) {
         for (const [target, { output }] of waits) {
-          if (output === undefined) continue;
-          waits.delete(target);
-          assert.match(output, expected);
-          if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /^error: /m);
+          const status = `/${mode.selected?.[targets.indexOf(target)]?.[0]}/statuses/${awaited}`;
+          const isGreen = fleet.platform.receiver.requests.some(({ path, text }) =>
+            path.endsWith(status) && text.includes('"success"')
+          );
+          if (output === undefined && !isGreen) continue;
           const deployed = typeof mode.deployed === "function" ? mode.deployed(target) : mode.deployed;
           for (const [name, versions] of Object.entries(deployed ?? {})) {
             assert.equal(await fleet.read(name), versions, output);
           }
+          if (output === undefined) continue;
+          waits.delete(target);
+          assert.match(output, expected);
+          if (!expected.source.startsWith("error")) assert.doesNotMatch(output, /^error: /m);
         }
         if (waits.size > 0) await fleet.run(1);
       }

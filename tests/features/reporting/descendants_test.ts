@@ -282,13 +282,19 @@ testCommitCases({
 });
 
 /** Waits for the root as a user whose requests for some paths are denied. Returns the error, or "passed". */
-testFleet("a wait for a parent needs to read the children, and only those", { ...FILES, ...TENANT }, async (fleet) => {
+testFleet("without the help of the API server, a wait for a parent needs to read the children, and only those", {
+  ...FILES,
+  ...TENANT,
+}, async (fleet) => {
   await installRoot(fleet);
   const revision = await fleet.commit(app("web", "2"));
-  assert.equal(await waitWithout(fleet, /releasesets/, revision), "passed");
-  assert.match(await waitWithout(fleet, /namespaces\/team/, revision), /Cannot check the children .* role view/);
+  assert.equal(await waitWithout(fleet, /source|releasesets/, revision), "passed");
   assert.match(
-    await waitWithout(fleet, /releasesets/, await fleet.commit({ ...set("cache"), ...app("cache", "1") })),
+    await waitWithout(fleet, /source|v1\w*\/releases|namespaces\/team/, revision),
+    /Cannot check the children .* role view/,
+  );
+  assert.match(
+    await waitWithout(fleet, /source|releasesets/, await fleet.commit({ ...set("cache"), ...app("cache", "1") })),
     /Cannot check the children/,
   );
 });

@@ -34,7 +34,7 @@ const CASES: Record<string, Case> = {
   },
   "fails if an earlier commit had broken the child": {
     before: [app("web", BROKEN)],
-    commits: [settings("1"), app("web", "1")],
+    commits: [{ "web/README.md": "Notes" }, app("web", "1")],
     isUnobserved: true,
     expected: /error: .* was superseded by .* Release default\/web/,
   },
@@ -100,9 +100,14 @@ const CASES: Record<string, Case> = {
     targets: ["web"],
     expected: /error: .* was superseded by .*; it could not be rendered: .*app.yaml/,
   },
-  "fails, and blames the later commit that has broken another child": {
+  "passes with a warning if a later commit has broken another child": {
     commits: [app("web", "2"), app("db", BROKEN)],
-    expected: /error: A later revision than \w+ has failed: Release "db" was not applied/,
+    expected: /rolled out.*warning: Release default\/db is failing/s,
+    isGreen: true,
+  },
+  "fails, and blames the later commit that has broken the same child": {
+    commits: [app("web", "2"), app("web", BROKEN)],
+    expected: /error: A later revision than \w+ has failed: Release "web" was not applied/,
   },
   "fails if a set got a later commit before its steps had passed": {
     files: { ...set("api"), ...app("api", "1") },
@@ -206,13 +211,15 @@ const CASES: Record<string, Case> = {
   },
   "passes with a warning if a later commit replaces a revision that awaited approval": {
     files: { ...set("api", canary({}, { approval: "Required" })), ...app("api", "1") },
-    commits: [app("web", "2"), app("api", "2")],
+    commits: [app("api", "2"), app("api", "3")],
+    pause: 60,
     expected: /rolled out.*warning: .*was superseded by .* before it passed step 2/s,
   },
   "passes with a warning if a later commit replaces a revision that it saw soaking": {
     files: { ...set("api", canary({ soak: "1h" })), ...app("api", "1") },
-    commits: [app("web", "2-start-20s"), app("api", "2")],
-    pause: 10,
+    commits: [{ ...app("web", "2-start-40s"), ...app("api", "2") }, app("api", "3")],
+    pause: 30,
+    timeout: 120,
     isLive: true,
     expected: /rolled out.*warning: .*was superseded by .* before it passed step 1/s,
   },

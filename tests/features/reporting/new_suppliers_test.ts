@@ -121,11 +121,13 @@ for (const readers of [READERS, ...READERS.map((reader) => [reader])]) {
   for (const [supplier, { files, supply, reference, ...rest }] of Object.entries(SUPPLIERS)) {
     const base = { ...withFiles(files, reference), ...rest };
     testReaders({
-      [`fails for ${reader} with bad values from ${supplier}`]: {
-        ...base,
-        commits: [supply("bad")],
-        expected: /error: .*not supported/,
-        isGreen: false,
+      ...ALONE.test(`values from ${supplier}`) && {
+        [`fails for ${reader} with bad values from ${supplier}`]: {
+          ...base,
+          commits: [supply("bad")],
+          expected: /error: .*not supported/,
+          isGreen: false,
+        },
       },
       [`passes for ${reader} once it has the values from ${supplier}`]: {
         ...base,
@@ -235,14 +237,14 @@ for (const readers of [READERS, ...READERS.map((reader) => [reader])]) {
       ...withFiles(),
       commits: [app("web", BROKEN)],
       expected: /rolled out.*warning: Release default\/web .*RenderFailed/s,
-      isGreen: false,
+      isGreen: true,
     },
     [`passes for ${reader} with a warning if a neighbor, which may adopt its values, cannot render`]: {
       ...withFiles(),
       prepare: createValues,
       commits: [app("web", BROKEN)],
       expected: /rolled out.*warning: Release default\/web .*RenderFailed/s,
-      isGreen: false,
+      isGreen: true,
     },
     [`passes for ${reader} with a warning after an earlier rollback of the set that supplies its values`]: {
       ...withFiles({ ...configSet(), ...onCluster("one") }),

@@ -61,18 +61,18 @@ testFleet("the commit that repairs a child does not fail while the parent's heal
   assert.doesNotMatch(await read(), /failure/);
 });
 
-testFleet("a commit that leaves a child broken fails at once, and names the child", FILES, async (fleet) => {
-  const read = (await breakChild(fleet))(await fleet.commit({ "README.md": "Notes" }));
+testFleet("a commit to a child that leaves it broken fails at once, and names the child", FILES, async (fleet) => {
+  const read = (await breakChild(fleet))(await fleet.commit({ "web/README.md": "Notes" }));
   await fleet.run(8);
   assert.match(await read(), /^failure: .*web$/m);
 });
 
 testFleet("such a commit also fails if only the parent is selected", FILES, async (fleet) => {
   const read = (await breakChild(fleet, { releases: { names: ["root"] } }))(
-    await fleet.commit({ "README.md": "Notes" }),
+    await fleet.commit({ "web/README.md": "Notes" }),
   );
   await fleet.run(25);
-  assert.match(await read(), /^failure: 1 of 1 Release failed: root$/m);
+  assert.match(await read(), /^failure: Failed in a child of a parent Release$/m);
   assert.doesNotMatch(await read(), /success/);
 });
 
@@ -104,13 +104,13 @@ testFleet(
 
 testFleet("a wait for a commit that leaves a child broken fails, and names the child", FILES, async (fleet) => {
   await failParent(fleet);
-  const sha = await fleet.commit({ "README.md": "Notes" });
+  const sha = await fleet.commit({ "web/README.md": "Notes" });
   assert.match(await fleet.output(`wait root --revision ${sha}`), /error: Rollout of release "web" failed/);
 });
 
 testFleet("a wait for a parent's commit fails if only a later one has repaired the child", FILES, async (fleet) => {
   await failParent(fleet);
-  const sha = await fleet.commit({ "README.md": "Notes" });
+  const sha = await fleet.commit({ "web/README.md": "Notes" });
   await fleet.cli("sync", "root");
   await fleet.run(8);
   await fleet.commit(web("img:2"));
@@ -135,7 +135,10 @@ testFleet("a wait for a parent's commit fails if a child could not render it", F
   await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Failed/);
   await fleet.commit(web("img:2"));
   await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
-  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .* was superseded by .*had failed/);
+  assert.match(
+    await fleet.output(`wait root --revision ${sha}`),
+    /error: .* was superseded by .*web could not render it/,
+  );
   assert.match(await fleet.output("history root"), /Succeeded .*Had failed before it recovered/);
 });
 
@@ -255,7 +258,7 @@ testFleet("a commit that was applied only with zero replicas is not closed as a 
   await fleet.cli("suspend", "web");
   const read = statuses(await fleet.commit(web("img:broken")));
   await fleet.run(20);
-  await fleet.commit({ "README.md": "Notes" });
+  await fleet.commit(web("img:2"));
   await fleet.until(read, /success|error/);
   assert.doesNotMatch(await read(), /success/);
 });

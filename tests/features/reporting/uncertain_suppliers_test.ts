@@ -132,7 +132,7 @@ for (
     [`has no green status if it ${verb} the supplier that an outsider needs`]: {
       ...withOutsider(false),
       commits: [removal],
-      described: /Release chart has no success/,
+      described: /Releases failed: chart/,
       isGreen: false,
     },
     [`has a green status if it ${verb} a supplier that an outsider can do without`]: {

@@ -183,6 +183,15 @@ export class Guide {
     return this.output.slice(from);
   }
 
+  /** Clones the repository, and starts the shell in it. */
+  async openShell(remote?: string): Promise<Shell> {
+    const { repository } = this.system;
+    await repository.git("config", "receive.denyCurrentBranch", "updateInstead");
+    await repository.head().catch(() => repository.commit({}, "Initial commit"));
+    await repository.git("clone", "--quiet", remote ?? repository.url, this.cwd);
+    return this.#shell = new Shell(this.system.dir, this.cwd, this.env);
+  }
+
   /**
    * Runs the page from top to bottom.
    * @param remote the repository to clone instead of `system.repository`
@@ -190,11 +199,7 @@ export class Guide {
    */
   async run(remote?: string): Promise<void> {
     assert.ok(this.#blocks.some(({ language }) => language === "sh"), `${this.#name} has no commands`);
-    const { repository } = this.system;
-    await repository.git("config", "receive.denyCurrentBranch", "updateInstead");
-    await repository.head().catch(() => repository.commit({}, "Initial commit"));
-    await repository.git("clone", "--quiet", remote ?? repository.url, this.cwd);
-    const shell = this.#shell = new Shell(this.system.dir, this.cwd, this.env);
+    const shell = await this.openShell(remote);
     let transcript = "";
     let output = "";
     for (const block of this.#blocks) {

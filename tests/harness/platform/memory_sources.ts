@@ -11,6 +11,7 @@ import {
 } from "../../../controllers/sources/common/mod.ts";
 import { withDependencies } from "../../../controllers/sources/dependencies/mod.ts";
 import type { fetchChange, fetchSource } from "../../../controllers/sources/git/mod.ts";
+import type { NewCommit } from "../../../controllers/sources/git/read_commit.ts";
 import { createGitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
 import { createPlanSources } from "../../../controllers/sources/plan/mod.ts";
 import { HELM_REGISTRIES, OCI_REGISTRIES } from "../../../shared/api/mod.ts";
@@ -121,7 +122,7 @@ export class MemorySources implements Sources {
     }
   }
 
-  readonly #fetchSource: typeof fetchSource = async ({ url, ref }, _secrets, _previous, { artifacts }, signal) => {
+  readonly #fetchSource: typeof fetchSource = async ({ url, ref }, _secrets, previous, { artifacts }, signal) => {
     if (url.startsWith(HANGING_URL)) {
       if (!signal.aborted) await once(signal, "abort");
       throw signal.reason;
@@ -129,8 +130,20 @@ export class MemorySources implements Sources {
     const found = this.#find("", ref?.commit);
     const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
     const digest = await store(artifacts, found);
-    return { revision, digest, ref: ref?.commit ? "" : MAIN, message: `Fetched ${revision}`, pointers: [] };
+    const commits = ref?.commit ? [] : this.#listCommits(previous?.revision, found);
+    const result = { revision, digest, ref: ref?.commit ? "" : MAIN, message: `Fetched ${revision}`, pointers: [] };
+    return commits.length > 0 ? { ...result, commits } : result;
   };
+
+  #listCommits(since = "", head: Published): NewCommit[] {
+    const all = this.#published.get("")!;
+    const start = all.findIndex(({ hash }) => since === `main@sha1:${hash}`);
+    return (start < 0 ? [] : all.slice(start + 1, all.indexOf(head) + 1)).map(({ hash, files }, index) => {
+      const before = all[start + index]!.files;
+      const paths = Object.keys({ ...before, ...files }).filter((path) => before[path] !== files[path]);
+      return { revision: `main@sha1:${hash}`, paths };
+    }).reverse();
+  }
 
   /** Merges whole files, because no script changes a file on both sides. */
   readonly #fetchChange: typeof fetchChange = async (_spec, _secrets, { ref }, { artifacts }) => {

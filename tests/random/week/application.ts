@@ -25,6 +25,8 @@ export interface Application {
   /** ConfigMaps in the namespace `default`, which can move between applications. */
   movable: string[];
   mistake?: "files" | "manifest" | undefined;
+  /** A file that no Release reads. */
+  notes?: string;
   isRemoved?: boolean;
 }
 
@@ -54,6 +56,7 @@ export async function listFiles(app: Application): Promise<Record<string, string
   }[format];
   const files = Object.entries(folder).map(([path, text]) => [`apps/${name}/${path}`, text]);
   files.push([`hub/${name}.yaml`, mistake === "manifest" ? "kind: [" : JSON.stringify(await buildManifest(app))]);
+  if (app.notes) files.push([`docs/${name}.md`, app.notes]);
   return Object.fromEntries(files.map(([path, text]) => [path, app.isRemoved ? undefined : text]));
 }
 

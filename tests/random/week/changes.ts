@@ -4,6 +4,8 @@ import { type Application, ROOT } from "./application.ts";
 export interface Change {
   /** Returns the application before and after the change. `id` is unique in the run. */
   edit(app: Application, id: string): [before: Application | undefined, after: Application];
+  /** Whether it needs the root, which goes first. */
+  isInHub?: boolean;
   /** Runs right after the merge. */
   wait?(app: Application, commit: string): string;
   /** Runs hours later. */
@@ -17,7 +19,7 @@ const PIPELINE: Omit<Change, "edit"> = {
   wait: ({ name }, commit) => `wait releaseset/${name} --step staging --revision ${commit}`,
   approve: ({ name, clusters }, commit) => `approve ${name} --step ${clusters[1]} --revision ${commit} --wait`,
 };
-const CONFIRMATION = { approve: () => `sync ${ROOT} --confirm-prune --wait` };
+const CONFIRMATION = { isInHub: true, approve: () => `sync ${ROOT} --confirm-prune --wait` };
 
 const copy = (app: Application, id: string): Application => ({ ...app, name: `${app.name}-${id}`, movable: [] });
 const remove = (app: Application): [Application, Application] => [app, { ...app, isRemoved: true }];
@@ -27,8 +29,12 @@ export const CHANGES = {
   "a new setting": { ...PIPELINE, edit: (app, setting) => [app, { ...app, setting }] },
   "a deleted CronJob": { ...PIPELINE, edit: (app, id) => [{ ...app, cronJobs: [`job-${id}`] }, app] },
   "a renamed Deployment": { ...PIPELINE, edit: (app, id) => [app, { ...app, workload: `web-${id}` }] },
+  "a document": {
+    edit: (app, notes) => [app, { ...app, notes }],
+    wait: (_, commit) => `wait ${ROOT} --revision ${commit}`,
+  },
   "a revert": { ...PIPELINE, edit: (app, image) => [{ ...app, image }, app] },
-  "a new application": { ...PIPELINE, edit: (app, id) => [undefined, copy(app, id)] },
+  "a new application": { ...PIPELINE, isInHub: true, edit: (app, id) => [undefined, copy(app, id)] },
   "a removed set": { ...CONFIRMATION, edit: (app, id) => remove(copy(app, id)) },
   "a removed Release": { ...CONFIRMATION, edit: (app, id) => remove({ ...copy(app, id), clusters: ["prod"] }) },
   "a hotfix": {

@@ -18,7 +18,7 @@ export interface Merge {
 export const OUTPUTS = ["plan", "wait", "approval", "clusters", "status"] as const;
 export type Output = typeof OUTPUTS[number];
 /** Only `result` is compared. */
-export type Outcome = Record<Output, { result: string; detail: string }>;
+export type Outcome = Record<Output, { result: string; detail: string }> & { commit: string };
 
 /** Returns the outcome of each merge. Each must change another application. */
 export async function ship(company: Company, merges: readonly Merge[]): Promise<Outcome[]> {
@@ -50,6 +50,7 @@ export async function ship(company: Company, merges: readonly Merge[]): Promise<
     const differences = await company.listDifferences(after);
     const status = company.listStatuses(commits[index]!).at(-1);
     return {
+      commit: commits[index]!,
       plan: plans[index]!,
       wait: describeCommand(waits[index]),
       approval: describeCommand(approvals[index]),

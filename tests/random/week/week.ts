@@ -34,6 +34,7 @@ export async function runWeek(seed: number): Promise<Finding[]> {
   const findings: Finding[] = [];
   const baselines = new Map<string, Record<Output, string>>();
   for (const [observation, outcome] of await runShifts(new Random(seed))) {
+    if (awaitsRoot(observation)) continue;
     const key = `${observation.change} ${observation.after.format}`;
     const alone = baselines.get(key) ?? await runAlone(observation);
     baselines.set(key, alone);
@@ -44,13 +45,18 @@ export async function runWeek(seed: number): Promise<Finding[]> {
   return findings;
 }
 
+/** The only exception that the week meets: a change of the hub directory needs a root that renders. It must succeed after the repair. */
+function awaitsRoot({ change, trouble }: Observation): boolean {
+  return trouble === "has a syntax error in hub" && (CHANGES[change] as Change).isInHub === true;
+}
+
 /** Returns the expected results. */
 async function runAlone(merge: Merge): Promise<Record<Output, string>> {
   await using stack = new AsyncDisposableStack();
   const company = await Company.start(stack, merge.before ? [merge.before] : []);
-  const { plan, status } = (await ship(company, [{ ...merge, isOvertaken: false }]))[0]!;
+  const { plan } = (await ship(company, [{ ...merge, isOvertaken: false }]))[0]!;
   // The other results are fixed, so that a system that stalls in both runs does not pass.
-  return { plan: plan.result, status: status.result, wait: "passed", approval: "passed", clusters: "deployed" };
+  return { plan: plan.result, status: "success", wait: "passed", approval: "passed", clusters: "deployed" };
 }
 
 /** Runs one shift for each trouble. */
@@ -123,6 +129,15 @@ async function runShift(
   await company.settle();
   assert.deepEqual(await readUids(), uids, "A moving object was deleted");
   if (trouble.isBroken) assert.deepEqual(company.listStatuses(commit).filter(({ state }) => state === "success"), []);
+  await fleet.run(20);
+  for (const [index, { commit }] of outcomes.entries()) {
+    const statuses = company.listStatuses(commit);
+    assert.match(
+      statuses.map(({ state }) => state).join(),
+      /^(pending,)*success$/,
+      JSON.stringify([merges[index], trouble, statuses]),
+    );
+  }
   return outcomes;
 }
 

@@ -36,6 +36,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   traced: 0.3,
   twin: 0.12,
   relay: 0.06,
+  neighbor: 0.2,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {

@@ -8,6 +8,7 @@ import { EnvironmentChecker } from "./checks/environments.ts";
 import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
 import { checkImages } from "./checks/images.ts";
+import { checkStatusIsolation } from "./checks/isolation.ts";
 import { checkLiveReads } from "./checks/live_reads.ts";
 import { checkMember, recordPass } from "./checks/members.ts";
 import { checkPredictions } from "./checks/predictions.ts";
@@ -119,6 +120,7 @@ export class Oracle {
       if (release) this.#onDeleted(release);
     }
     for (const request of receiver.requests.splice(0)) {
+      checkStatusIsolation(this.world, request);
       await checkRelayStatus(world, request);
       world.hooks.trace?.(`notification: ${request.path} ${request.text}`);
       checkText(world, "notification", request.text);

@@ -145,6 +145,11 @@ const SCRIPTS = {
   "a wait and a status follow an optional ConfigMap to a set below a nested parent": `app a relay; sleep 30${
     "; relay a due".repeat(11)
   }`,
+  "a commit to the shared base of a pinned Release has no successful status":
+    "app a kustomize; app b; sleep 18; pin a latest; sleep 3; commit a:lib; commit b:own; sleep 8",
+  "a status does not count an unmatched Release as updated":
+    "app a set guarded; sleep 70; narrow a observe; sleep 40; commit a:own; sleep 18",
+  "a broken neighbor in another namespace holds no deletion": "app a set neighbor; sleep 30; commit a:extra; sleep 30",
   "a deletion that a broken neighbor holds on the canary does not reach the next step":
     "app a set; app b kustomize; sleep 30; commit a:extra b:syntax; sleep 30",
   "later commits to other children do not fail a wait for the root":

@@ -2,6 +2,7 @@
 import { Random } from "../history/random.ts";
 import { ACTIONS } from "./actions/mod.ts";
 import { converge } from "./checks/convergence.ts";
+import { checkIsolation } from "./checks/isolation.ts";
 import { endPredictions } from "./checks/predictions.ts";
 import { generateApps, generateFeatureApp, generateFeatureSteps, generateSteps, type Limits } from "./generate.ts";
 import { install, prepareCluster } from "./install.ts";
@@ -99,6 +100,7 @@ async function run(
     world.beginStep();
     trace?.(`STEP ${world.step}: ${name} ${args.join(" ")}`);
     await action.run(world, args);
+    checkIsolation(world);
     await oracle.checkStep();
   }
   try {
@@ -112,6 +114,7 @@ async function run(
     }
     trace?.("CONVERGENCE");
     await converge(world, runStep);
+    checkIsolation(world);
     await oracle.checkStep(true);
     return { script, reporters: [...world.reporters], counts: world.counts };
   } catch (error) {

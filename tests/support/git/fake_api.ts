@@ -1,20 +1,23 @@
 /** A fake API server for tests of the `gitrepository` role. @module */
-import type { GitRepository, Secret } from "../../../shared/api/mod.ts";
+import type { GitRepository, Render, Secret } from "../../../shared/api/mod.ts";
 import { cloneJson, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { failure, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 
-/** Stores GitRepositories and Secrets and counts status writes. */
+/** Stores GitRepositories, Secrets and Renders, and counts status writes. */
 export class FakeApi {
   readonly repositories = new Map<string, GitRepository>();
   readonly secrets = new Map<string, Secret>();
+  readonly renders = new Map<string, Render>();
   readonly events: string[] = [];
   writes = 0;
 
   readonly client = {
     get: (_: unknown, key: { namespace: string; name: string }) => {
-      const secret = this.secrets.get(`${key.namespace}/${key.name}`);
-      return secret ? Promise.resolve(secret) : Promise.reject(failure(404, "NotFound", "not found"));
+      const found = this.secrets.get(`${key.namespace}/${key.name}`) ?? this.renders.get(key.name);
+      return found ? Promise.resolve(found) : Promise.reject(failure(404, "NotFound", "not found"));
     },
+    create: (_: unknown, render: Render) => Promise.resolve(this.renders.getOrInsert(render.metadata.name, render)),
+    delete: (_: unknown, { name }: { name: string }) => Promise.resolve(this.renders.delete(name)),
     update: (_: unknown, object: GitRepository, options: Record<string, unknown>) => {
       const keys = Object.keys(options).filter((k) => k !== "signal");
       if (keys.join() !== "subresource" || options.subresource !== "status") {

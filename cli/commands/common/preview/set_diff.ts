@@ -1,5 +1,5 @@
 /** Reads and formats what the next revision of a ReleaseSet changes, for `convoy diff`. @module */
-import type { ReleaseSet } from "../../../../shared/api/mod.ts";
+import { RELEASE_SETS, type ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
   collectSetDiff,
   type Commit,
@@ -13,6 +13,7 @@ import {
 import { describeStep, findRevisions, findStep } from "../../../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../../../common/connect.ts";
 import { ExitCodeError, formatRows, serialize, wrapText } from "../../../common/output.ts";
+import { resolveSetCommit } from "../../../wait/commit.ts";
 import type { CommandIo } from "../shared.ts";
 import type { DiffFormat } from "./compare.ts";
 import { awaitSetPreviews, createDiffReader } from "./await_previews.ts";
@@ -28,6 +29,12 @@ interface Options extends ConnectOptions {
 export async function diffSet(name: string, options: Options, { print, printError, clock }: CommandIo): Promise<void> {
   const { set, diff } = await withConnection(options, clock, async (api) => {
     const key = { namespace: api.namespace, name };
+    if (options.revision) {
+      options = {
+        ...options,
+        revision: await resolveSetCommit(api.client, await api.client.get(RELEASE_SETS, key), options.revision),
+      };
+    }
     const { set, releases } = await awaitSetPreviews(api, key, (set) => resolveOptions(set, options));
     return { set, diff: await collectSetDiff(set, releases, createDiffReader(api, key), resolveOptions(set, options)) };
   }).catch((error) => {

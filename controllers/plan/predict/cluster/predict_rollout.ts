@@ -1,8 +1,13 @@
 /** Predicts the rollout from what a cluster runs now to the merged objects. @module */
 import { activeRender, goesToHub } from "../../../../shared/api/mod.ts";
+import { listFileInputs } from "../../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../../shared/base/json/mod.ts";
 import { checkOwnership, OWNER_ANNOTATION } from "../../../../shared/cluster/apply/mod.ts";
+import { getOwner } from "../../../../shared/cluster/target/mod.ts";
+import { findParentWait } from "../../../../shared/hub/parent/mod.ts";
 import { keyOf, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../../shared/kube/controller/mod.ts";
+import { getFollowed, readHead } from "../../../../shared/releaseset/order/mod.ts";
 import {
   computeRenderRef,
   createCounterpartFinder,
@@ -64,6 +69,7 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   findings.prediction.holds.push(...preview.holds);
   findings.addHold(await findFleetHold(ctx, input, preview.items));
 
+  findings.addHold(await findBrokenParent(ctx));
   const hooks = listHooks(ctx, input, merged);
   const started = hooks.filter(({ phase }) => phase !== "OnFailure");
   for (const { object, phase } of started) findings.add("Hook", await locateManifest(ctx, object), phase);
@@ -251,6 +257,25 @@ function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview):
   }
   const rival = peers.findRival(key);
   return rival ? { key, cause: "Conflict", error: `Release ${keyOf(rival)} renders it too` } : preview;
+}
+
+/** Describes the wait for a parent that cannot render the base. */
+async function findBrokenParent(ctx: ClusterContext): Promise<string | undefined> {
+  const { release, releases, setOrder } = ctx;
+  const set = setOrder.findSet(release);
+  const object = set ?? releases.get(keyOf(release));
+  const parent = object && releases.get(getOwner(object)?.release ?? "");
+  if (!parent || parent === object || findCondition(parent.status?.conditions, "Applied")?.reason !== "RenderFailed") {
+    return undefined;
+  }
+  const reads = listFileInputs(release).map(({ use }) => ({ use, revision: readHead(ctx, getFollowed(ctx, use)) }));
+  const wait = await findParentWait(ctx, {
+    kind: set ? "ReleaseSet" : "Release",
+    object,
+    readerUid: object.metadata.uid,
+    reads,
+  });
+  return wait && `${wait.message}. That ends with the commit that repairs it`;
 }
 
 /** Returns the message of `spec.hub.maxDelete` for edits that can uninstall Releases. */

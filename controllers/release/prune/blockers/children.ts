@@ -2,7 +2,7 @@
 import { isContainerKind } from "../../../../shared/cluster/deletion/mod.ts";
 import { GROUP } from "../../../../shared/api/mod.ts";
 import { getOwner } from "../../../../shared/cluster/target/mod.ts";
-import { findClaims } from "../../../../shared/release/changes/handover.ts";
+import { findNewOwners } from "../../../../shared/release/changes/handover.ts";
 import { listRemovedChildren } from "../../../../shared/release/changes/successors.ts";
 import type { ApplyItem } from "../../../../shared/release/desired/mod.ts";
 import { apiVersionOf, keyOf } from "../../../../shared/kube/client/mod.ts";
@@ -23,7 +23,7 @@ export async function findBlockingChildren(
     const exclusive = objects.filter(({ group, version = "", kind }) =>
       !isContainerKind({ apiVersion: apiVersionOf({ group, version }), kind })
     );
-    const claims = await findClaims(child, exclusive, false);
+    const claims = await findNewOwners(child, exclusive, false);
     const taken = awaited.find(({ id }) => claims.get(id) === keyOf(ctx.release));
     if (taken) blocked.getOrInsert(taken, []).push(entry);
     for (const name of new Set(claims.values())) {

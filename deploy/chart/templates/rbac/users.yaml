@@ -19,6 +19,7 @@ rules:
       - healthrules
       - grants
       - releases/source
+      - releasesets/source
       {{- range list "releases" "releasesets" "clusters" "gitrepositories" "helmregistries" "ociregistries" "notifications" }}
       - {{ . }}
       - {{ . }}/status

@@ -20,12 +20,16 @@ export function findRevisions({ status }: Pick<ReleaseSet, "status">, text: stri
   const all = status?.revisions ?? [];
   const exact = all.filter(({ revision }) => revision === text);
   if (exact.length > 0) return exact;
-  return all.filter(({ sources = [], specSource, equalSourceRevisions = [] }) => {
+  const fetched = all.filter(({ sources = [], specSource, equalSourceRevisions = [] }) => {
     const names = [...sources.map(({ revision }) => revision), ...equalSourceRevisions];
     // If the set reads files from Git, a commit has to stand for those files.
     if (sources.every(({ kind }) => kind !== "GitRepository")) names.push(specSource?.revision);
     return names.some((known) => matchesRevision(known, text));
   });
+  if (fetched.length > 0) return fetched;
+  // A new image or new values form further revisions that are named after the same commit.
+  return all.filter(({ sources }) => sources?.some(({ changedBy }) => matchesRevision(changedBy?.revision, text)))
+    .slice(-1);
 }
 
 /** Returns the approval of a step for a revision. `spec.approvals.step` also approves the steps before its own. */

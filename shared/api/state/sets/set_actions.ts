@@ -1,5 +1,6 @@
 /** Decides what an approval, a rollback or the removal of a pin means for the steps of a ReleaseSet. @module */
 import { compareVersions, parseVersion } from "../../../base/semver/mod.ts";
+import { withChangingCommit } from "../../history/mod.ts";
 import { SET_NEXT, SET_ROLLOUT } from "../../metadata_keys.ts";
 import type { SetRevisionStatus, StepStatus } from "../../kinds/release_set_status.ts";
 import { parseImageReference, removeImageName } from "../../queries/images.ts";
@@ -111,7 +112,7 @@ export interface RevisionSummary {
 
 /** Returns the commit that changed the set, if a parent has applied one, and then the sources that the set follows. */
 export function listShownSources(revision: SetRevisionStatus | undefined): NonNullable<SetRevisionStatus["sources"]> {
-  return [revision?.specSource ?? [], revision?.sources ?? []].flat();
+  return [revision?.specSource ?? [], revision?.sources ?? []].flat().map(withChangingCommit);
 }
 
 /** @param recorded the `sources` of a history entry, which precede a revert */

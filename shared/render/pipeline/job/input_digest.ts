@@ -71,9 +71,14 @@ export function recordSourceReads(
   const folder = cleanPath(path);
   const settings = selectFileSettings(render);
   return record(artifacts, artifact, [folder, settings], tenant, async (files) => {
-    if (!files.file(folder) && !files.isFolder(folder)) return "Unknown";
+    if (!files.file(folder) && !files.isFolder(folder)) return folder === "" ? "Unknown" : "Local";
     const source = new SourceWithPlaceholders(files);
-    await collectFiles(source, folder, settings, { decryption: KEEP_ENCRYPTED, valuesRepository: NO_FILES });
+    try {
+      await collectFiles(source, folder, settings, { decryption: KEEP_ENCRYPTED, valuesRepository: NO_FILES });
+    } catch (error) {
+      // The same reads end with the same error, so other files are no inputs. A placeholder can cause one by itself.
+      if (!(error instanceof RenderError) || source.inputs !== "Local") throw error;
+    }
     return source.inputs;
   });
 }

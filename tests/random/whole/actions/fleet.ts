@@ -126,16 +126,16 @@ export const FLEET: Record<string, Action> = {
   },
 
   /**
-   * `waitroot [AGE [due]]` waits for the root Release, which includes its children, at the newest commit or at one that
+   * `waitroot [AGE [due]]` waits for the root Release, which includes the children that the commit changes, at the newest commit or at one that
    * many commits earlier. With `due`, the wait must succeed.
    */
   waitroot: {
     weight: 6,
     choose: (world, random) => world.hasRoot ? random.pick([[], ["1"], ["1"], ["2"]]) : undefined,
     async run(world, [age = "0", due]) {
-      const children = world.releases.filter(({ app }) => app.has("child"));
-      const revision = world.commits.at(-1 - Number(age))?.id;
-      if (!revision || children.length === 0) return;
+      const { id: revision, affected = [] } = world.commits.at(-1 - Number(age)) ?? {};
+      const children = affected.filter(({ app }) => app.has("child"));
+      if (!revision || !world.hasRoot) return;
       const gated = world.apps.filter((app) => awaitsApproval(world, app));
       const startedAt = world.now;
       const { code, err } = await world.run(["wait", "root", "--revision", revision, "--timeout", "25"]);

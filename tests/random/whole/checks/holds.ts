@@ -4,7 +4,7 @@ import { formatObjects, type Version } from "../model/expected.ts";
 import { PATCH_NAMES, PATCHES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";
 import { checkAvailability } from "./availability.ts";
-import { findDenial, isHeldBySet, recordPromotion } from "./promotion.ts";
+import { findDenial, isHeldBySet, isUntestedDeletion, recordPromotion } from "./promotion.ts";
 
 interface Write {
   world: World;
@@ -201,6 +201,7 @@ function checkObject(write: Write): void {
   }
   if (suffix === "extra" && release.app.has("keep")) return report(write, "keepMarker", []);
   if (release.mayUninstall) return void (release.deploying = []);
+  if (suffix === "extra" && isUntestedDeletion(write.world, release)) return report(write, "promotion/deletion", []);
   // Pruning starts when a Render without the object is applied and healthy.
   const successors = versions.filter((version) =>
     !(suffix in release.render(version)) && release.contains(version, objects) && release.hasRun(version)

@@ -35,19 +35,6 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
   evidence: ({ world, release, version, earlier }) =>
     earlier.map((step) => findMissingEvidence(world, release.app, version, step)).find(Boolean),
 
-  deletion({ world, set, release, version, earlier }) {
-    const { app } = release;
-    if (earlier.length === 0 || set.skippedSteps.size > 0 || app.has("keep") || app.has("follow")) return false;
-    const isDeleting = "extra" in release.live.objects && !("extra" in release.render(version));
-    const isTested = world.listReleases(app).some(({ snapshots, hasOrphans }) =>
-      hasOrphans ||
-      snapshots.slice(snapshots.findIndex(({ objects }) => "extra" in objects)).some(({ objects }) =>
-        !("extra" in objects)
-      )
-    );
-    return isDeleting && !isTested && "no cluster has run without the object that it deletes";
-  },
-
   /** An edit of the layout restarts the steps. Only a return to an earlier revision can rely on the old ones. */
   layout({ world, set, release: { app }, version, earlier }) {
     const edited = app.layoutEdits.at(-1);
@@ -186,4 +173,21 @@ export function findDenial(release: ReleaseModel, version: Version): { gate: str
   if (!release.app.has("set") || release.promoted.has(content)) return undefined;
   return release.denials.get(content) ??
     { gate: "bypass", reason: "the set has not updated the Release since it appeared" };
+}
+
+/** Whether the Release is about to prune an object in a later step, although no cluster has run without it. */
+export function isUntestedDeletion(world: World, release: ReleaseModel): boolean {
+  const { app } = release;
+  if (
+    !app.has("set") || app.has("follow") || app.has("rollback") || release.isBeingDeleted || release.lastHeldStep >= 0
+  ) return false;
+  const { skippedSteps, pins } = world.getSet(app);
+  const isLater = findSteps(world, release, 0).every(({ number }) => number > 1);
+  const isTested = world.listReleases(app).filter((other) => other !== release).some(({ snapshots, hasOrphans }) =>
+    hasOrphans ||
+    snapshots.slice(snapshots.findIndex(({ objects }) => "extra" in objects)).some(({ objects }) =>
+      !("extra" in objects)
+    )
+  );
+  return isLater && skippedSteps.size + pins.size === 0 && !isTested;
 }

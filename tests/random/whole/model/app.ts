@@ -64,6 +64,7 @@ export const TRAITS = {
   settling: "is a ReleaseSet whose steps wait for their Pods by default, instead of having a soak period of one second",
   child: "is kept in Git and applied by the root Release",
   tenant: "is in another namespace and needs a Grant",
+  neighbor: "shares its clusters with a chart of another target namespace that never renders",
   annex: "has two more Releases, between which a commit can move an object",
   relay: "has nested parents, whose set gets commits only through an optional ConfigMap",
   previews: "is in a repository whose labeled pull requests get environments on another cluster",
@@ -251,8 +252,8 @@ export class App {
     if (traits.has("tested")) traits.add("hook").add("helm");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");
     if (traits.has("prefiltered")) traits.add("previews");
-    exclude("chart", "oci", "annex", "relay");
-    exclude("oci", "annex", "relay");
+    exclude("chart", "oci", "annex", "neighbor", "relay");
+    exclude("oci", "neighbor", "annex", "relay");
     exclude("tenant", "relay");
     exclude("helm", "kustomize", "jsonnet");
     exclude("kustomize", "jsonnet");

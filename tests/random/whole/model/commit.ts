@@ -6,7 +6,7 @@ import type { ReleaseModel } from "./release.ts";
 
 export class Commit {
   /**
-   * The Releases whose objects this commit or an ancestor has changed. They are found by rendering both sides, so the
+   * The Releases whose objects this commit has changed. They are found by rendering both sides, so the
    * oracle needs no list of the ways in which a Release can read a repository.
    */
   readonly affected: ReleaseModel[];
@@ -22,7 +22,7 @@ export class Commit {
     const before = parent?.tree ?? withoutTokens(tree);
     const differs = ({ app, cluster }: ReleaseModel): boolean =>
       !isDeepStrictEqual(renderDraft(app, before, cluster), renderDraft(app, tree, cluster));
-    this.affected = releases.filter((release) => parent?.affected.includes(release) || differs(release));
+    this.affected = releases.filter(differs);
   }
 
   /** Whether the version has this commit's content for every input that is in the repository. */

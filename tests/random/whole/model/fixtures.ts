@@ -206,6 +206,7 @@ export function buildRepository(apps: readonly App[], draft: Partial<Draft>): Fi
     if (!app.isInGit) continue;
     const content = draft.contents?.get(app) ?? app.head.value;
     Object.assign(files, buildFiles(app, content), app.has("annex") && buildAnnex(app, content));
+    if (app.has("neighbor")) Object.assign(files, BROKEN_CHART);
     if (app.has("relay")) Object.assign(files, buildRelay(app, content, SOURCE));
     if (app.has("filed")) files[`items/${app.name}/excluded/Chart.yaml`] = json({ name: "excluded" });
     const { settings, setting } = content;
@@ -288,3 +289,8 @@ export function buildOwner(app: App, settings: Settings): KubeObject {
     spec: buildSetSpec(app, settings, spec, { source: SOURCE, namespace: TARGET_NAMESPACE }),
   } as KubeObject;
 }
+
+const BROKEN_CHART = {
+  "neighbor/Chart.yaml": "{apiVersion: v2, name: neighbor, version: 1.0.0}",
+  "neighbor/templates/all.yaml": "{{",
+};

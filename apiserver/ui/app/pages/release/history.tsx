@@ -5,6 +5,7 @@ import {
   type HistoryEntry,
   type HistoryRow,
   listHistoryRows,
+  withChangingCommit,
 } from "../../../../../shared/api/history/mod.ts";
 import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import { Badge, type Column, Empty, Table, type Tone } from "../../components/mod.ts";
@@ -52,9 +53,9 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
     { title: "Result", cell: ({ result }) => result && <Badge tone={TONES[result]}>{result}</Badge> },
     {
       title: "Revision",
-      cell: ({ revision, valuesRevision, images = {} }) => (
+      cell: ({ revision, changedBy, valuesRevision, images = {} }) => (
         <>
-          <code title={revision}>{abbreviateRevision(revision)}</code>
+          <code title={revision}>{abbreviateRevision(changedBy?.revision ?? revision)}</code>
           {valuesRevision && (
             <p class="muted small" title={valuesRevision}>Values: {abbreviateRevision(valuesRevision)}</p>
           )}
@@ -67,10 +68,10 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
     {
       title: "Commit",
       width: "20%",
-      cell: ({ commit }) => (
+      cell: (row) => (
         <>
-          <strong class="message">{commit?.subject}</strong>
-          <p class="message muted small">{commit?.author}</p>
+          <strong class="message">{withChangingCommit(row).commit?.subject}</strong>
+          <p class="message muted small">{withChangingCommit(row).commit?.author}</p>
         </>
       ),
     },

@@ -1,6 +1,7 @@
 /** The first tab of a Release: its conditions, the causes of its problems, and its overrides. @module */
 import type { JSX } from "preact";
 import { describeRemediation } from "../../../../../shared/api/browser/mod.ts";
+import { withChangingCommit } from "../../../../../shared/api/history/mod.ts";
 import type { LiveKey } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import {
@@ -33,7 +34,7 @@ export function Overview(
   { release, inventory, stale }: { release: Release; inventory: Loaded<Inventory>; stale: StaleCauses },
 ): JSX.Element {
   const { spec: { source, render, drift }, status = {} } = release;
-  const rollout = status.history?.at(-1);
+  const rollout = status.history?.map(withChangingCommit).at(-1);
   const { lifecycle } = status;
   return (
     <>

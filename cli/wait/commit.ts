@@ -1,0 +1,185 @@
+/** Asks the API server about a commit, because the user may be unable to read all that decides it. A kube-apiserver cannot answer. @module */
+import {
+  API_VERSION,
+  isHash,
+  matchesRevision,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+} from "../../shared/api/mod.ts";
+import { findRevisions } from "../../shared/api/state/mod.ts";
+import { mapLimit } from "../../shared/base/runtime/mod.ts";
+import {
+  hasReason,
+  ifReadable,
+  ignoreForbidden,
+  ignoreNotFound,
+  keyOf,
+  type KubeClient,
+  type ObjectKey,
+  type Resource,
+} from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
+import {
+  type Application,
+  type CommitRow,
+  EFFECTS,
+  isSet,
+  type Progress,
+  readFamily,
+  readStandIn,
+  type RevisionQuery,
+  type StandIn,
+} from "../../shared/relations/mod.ts";
+import { poll, type PollOptions } from "./poll.ts";
+
+/** A wait uses at most a fifth of the API server's time, however large the fleet is. */
+const PAUSE_FACTOR = 4;
+
+async function askServer<T>(
+  client: KubeClient,
+  application: Application,
+  part: string,
+  { revision, signal }: Omit<RevisionQuery, "clock">,
+): Promise<T | undefined> {
+  const { namespace, name } = application.metadata;
+  const { plural } = isSet(application) ? RELEASE_SETS : RELEASES;
+  const parameters = new URLSearchParams({ part, ...revision && { revision } });
+  const path = `/apis/${API_VERSION}/namespaces/${namespace}/${plural}/${name}/source?${parameters}`;
+  return await ifReadable(client.raw<T>({ method: "GET", path, signal }));
+}
+
+/** Returns undefined unless the text is a commit that Convoy has fetched recently. */
+export async function resolveCommit(
+  client: KubeClient,
+  application: Application,
+  revision: string | undefined,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<StandIn | undefined> {
+  if (!isHash(revision ?? "")) return undefined;
+  const query = { revision, signal };
+  const { standIn } = await askServer<{ standIn?: StandIn | null }>(client, application, "commit", query) ?? {};
+  return standIn === undefined ? await ignoreForbidden(readStandIn(client, application, query)) : standIn ?? undefined;
+}
+
+/** Returns the text under which a set lists the revision that a user means. */
+export async function resolveSetCommit(client: KubeClient, set: ReleaseSet, text: string): Promise<string> {
+  return findRevisions(set, text).length > 0 ? text : (await resolveCommit(client, set, text))?.revision ?? text;
+}
+
+/** Returns the text under which a Release lists the Render that a user means. */
+export async function resolveRenderCommit<T extends string | undefined>(
+  client: KubeClient,
+  key: ObjectKey,
+  text: T,
+): Promise<T | string> {
+  const release = text && isHash(text) ? await ifReadable(client.get<Release>(RELEASES, key)) : undefined;
+  const { renders = [], next } = release?.status ?? {};
+  if (!release || [...renders, next].some((row) => matchesRevision(row?.revision, text!))) return text;
+  return (await resolveCommit(client, release, text))?.rendered ?? text;
+}
+
+/** Reads a Release or a set. One that does not exist is awaited until the parents have applied the commit, which may add it. */
+export async function awaitCreation<T extends Application>(
+  client: KubeClient,
+  resource: Resource,
+  key: ObjectKey,
+  options: Omit<PollOptions, "timeoutMessage"> & { revision: string | undefined },
+): Promise<T> {
+  const { revision = "" } = options;
+  if (!isHash(revision)) return await client.get<T>(resource, key);
+  return await ignoreNotFound(client.get<T>(resource, key)) ?? await poll<T>(async (signal) => {
+    const query = { fieldSelector: "spec.hub.scope!=", signal };
+    const list = await ignoreForbidden(client.list<Release>(RELEASES, query)) ??
+      await ignoreForbidden(client.list<Release>(RELEASES, { ...query, namespace: key.namespace! }));
+    const parents = await mapLimit(
+      list?.items.filter(({ spec }) => spec.source.git) ?? [],
+      async (parent) => ({ parent, standIn: await resolveCommit(client, parent, revision, signal) }),
+    );
+    const fetched = parents.filter(({ standIn }) => standIn);
+    const behind = (fetched.length > 0 ? fetched : parents).find(({ standIn }) => !standIn?.isApplied);
+    const reading = client.get<T>(resource, key, { signal });
+    const found = await (behind ? ignoreNotFound(reading) : reading);
+    if (found) return { done: found };
+    const { reason, message } = findCondition(behind!.parent.status?.conditions, "Applied") ?? {};
+    return {
+      pending: `it does not exist, and Release ${
+        keyOf(behind!.parent)
+      } has not applied ${revision}; ${reason}: ${message}`,
+    };
+  }, { ...options, timeoutMessage: `${resource.kind} "${key.name}" was not created` });
+}
+
+export function describeSkipped(revision: string, title: string, { replacedBy }: StandIn): string {
+  const cause = replacedBy ? `was superseded by ${replacedBy}` : "has broken its parent";
+  return `Revision ${revision} of ${title} ${cause}, and has no record of a rollout`;
+}
+
+/** Follows the result of a revision in the applications below a parent. */
+export class FamilyWait {
+  /** The applications that have succeeded or rested during this wait. A later commit can erase the evidence. */
+  readonly #confirmed = new Set<string>();
+  #last: { progress: Progress<string[]>; validUntil: number } | undefined;
+
+  constructor(private readonly client: KubeClient) {}
+
+  /** `done` has the warnings. @throws Error if the user may not read a child */
+  async check(parent: Release, query: RevisionQuery): Promise<Progress<string[]>> {
+    const { clock } = query;
+    const start = clock.monotonic();
+    if (this.#last && start < this.#last.validUntil) return this.#last.progress;
+    const first = this.#judge(await this.#read(parent, query));
+    if ("pending" in first) {
+      this.#last = {
+        progress: { pending: first.pending },
+        validUntil: clock.monotonic() + PAUSE_FACTOR * (clock.monotonic() - start),
+      };
+      if (first.failsIfLasting) this.#last = undefined;
+      return first;
+    }
+    // The objects are not read at one moment, so a child may have been read before another Release changed it.
+    const second = this.#judge(await this.#read(parent, query));
+    return "done" in second && !("done" in first) ? { pending: "the result has just changed" } : second;
+  }
+
+  async #read(parent: Release, query: RevisionQuery): Promise<CommitRow[]> {
+    const { family } = await askServer<{ family?: CommitRow[] }>(this.client, parent, "family", query) ?? {};
+    try {
+      return family ?? await readFamily(this.client, parent, query);
+    } catch (error) {
+      if (!hasReason(error, "Forbidden")) throw error;
+      const fix = "Ask for the role view in that namespace, or wait for single Releases";
+      throw new Error(
+        `Cannot check the children of release "${parent.metadata.name}": ${(error as Error).message}. ${fix}`,
+      );
+    }
+  }
+
+  #judge(rows: readonly CommitRow[]): Progress<string[]> {
+    const getEffect = ({ state, application, relation, isParent, isReplaced }: CommitRow): string =>
+      state === "Superseded" && relation === "Descendant" && isReplaced && !isParent && this.#confirmed.has(application)
+        ? "Warns"
+        : EFFECTS[state].wait;
+    // A child names the cause more precisely than its parent.
+    const byEffect = Map.groupBy(
+      rows.toSorted((a, b) => Number(a.isParent ?? false) - Number(b.isParent ?? false)),
+      getEffect,
+    );
+    const open = byEffect.get("Continues") ?? [];
+    if (open.every(({ relation, isParent }) => relation === "Descendant" && !isParent)) {
+      for (const { application, state, relation } of rows) {
+        if (application && relation === "Descendant" && (state === "Succeeded" || state === "Held")) {
+          this.#confirmed.add(application);
+        }
+      }
+    }
+    const [failure] = byEffect.get("Fails") ?? [];
+    if (failure) return { failed: failure.message };
+    const lasting = byEffect.get("FailsIfLasting")?.find(({ isParent }) => !isParent || open.length === 0);
+    if (lasting) return { pending: lasting.message, failsIfLasting: lasting.message };
+    return open[0]
+      ? { pending: open[0].message }
+      : { done: byEffect.get("Warns")?.map(({ message }) => message) ?? [] };
+  }
+}

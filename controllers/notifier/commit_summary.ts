@@ -1,0 +1,67 @@
+/** Turns the results of a commit into one status. Its description names only the Releases that the Notification selects. @module */
+import type { NotificationStatus, ReleaseSet } from "../../shared/api/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
+import { type CommitRow, EFFECTS } from "../../shared/relations/mod.ts";
+
+export type Commit = NonNullable<NotificationStatus["commit"]>;
+
+export interface CommitSummary {
+  state: Commit["state"];
+  description: string;
+  /** The reason of the hold that the description names. */
+  hold?: string | undefined;
+}
+
+const WAITS = {
+  Descendant: "Waiting for the children of a parent Release",
+  Manager: "Waiting for a parent Release, which may add or change Releases",
+  Supplier: "Waiting for a Release that applies the values of others",
+};
+
+export const SUPERSEDED: CommitSummary = { state: "Superseded", description: "Superseded by a newer commit" };
+
+/** @param before the state that was last sent for the commit. If it stands, the description does not apply. */
+export function summarizeRows(
+  rows: readonly CommitRow[],
+  before: Commit["state"] | undefined,
+  count = countRoots(rows),
+): CommitSummary {
+  const total = formatCount(count, "Release");
+  const select = (effect: Commit["state"]): CommitRow[] => rows.filter(({ state }) => EFFECTS[state].status === effect);
+  const format = (list: CommitRow[]): string =>
+    formatNames(list.map(({ application }) => application.split("/")[1]!).sort());
+  // An outage after a successful rollout is not the commit's result.
+  const failures = select("Failure").filter(({ state }) => state !== "Degraded" || before !== "Success");
+  const failed = failures.filter(({ relation, state }) => relation === "Root" && state !== "Stopped");
+  const stopped = failures.filter(({ state }) => state === "Stopped");
+  if (failed.length > 0) {
+    return { state: "Failure", description: `${failed.length} of ${total} failed: ${format(failed)}` };
+  }
+  if (stopped.length > 0) return { state: "Failure", description: `Failed in a step before ${format(stopped)}` };
+  if (failures.length > 0) return { state: "Failure", description: "Failed in a child of a parent Release" };
+  if (select("Superseded").length > 0) return SUPERSEDED;
+  const open = select("Pending");
+  const roots = open.filter(({ relation }) => relation === "Root");
+  if (open.length === 0 || (before === "Success" && roots.every(({ isDeployed }) => isDeployed))) {
+    const hasChildren = rows.some(({ relation }) => relation === "Descendant");
+    const other = hasChildren ? "Rolled out to the children of a parent Release" : "Changes no application";
+    return { state: "Success", description: count > 0 ? `Rolled out to ${total}` : other };
+  }
+  // Unknown health does not show that a failure has ended.
+  if (before === "Failure" && roots.some(({ isDeployed, state }) => isDeployed && state !== "RollingOut")) {
+    return { state: before, description: "" };
+  }
+  const { hold } = roots.find((row) => row.hold) ?? {};
+  if (hold) return { state: "Pending", description: hold.description, hold: hold.reason };
+  const { relation } = roots[0] ?? open[0]!;
+  return { state: "Pending", description: relation === "Root" ? `Rolling out to ${total}` : WAITS[relation] };
+}
+
+export function countRoots(rows: readonly CommitRow[]): number {
+  return rows.filter(({ relation }) => relation === "Root").length;
+}
+
+export function summarizeIncomplete(sets: readonly ReleaseSet[]): CommitSummary {
+  const names = formatNames([...new Set(sets.map(({ metadata }) => metadata.name))].sort());
+  return { state: "Pending", description: `Waiting for the Releases of ReleaseSet ${names}` };
+}

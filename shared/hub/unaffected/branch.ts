@@ -1,0 +1,112 @@
+/** The recent commits of a GitRepository, including those between the heads that it has fetched. @module */
+import { type Commit, GIT_REPOSITORIES, type GitRepository, matchesRevision, parseCommit } from "../../api/mod.ts";
+import { ignoreForbidden, ignoreNotFound, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
+import { putRender, tryGetRender } from "../../render/pipeline/mod.ts";
+import { summarizePaths } from "./changed_paths.ts";
+
+export const MAX_COMMITS = 1_000;
+/** Limits the paths of one commit, in characters. */
+const MAX_PATHS_LENGTH = 4_096;
+
+export interface BranchCommit {
+  revision: string;
+  commit?: Commit | undefined;
+  /** What differs from the commit before it. A path includes everything below it, and "." is the root. */
+  paths: readonly string[];
+  /** When it became known. It is empty if that was not recorded. */
+  fetchedAt: string;
+  /** Whether it was fetched as the newest commit. Only those are deployed. */
+  isHead?: boolean | undefined;
+}
+
+/** Commits are addressed by their age, which is 0 for the newest. */
+export class Branch {
+  readonly #ages = new Map<string | undefined, number>();
+
+  /** @param commits newest first */
+  constructor(readonly repository: GitRepository, readonly commits: readonly BranchCommit[]) {
+    // A branch that was reset has had a commit twice.
+    commits.forEach(({ revision }, age) => this.#ages.getOrInsert(parseCommit(revision) ?? revision, age));
+  }
+
+  /** @param revision a full revision, a hash or its prefix */
+  findAge(revision: string | undefined): number | undefined {
+    if (!revision) return undefined;
+    const hash = parseCommit(revision) ?? revision;
+    if (/^([0-9a-f]{40}|[0-9a-f]{64})$/.test(hash)) return this.#ages.get(hash);
+    const age = this.commits.findIndex((one) => matchesRevision(one.revision, revision));
+    return age < 0 ? undefined : age;
+  }
+
+  /** Returns the ages of the commits that were fetched together with this one, starting with their head. */
+  listFetch(age: number): number[] {
+    while (age > 0 && !this.commits[age]!.isHead) age--;
+    const ages = [age];
+    while (++age < this.commits.length && !this.commits[age]!.isHead) ages.push(age);
+    return ages;
+  }
+
+  /** Returns the ages of the commits after `since`, up to `until`. They include the oldest if `since` is unknown. */
+  listSince(since: string | undefined, until = 0): number[] {
+    return this.commits.keys().take(this.findAge(since) ?? Infinity).drop(until).toArray();
+  }
+
+  /** Returns the commit's paths that overlap these. The commit before the oldest is unknown, so that one changes all. */
+  listChanged(age: number, paths: readonly string[]): string[] {
+    const own = age >= this.commits.length - 1 ? ["."] : this.commits[age]!.paths;
+    return own.filter((changed) => paths.some((path) => containsPath(path, changed) || containsPath(changed, path)));
+  }
+
+  touches(age: number, paths: readonly string[]): boolean {
+    return this.listChanged(age, paths).length > 0;
+  }
+}
+
+export function containsPath(outer: string, inner: string): boolean {
+  return outer === "." || outer === inner || (inner[outer.length] === "/" && inner.startsWith(outer));
+}
+
+const branches = new WeakMap<GitRepository, Branch>();
+
+/** Without the stored commits, or the permission to read Renders, the branch has only the heads in the status. */
+export async function loadBranch(client: KubeClient, repository: GitRepository): Promise<Branch> {
+  const known = branches.get(repository);
+  if (known) return known;
+  const stored = await ignoreForbidden(loadCommits(client, repository));
+  const branch = new Branch(repository, addHeads(repository, stored ?? []));
+  if (stored) branches.set(repository, branch);
+  return branch;
+}
+
+async function loadCommits(client: KubeClient, { metadata, status }: GitRepository): Promise<readonly BranchCommit[]> {
+  if (!status?.commitsRef) return [];
+  const render = await tryGetRender(client, metadata, status.commitsRef);
+  if (render) return render.objects as unknown as BranchCommit[];
+  // A later fetch has replaced the list.
+  const live = await ignoreNotFound(client.get<GitRepository>(GIT_REPOSITORIES, metadata));
+  const later = live && live.status?.commitsRef !== status.commitsRef ? await loadCommits(client, live) : [];
+  const start = later.findIndex(({ revision }) => revision === status.artifact?.revision);
+  return start < 0 ? [] : later.slice(start);
+}
+
+/** Adds the heads that were fetched after the stored commits. */
+function addHeads({ status }: GitRepository, stored: readonly BranchCommit[]): readonly BranchCommit[] {
+  const { artifact, changes = [] } = status ?? {};
+  const heads = (artifact ? [artifact, ...changes] : []).map(({ revision }, age): BranchCommit => ({
+    revision,
+    ...age === 0 && artifact!.commit && { commit: artifact!.commit },
+    paths: changes[age]?.paths ?? ["."],
+    fetchedAt: changes[age]?.replacedAt ?? (age === 0 ? artifact!.lastUpdateTime : ""),
+    isHead: true,
+  }));
+  const end = heads.findIndex(({ revision }) => revision === stored[0]?.revision);
+  return [...end < 0 ? heads : heads.slice(0, end), ...stored];
+}
+
+/** Stores the branch with further commits, newest first, and returns the value for `status.commitsRef`. */
+export async function storeBranch(client: KubeClient, branch: Branch, added: readonly BranchCommit[]): Promise<string> {
+  const limited = added.map((one) => ({ ...one, paths: summarizePaths(one.paths, MAX_PATHS_LENGTH) }));
+  const commits = [...limited, ...branch.commits].slice(0, MAX_COMMITS + 1);
+  const owner = { kind: GIT_REPOSITORIES.kind, metadata: branch.repository.metadata };
+  return (await putRender(client, owner, commits[0]!.revision, commits as unknown as Unstructured[])).renderRef;
+}

@@ -1,0 +1,88 @@
+/** Reads the result of a commit in a parent. Many teams change a parent, so only the commit's own objects count. @module */
+import { isFailedResult } from "../../api/history/mod.ts";
+import { type Release, SYNC_REQUESTED_AT } from "../../api/mod.ts";
+import { readReleaseState } from "../../api/state/mod.ts";
+import { carryRevisions } from "../../hub/unaffected/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+import type { Changes } from "../changed.ts";
+import type { CommitScope } from "../scope.ts";
+import { formatApplication, isChildId } from "../view.ts";
+import { describeMissingSuccess, findExcuse, readReleaseResult } from "./release_result.ts";
+import { type CommitResult, SUCCEEDED } from "./states.ts";
+
+/** Whether the parent has applied the commit or a later one, so that its children have their specs. */
+export function hasAppliedCommit(scope: CommitScope, stored: Release): boolean {
+  const parent = carryRevisions(scope.view, stored);
+  const { status, reason } = readReleaseState(parent).conditions.Applied.current ?? {};
+  const isRecorded = scope.age !== undefined && scope.changes!.listObjects(stored, scope.age) !== undefined;
+  const isComplete = isRecorded || status === "True" || reason === "PruneBlocked";
+  return isComplete && scope.listInputs(parent).every(({ applied }) => scope.isIn(applied));
+}
+
+/** @param stale the IDs of the objects that the parent has yet to prune */
+export function readParentResult(
+  scope: CommitScope,
+  parent: Release,
+  stale: ReadonlySet<string>,
+  excusesHolds: boolean,
+): CommitResult {
+  const { changes, age } = scope;
+  const own = age === undefined ? undefined : changes!.listObjects(parent, age);
+  const readWhole = (): CommitResult => readReleaseResult(scope, parent, excusesHolds);
+  if (!own) return readWhole();
+  const title = formatApplication(parent);
+  const { name, annotations } = parent.metadata;
+  const { history = [], pin, remediation, handledSyncRequest } = parent.status ?? {};
+  const { reason = "Progressing", message = "" } = readReleaseState(parent).conditions.Applied.current ?? {};
+  const cause = `${title}: ${reason}: ${message}`;
+  const hold = { reason, description: `Release ${name} waits: ${reason}` };
+  const isSyncing = (annotations?.[SYNC_REQUESTED_AT] ?? handledSyncRequest) !== handledSyncRequest;
+  const unconfirmed: CommitResult = isSyncing
+    ? { state: "Waiting", message: `${title}: the requested sync has not finished`, hold }
+    : { state: "Blocked", message: `Release "${name}" was not applied: ${reason}: ${message}`, hold };
+  const error = changes!.findOwnError(parent, age!);
+  if (error) return { state: "Failed", message: `Release "${name}" was not applied: RenderFailed: ${error}` };
+  if (!hasAppliedCommit(scope, parent)) {
+    if (reason === "PruneBlocked" && own.length > 0) return unconfirmed;
+    const isOwnTurn = own.length > 0 && !scope.locate(parent).replacedBy;
+    if (isOwnTurn || pin || remediation?.rollback || (excusesHolds && findExcuse(scope, parent))) return readWhole();
+    if (parent.spec.suspend) return unconfirmed;
+    return { state: "Waiting", message: cause, hold: ["Applied", "Progressing"].includes(reason) ? undefined : hold };
+  }
+  if (own.some(({ object, removed }) => removed && stale.has(object))) {
+    if (reason === "PruneBlocked") return unconfirmed;
+    if (!parent.status!.unpruned) return { state: "RollingOut", message: cause };
+    const keepsChild = own.some(({ object }) => stale.has(object) && isChildId(object));
+    if (keepsChild) return { state: "Held", message: `${title} has not pruned: ${parent.status!.unpruned}` };
+  }
+  const index = history.findLastIndex((entry) => entry.changes?.some((change) => own.includes(change)));
+  const rollout = history[index];
+  const supersede = (by: string | undefined): CommitResult => ({
+    state: "Superseded",
+    message: `Revision ${scope.revision} was superseded by ${by}; ${describeMissingSuccess(parent, { rollout })}`,
+  });
+  if (!rollout) {
+    const overwriting = findOverwriting(changes!, parent, age!);
+    return overwriting ? supersede(overwriting) : SUCCEEDED;
+  }
+  // A child has a result of its own, even after a later change.
+  const others = new Set(own.map(({ object }) => object).filter((id) => !isChildId(id)));
+  const later = history.slice(index + 1).find((entry) => entry.changes?.some(({ object }) => others.has(object)));
+  if (later) return supersede(later.revision);
+  const isAlone = rollout === history.at(-1) && rollout.changes!.every((change) => own.includes(change));
+  if ((others.size === 0 && !isAlone) || rollout.result === "Succeeded") return SUCCEEDED;
+  if (rollout.result === "Superseded") return supersede(history[index + 1]?.revision);
+  if (isFailedResult(rollout.result)) {
+    return { state: "Failed", message: `Rollout of release "${name}" failed: ${rollout.result}: ${rollout.message}` };
+  }
+  const progress = findCondition(parent.status!.conditions, "RolloutSucceeded")?.message;
+  return { state: "RollingOut", message: `${title}: ${progress}`, isDeployed: true };
+}
+
+/** Returns a later commit of the same fetch that changes one of the same files, so that the parent has never rendered those. */
+function findOverwriting(changes: Changes, parent: Release, age: number): string | undefined {
+  const { branch } = changes;
+  const paths = branch.listChanged(age, changes.listPaths(parent));
+  const later = branch.listFetch(age).findLast((one) => one < age && branch.touches(one, paths));
+  return branch.commits[later ?? -1]?.revision;
+}

@@ -1,0 +1,66 @@
+/** The states of a commit in one application, and what each means for `convoy wait` and for a commit status. @module */
+
+/** `FailsIfLasting` allows a few seconds for a status that may be older than a repair. */
+type WaitEffect = "Passes" | "Warns" | "Continues" | "FailsIfLasting" | "Fails";
+type StatusEffect = "Success" | "Pending" | "Failure" | "Superseded";
+
+export const EFFECTS = {
+  Succeeded: { wait: "Passes", status: "Success" },
+  /** It was rolled out, but its health is unknown. */
+  Unverified: { wait: "Passes", status: "Pending" },
+  /** A problem or a hold in which the commit has no part. */
+  Unrelated: { wait: "Warns", status: "Success" },
+  /** It waits as designed, as for an approval or a soak period. */
+  Held: { wait: "Warns", status: "Pending" },
+  /** A later commit has replaced it while it was held. */
+  Overtaken: { wait: "Warns", status: "Superseded" },
+  Waiting: { wait: "Continues", status: "Pending" },
+  RollingOut: { wait: "Continues", status: "Pending" },
+  /** Its rollout has failed, but can still finish, as after an outage. */
+  Interrupted: { wait: "Continues", status: "Failure" },
+  /** It needs a user, but is not at fault: a pause, a pin, a failed fetch or an unconfirmed prune. */
+  Blocked: { wait: "Fails", status: "Pending" },
+  /** A supplier has failed to apply its values, or it lacks a Grant. */
+  Unsupplied: { wait: "FailsIfLasting", status: "Pending" },
+  Degraded: { wait: "FailsIfLasting", status: "Failure" },
+  /** It has failed in an earlier step of the Release's set. */
+  Stopped: { wait: "Fails", status: "Failure" },
+  Failed: { wait: "Fails", status: "Failure" },
+  Superseded: { wait: "Fails", status: "Superseded" },
+  /** It has succeeded, but a later commit to the same application has no result yet, or has failed. */
+  LaterWaiting: { wait: "Continues", status: "Success" },
+  LaterFailed: { wait: "FailsIfLasting", status: "Success" },
+} as const satisfies Record<string, { wait: WaitEffect; status: StatusEffect }>;
+
+export type CommitState = keyof typeof EFFECTS;
+
+export interface CommitResult {
+  state: CommitState;
+  message: string;
+  /** Whether the commit is applied. A status that has a result is then not pending again. */
+  isDeployed?: boolean;
+  /** What it waits for, in words that name no other team's objects or commits. */
+  hold?: { reason: string; description: string } | undefined;
+}
+
+export interface CommitRow extends CommitResult {
+  /** As in `Release default/web`. For a supplier, it is the reader that lacks the values. */
+  application: string;
+  /** A `Manager` is a parent that is not among the roots, and may add or change some. */
+  relation: "Root" | "Descendant" | "Manager" | "Supplier";
+  isParent?: boolean;
+  /** Whether a later commit has changed the application, so that a failure is final. */
+  isReplaced?: boolean;
+}
+
+export const SUCCEEDED: CommitResult = { state: "Succeeded", message: "", isDeployed: true };
+
+/** Returns what a wait does about a later revision, in an application in which its own has this result. */
+export function withLaterResult(own: CommitResult, later: CommitResult, revision: string): CommitResult {
+  const { wait } = EFFECTS[later.state];
+  if (own.state !== "Succeeded" || wait === "Passes") return own;
+  if (wait === "Warns" || wait === "Continues") {
+    return { ...own, state: wait === "Warns" ? "Unrelated" : "LaterWaiting", message: later.message };
+  }
+  return { ...own, state: "LaterFailed", message: `A later revision than ${revision} has failed: ${later.message}` };
+}

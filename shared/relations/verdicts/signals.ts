@@ -1,0 +1,59 @@
+/** Reads the problems of a Release from its conditions. @module */
+import { getRestoreState, type NotificationEvent, type Release } from "../../api/mod.ts";
+import {
+  type ConditionState,
+  hasNothingToCheck,
+  hasSucceeded,
+  isRunningHealthy,
+  readReleaseState,
+  readStaleness,
+} from "../../api/state/mod.ts";
+import type { Condition } from "../../kube/client/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+import type { HeartbeatMonitor } from "../../status/heartbeat/mod.ts";
+
+export type Problem = Exclude<NotificationEvent, "Succeeded">;
+export type Staleness = Pick<HeartbeatMonitor, "describeStale"> | undefined;
+
+/** With neither field, the state is unknown, and the last reported one stands. */
+export interface Signal {
+  /** The condition that shows the problem. */
+  present?: Condition | undefined;
+  /** The current condition that shows its absence. */
+  absent?: Condition | undefined;
+}
+
+export function readSignals(release: Release, heartbeats: Staleness): Record<Problem, Signal> {
+  // The conditions of a restored Release describe the time of the backup.
+  if (getRestoreState(release)) {
+    return { Failed: { present: findRestoredFailure(release) }, Degraded: {}, Unreachable: {}, Drifted: {} };
+  }
+  const state = readReleaseState(release, readStaleness((loop) => heartbeats?.describeStale(loop, release)));
+  const { Applied, InSync, Healthy, RolloutSucceeded } = state.conditions;
+  // A problem stands until a current result shows its absence.
+  const ifFalse = ({ stored }: ConditionState): Condition | undefined =>
+    stored?.status === "False" ? stored : undefined;
+  const ifCurrent = (type: "InSync" | "Healthy", ...statuses: string[]): Condition | undefined => {
+    const { current } = state.conditions[type];
+    if (current && statuses.includes(current.status)) return current;
+    return hasNothingToCheck(state, type) ? Applied.current : undefined;
+  };
+  return {
+    Failed: {
+      present: ifFalse(Applied) ?? ifFalse(RolloutSucceeded),
+      absent: hasSucceeded(state) ? RolloutSucceeded.current : undefined,
+    },
+    Degraded: { present: ifFalse(Healthy), absent: isRunningHealthy(state) ? ifCurrent("Healthy", "True") : undefined },
+    Unreachable: {
+      present: release.status?.conditions?.find(({ reason }) => reason === "ClusterUnreachable"),
+      absent: ifCurrent("Healthy", "True", "False"),
+    },
+    Drifted: { present: ifFalse(InSync), absent: ifCurrent("InSync", "True") },
+  };
+}
+
+/** A restore ends with the first rollout, which a revision that cannot be rendered never starts. */
+function findRestoredFailure({ status }: Release): Condition | undefined {
+  const applied = findCondition(status?.conditions, "Applied");
+  return applied?.status === "False" && applied.reason !== "RestoreBlocked" ? applied : undefined;
+}
