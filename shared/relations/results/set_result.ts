@@ -67,7 +67,10 @@ function locateInSet(scope: CommitScope, set: ReleaseSet): Position {
   const hasOwnRevision = set.spec.strategy.commits !== "Follow" && (shared.length > 0 || age !== undefined);
   if (!replacedBy || !hasOwnRevision) {
     const lacksSource = shared.some((one) => isPaused(view, one) && !scope.isIn(one.revision));
-    return hasCurrentSteps(set) && !lacksSource ? { revision: newest } : {};
+    // A wait for the inputs of a later commit does not end a failure.
+    const hasFailed = Boolean(age) && hasOwnRevision && shared.length > 0 && isCurrent(set.status, set) && newest &&
+      readSetVerdict(set, newest.revision, undefined).cause === "StepFailed";
+    return (hasCurrentSteps(set) || hasFailed) && !lacksSource ? { revision: newest } : {};
   }
   const [revision] = findRevisions(set, commit);
   return revision && revision === newest && hasCurrentSteps(set) ? { revision } : { revision, replacedBy };
@@ -95,7 +98,7 @@ export function readSetResult(scope: CommitScope, set: ReleaseSet): CommitResult
     const message = `Revision ${scope.revision} is not rolled out: ${cause}`;
     return { state: open.result === "Failed" ? "Failed" : "Superseded", message };
   }
-  if (!replacedBy) return current;
+  if (!replacedBy && (!revision || hasCurrentSteps(set))) return current;
   const own = readEarlier(scope, set, { revision, replacedBy }, undefined);
   if (own.state === "Waiting" && current.state === "Held") return current;
   return withLaterResult(own, current, scope.revision);

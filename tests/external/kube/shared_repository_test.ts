@@ -46,6 +46,8 @@ Deno.test(
     for (const name of ["cart", "pay"]) {
       await writeApp(name, 0);
       await sh(`convoy create releaseset ${name} --path apps/${name} --cluster staging,prod --soak 1s`);
+      // Without a soak period, the last step would watch each new Pod for half a minute.
+      await sh(`echo "        soak: 1s" >>hub/${name}.yaml`);
     }
     const first = await commit();
     await push();

@@ -171,3 +171,10 @@ testShop("a new application keeps its status through 25 changes of the parent", 
   await client.delete(GIT_REPOSITORIES, { namespace: "default", name: "apps" });
   await fleet.until(countLists, /0/);
 });
+
+testShop("a failed commit stays failed while its set waits for a broken parent", {}, async (shop, fleet) => {
+  const [broken] = await shop.push(BREAK_PAY);
+  await shop.push(BREAK_HUB);
+  await shop.expectStatus(broken, "failure");
+  assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*missing.yaml/m);
+});

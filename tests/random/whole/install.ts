@@ -146,7 +146,8 @@ export async function install(world: World): Promise<void> {
   }
   for (const app of apps.filter((app) => app.has("annex"))) await installAnnex(world, app);
   for (const app of apps.filter((app) => app.has("relay"))) await installRelay(world, app);
-  for (const name of new Set(apps.flatMap((app) => app.has("neighbor") ? app.clusters : []))) {
+  // A later cluster wave waits for a broken Release on purpose.
+  for (const name of new Set(apps.flatMap((app) => app.has("neighbor") && !world.has("wave") ? app.clusters : []))) {
     const source = { git: { repository: SOURCE, path: "neighbor" } };
     await create(RELEASES, `neighbor-${name}`, { cluster: { name }, source, render: { targetNamespace: "elsewhere" } });
   }
