@@ -174,7 +174,8 @@ export class FamilyWait {
         }
       }
     }
-    const [failure] = byEffect.get("Fails") ?? [];
+    const failures = byEffect.get("Fails") ?? [];
+    const failure = failures.find(({ state }) => state === "Failed") ?? failures[0];
     if (failure) return { failed: failure.message };
     const lasting = byEffect.get("FailsIfLasting")?.find(({ isParent }) => !isParent || open.length === 0);
     if (lasting) return { pending: lasting.message, failsIfLasting: lasting.message };

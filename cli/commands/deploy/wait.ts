@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { hasReason } from "../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { describeCurrentProblem } from "../../../shared/relations/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
@@ -86,7 +87,11 @@ export function addWait(program: Command, io: CommandIo): void {
               if (drift) context.report(`warning: ${drift}`);
               return done;
             },
-            describe: ({ status }, title) => `${title} rolled out\nrevision: ${status!.source!.revision}`,
+            describe({ spec, status }, title) {
+              // A parent that another commit has broken stays at an earlier revision.
+              const isBehind = spec.hub && findCondition(status!.conditions, "Applied")?.status === "False";
+              return `${title} rolled out\nrevision: ${(isBehind && revision) || status!.source?.revision}`;
+            },
           }),
       );
     });

@@ -45,6 +45,8 @@ export interface RolloutResult {
   unpruned?: string | undefined;
   deferredPrune?: string | undefined;
   heldBy?: string[] | undefined;
+  /** The IDs of the objects that the target has refused. */
+  rejected?: string[];
   requeueAfter: number | undefined;
   /** Whether OnFailure hooks are still running, which a retry or a rollback must not cut short. */
   awaitsFailureHooks?: boolean;

@@ -6,7 +6,7 @@ import {
   managedEntries,
   membershipWriter,
 } from "../../../shared/status/inventory/mod.ts";
-import { type ApplySummary, summarizeApply } from "../apply/apply.ts";
+import { type ApplySummary, isRejected, summarizeApply } from "../apply/apply.ts";
 import { checkMovingAutoscalers } from "../apply/autoscalers.ts";
 import { correctDrift } from "../apply/correct.ts";
 import { installCrds } from "../apply/crds.ts";
@@ -107,6 +107,7 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
     // It lasts until the objects are gone, also while pruning is not due.
     deferredPrune: pruned?.deferred ?? (pruning.pending.length > 0 ? status.deferredPrune : undefined),
     heldBy: pruned?.heldBy ?? (pruning.pending.length > 0 ? status.heldBy : undefined),
+    rejected: summary.onlyTransient ? [] : items.map(({ id }) => id).filter((id) => isRejected(cache.results.get(id))),
     isTransient: summary.onlyTransient === true && cache.retry.attempts < MAX_TRANSIENT_ATTEMPTS,
     requeueAfter: isSettled ? untilDue : earliestRequeue(requeueAfter ?? POLL_MS, corrects ? untilDue : undefined),
   });

@@ -31,7 +31,7 @@ import { recordApproval } from "./approval.ts";
 import { recordFreeze } from "./freeze.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { takeChanges } from "./causes.ts";
-import { appendOperations, setRolloutResult } from "./history.ts";
+import { appendOperations, setRejected, setRolloutResult } from "./history.ts";
 import type { Outcome } from "./outcome.ts";
 import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
@@ -166,6 +166,7 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   status.unpruned = rollout.unpruned;
   status.deferredPrune = rollout.deferredPrune;
   status.heldBy = rollout.heldBy;
+  if (release.spec.hub && !isRolloutSucceeded(status)) status.history = setRejected(status.history, rollout.rejected);
   if (corrections && !equalJson(corrections, status.corrections)) {
     status.corrections = corrections;
     status.history = appendOperations(status.history, [{ trigger: "DriftCorrection" }], builder.now);

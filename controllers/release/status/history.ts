@@ -5,6 +5,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 
 const MAX_ENTRIES = 20;
 const MAX_OPERATIONS = 20;
+const MAX_REJECTED = 20;
 const MAX_MESSAGE = 1024;
 const MAX_EQUAL_REVISIONS = 10;
 
@@ -123,4 +124,14 @@ export function setRolloutResult(
     ...(status === "Unknown" ? {} : { finishedAt: rfc3339(now) }),
     ...(status === "False" ? { message: message.slice(0, MAX_MESSAGE) } : {}),
   }];
+}
+
+/** Records the objects that the last rollout could not apply. */
+export function setRejected(
+  history: HistoryEntry[] | undefined,
+  ids: readonly string[] = [],
+): HistoryEntry[] | undefined {
+  if (!history?.length) return history;
+  const { rejected: _, ...last } = history.at(-1)!;
+  return history.with(-1, ids.length > 0 ? { ...last, rejected: ids.slice(0, MAX_REJECTED) } : last);
 }

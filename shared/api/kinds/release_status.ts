@@ -195,6 +195,9 @@ export const releaseStatus = z.object({
       })).optional().describe(
         "For a parent, its hooks and the objects that differ from the previous rollout. If omitted, any object may differ.",
       ),
+      rejected: atomicList(z.string()).optional().describe(
+        "For a parent, up to 20 objects that could not be applied, as group|kind|namespace|name.",
+      ),
       renderRef: z.string().describe("Name of the Render that was rolled out."),
       action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(
         "Determines which Helm hooks run. Install means that no Render was fully applied before, or that the chart has moved. Rollback means that a pin or spec.remediation selected an earlier Render.",

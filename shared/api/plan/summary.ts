@@ -74,7 +74,8 @@ export interface SummaryOptions {
 const CAVEATS: Partial<Record<PlanOutcome | NonNullable<PlanReport["comparedWith"]>, string>> = {
   "Passed with notes": "The parts that are not checked do not fail the check, but can have effects that are not shown.",
   Incomplete: "Convoy could not check everything now. A later plan of the same change may pass.",
-  Render: "This compares manifests, without a dry run. The cluster can still reject or protect an object.",
+  Render:
+    "This compares manifests, without a dry run. The cluster can still reject or protect an object, and one that moves to another Release is not deleted.",
 };
 
 /** The sections, in order. */

@@ -108,7 +108,7 @@ export async function checkPruneLimit(
   const mayExceed = entries.some(isFleet) || isOverLimit(entries.length + delayed.length, before, maxPrune);
   if (!mayExceed || isConfirmed(release, status)) return undefined;
   const deleted = await selectUnprotected(ctx, entries, options);
-  const wait = 'exceeds the deletion limit, and waits for "convoy sync --confirm-prune"';
+  const wait = `exceeds the deletion limit, and waits for "convoy sync ${release.metadata.name} --confirm-prune"`;
   const changes: ChangeSet = new Map(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
   );

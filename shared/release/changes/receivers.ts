@@ -230,8 +230,20 @@ export function describeDelay(
   const failure = findCondition(application.status?.conditions, isSet(application) ? "RolloutSucceeded" : "Applied");
   const hasFailed = failure?.status === "False" || (isSet(application) && failure?.reason === "WaitingForSource");
   const title = formatApplication(hasFailed ? application : release ?? application);
-  if (!hasFailed) return { title, cause: DELAY_MESSAGES[reason] ?? `it reports ${reason}` };
+  if (!hasFailed) {
+    return {
+      title,
+      cause: describeSetGate(application, failure?.reason) ?? DELAY_MESSAGES[reason] ?? `it reports ${reason}`,
+    };
+  }
   const text = isSet(application) ? formatSetHeadline(application) : failure.message;
   const isReadable = application.metadata.namespace === asking.metadata.namespace;
   return { title, cause: `it reports ${failure.reason}${isReadable ? `: ${text.slice(0, MAX_ERROR_LENGTH)}` : ""}` };
+}
+
+function describeSetGate(application: Application, reason: string | undefined): string | undefined {
+  if (!isSet(application)) return undefined;
+  const target = `${application.metadata.name} -n ${application.metadata.namespace}`;
+  if (application.spec.suspend) return `the set is paused: run "convoy unpause releaseset/${target}"`;
+  return reason === "WaitingForApproval" ? `the set needs an approval: run "convoy approve ${target}"` : undefined;
 }

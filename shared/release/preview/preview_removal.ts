@@ -135,6 +135,9 @@ export function toObjectPreviews(
   return mapLimit([...changes], ([entry, change]) =>
     orUnknown(entryKey(entry), async () => {
       if (change.action === "Unknown") return { error: change.message };
+      if (entry.stale && change.action === "Wait" && change.isDoubt) {
+        return { effect: "Keep", reason: `it was removed earlier, and ${change.message}`, note: change.message };
+      }
       const reason = explainKept(change);
       if (reason) {
         return {

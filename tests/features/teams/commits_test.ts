@@ -178,3 +178,24 @@ testShop("a failed commit stays failed while its set waits for a broken parent",
   await shop.expectStatus(broken, "failure");
   assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*missing.yaml/m);
 });
+
+testShop("a rejected manifest fails its own commit, and no later one to the same parent", {}, async (shop, fleet) => {
+  const [rejected] = await shop.push(pipeline("pay", { soak: "5 minutes" }));
+  const [added, alsoRejected] = await shop.push(
+    { ...pipeline("mail"), ...folder("mail", "1"), "hub/values.yaml": object("values") },
+    pipeline("cart", { approval: "required" }),
+  );
+  await shop.expect("mail/app", "1 1");
+  assert.match(await shop.run(`wait root --revision ${added}`), new RegExp(`^revision: ${added}`, "m"));
+  const expectResults = async () => {
+    await shop.run(`wait root --revision ${added}`);
+    await shop.expectStatus(added, "success");
+    for (const commit of [rejected, alsoRejected]) {
+      assert.match(await fleet.output(`wait root --revision ${commit}`), /^error: .*is invalid/m);
+      await shop.expectStatus(commit, "failure");
+    }
+  };
+  await expectResults();
+  await shop.expectStatus((await shop.push({ ...pipeline("pay"), ...pipeline("cart") }))[0], "success");
+  await expectResults();
+});

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, RELEASE_SET, SECRETS } from "../../../shared/api/mod.ts";
 import { BROKEN, child } from "../reporting/commit_cases.ts";
-import { BREAK_PAY, folder, inOwnNamespace, object, pipeline, testShop } from "./shop.ts";
+import { APPROVAL, BREAK_PAY, folder, inOwnNamespace, object, pipeline, testShop } from "./shop.ts";
 
 const CHART = {
   "mail/Chart.yaml": "{apiVersion: v2, name: mail, version: 1.0.0}",
@@ -45,6 +45,7 @@ testShop(
     await shop.expectStatus((await shop.push(DELETE))[0], "success");
     await shop.expect("cart/old", "1 1", 20, SECRETS);
     assert.match(await fleet.output("status cart-c1"), hold);
+    assert.doesNotMatch(JSON.stringify(await fleet.plan(folder("cart", "3"))), /"Delete"/);
     assert.match(await fleet.output("status pay"), /keep removed objects .*cart-c1, cart-c2/);
     await shop.run(`sync -l ${RELEASE_SET}=cart --prune-held`);
     await shop.expect("cart/old", "- -", 0, SECRETS);
@@ -119,3 +120,17 @@ testShop("a prune and a removal pass broken neighbors after 25 commits and a res
   await shop.expect("cart/old", "- -");
   await shop.expect("web/app", "- -");
 });
+
+testShop(
+  "a hold names the pause and the approval of the receiving set",
+  pipeline("pay", APPROVAL),
+  async (shop, fleet) => {
+    await fleet.approve("pay");
+    await shop.expect("pay/app", "1 1");
+    await shop.run("pause releaseset/pay");
+    await shop.push({ ...DELETE, ...folder("pay", "2", received("old", "cart")["mail/templates/moved.yaml"]) });
+    await fleet.until(() => fleet.output("status cart-c2"), /paused: run "convoy unpause releaseset\/pay -n default"/);
+    await shop.run("unpause releaseset/pay");
+    await fleet.until(() => fleet.output("status cart-c2"), /needs an approval: run "convoy approve pay -n default"/);
+  },
+);

@@ -111,7 +111,8 @@ const STATEMENTS = {
     const isAwaited = !release.hasExisted && !world.readRelease(release) && world.readSet(app) !== undefined &&
       !app.hasLostCluster && !app.isRenamed && !app.currentSettings.observeOnly;
     const isAbsent = release.lastAbsentStep >= step && !isAwaited;
-    const isKept = app.has("retain") && app.hasLostCluster && release.cluster === "c2";
+    // The folder of a cluster that the set has dropped is no input of the set.
+    const isKept = (app.has("retain") || app.has("folders")) && app.hasLostCluster && release.cluster === "c2";
     const isExcluded = isAbsent || isKept || release.lastObservedStep >= step || !world.isGranted(release);
     return !isExcluded && !hasRun(release, versions) && "the revision has never run there";
   },

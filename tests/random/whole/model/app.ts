@@ -320,7 +320,8 @@ export class App {
   /** Whether Convoy may call `revision` by the name of `named`. A set skips a commit that changes only the set or its inputs. */
   isAt(revision: Revision, named: Revision | undefined): boolean {
     if (!named || !this.has("set") || !this.has("child") && !this.has("sibling")) return revision === named;
-    return revision.step >= named.step && this.hasSameFiles(revision, named);
+    // An empty directory is the same in every commit.
+    return revision.step >= named.step && (revision.value.settings?.isRemoved || this.hasSameFiles(revision, named));
   }
 
   /** Whether the application's own files for the clusters are equal in both revisions. */
