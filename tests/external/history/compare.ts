@@ -21,7 +21,7 @@ export interface Merge {
   before: Snapshot;
   /** Taken as soon as the commit had its result, so that a premature success shows. */
   after: Snapshot;
-  /** The commit status for the applications, and the one that also covers the set which awaits its approval. */
+  /** The commit status for the applications, and the one that also covers a set which awaits approval, and which no commit changes. */
   statuses: { applications: string; all: string };
   /** By the name of the Release, like `renders`. */
   failures: Map<string, Failure>;
@@ -67,7 +67,7 @@ function listStatusMistakes({ statuses, failures, before, after }: Merge): strin
   const mistakes: string[] = [];
   const expected = failures.size > 0
     ? { applications: "failed", all: "failed" }
-    : { applications: "success", all: "running" };
+    : { applications: "success", all: "success" };
   if (
     isOnlyUnhealthy(failures) ? Object.values(statuses).includes("success") : !isDeepStrictEqual(statuses, expected)
   ) {

@@ -114,8 +114,8 @@ export class Pipeline {
     const early = first === "success" ? await this.cluster.takeSnapshot() : undefined;
     await waits;
     const applications = early ? first : await this.#untilResult(commit, "applications", isUnhealthy);
-    if (failures.size > 0) await this.#untilResult(commit, "all", isUnhealthy);
-    else {
+    await this.#untilResult(commit, "all", isUnhealthy);
+    if (failures.size === 0) {
       await this.#require("wait", "fleet", "--revision", commit, "--timeout", String(TIMEOUT_SECONDS));
       await this.#untilReleases("deleted", (existing) => existing.length === names.length);
     }

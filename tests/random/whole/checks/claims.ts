@@ -63,7 +63,9 @@ const STATEMENTS = {
 
   /** The hook has succeeded, the objects have been healthy, and removed objects are pruned or named as held. */
   rolledOut({ world, release, deployed, snapshots }) {
-    const hooked = deployed.filter(({ hook }) => !hook || release.succeededHooks.has(hook));
+    // A suspended Release has no Pods to test.
+    const skipsHook = release.app.has("tested") && release.requests.suspended !== undefined;
+    const hooked = deployed.filter(({ hook }) => !hook || skipsHook || release.succeededHooks.has(hook));
     if (hooked.length === 0) return "its hook has not succeeded";
     if (!hooked.some((version) => release.hasRun(version))) return "its objects have never been healthy";
     const messages = JSON.stringify(world.readRelease(release)?.status?.conditions);
