@@ -67,7 +67,7 @@ export function readParentResult(
     if (reason === "PruneBlocked") return unconfirmed;
     if (!parent.status!.unpruned) return { state: "RollingOut", message: cause, hold };
     const keepsChild = own.some(({ object }) => stale.has(object) && isChildId(object));
-    if (keepsChild) return { state: "Held", message: `${title} has not pruned: ${parent.status!.unpruned}` };
+    if (keepsChild) return { state: "Held", message: `${title} has not pruned: ${parent.status!.unpruned}`, hold };
   }
   const index = history.findLastIndex((entry) => entry.changes?.some((change) => own.includes(change)));
   // A rollout in which another commit's object was rejected has no result for this one.
@@ -100,8 +100,9 @@ export function readParentResult(
 function findRejection(history: readonly HistoryEntry[], own: readonly ChangedObject[]): HistoryEntry | undefined {
   for (const change of own) {
     const since = history.slice(history.findIndex(({ changes }) => changes?.includes(change)));
-    const end = since.findIndex(({ changes }, index) =>
-      index > 0 && (changes?.some(({ object }) => object === change.object) ?? true)
+    // A retry repeats the changes of the rollout before it.
+    const end = since.findIndex(({ changes }) =>
+      changes?.some((one) => one.object === change.object && !own.includes(one)) ?? true
     );
     const last = since.slice(0, end < 0 ? undefined : end).findLast(({ result }) =>
       result === "Succeeded" || isFailedResult(result)

@@ -1,6 +1,7 @@
 /** The result of a commit depends only on the applications that it changes. */
 import assert from "node:assert/strict";
-import { GIT_REPOSITORIES, type Render, RENDERS } from "../../../shared/api/mod.ts";
+import { CONFIG_MAPS, GIT_REPOSITORIES, type Render, RENDERS } from "../../../shared/api/mod.ts";
+import { configMap } from "../../harness/manifests.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
 import { app, BROKEN, child, notes } from "../reporting/commit_cases.ts";
 import { APPROVAL, BREAK_HUB, BREAK_PAY, folder, inOwnNamespace, object, pipeline, testShop } from "./shop.ts";
@@ -198,4 +199,24 @@ testShop("a rejected manifest fails its own commit, and no later one to the same
   await expectResults();
   await shop.expectStatus((await shop.push({ ...pipeline("pay"), ...pipeline("cart") }))[0], "success");
   await expectResults();
+});
+
+testShop("an unconfirmed removal names the error of its parent", {}, async (shop) => {
+  const [removal] = await shop.push({
+    "hub/cart.yaml": undefined,
+    "hub/pay.yaml": undefined,
+    "hub/values.yaml": object("values"),
+  });
+  await shop.expectStatus(removal, "pending: Release root waits: PruneBlocked");
+  await shop.push({ "hub/new.yaml": BROKEN });
+  await shop.expectStatus(removal, "pending: Release root waits: RenderFailed");
+});
+
+testShop("a commit succeeds once a sync has applied its rejected manifest", {}, async (shop, fleet) => {
+  await fleet.apply(CONFIG_MAPS, "values", { immutable: true, data: { a: "1" } });
+  const [commit] = await shop.push({ "hub/values.yaml": configMap("values", { a: "2" }, "default") });
+  await shop.expectStatus(commit, "failure");
+  await fleet.convoy.client.delete(CONFIG_MAPS, { namespace: "default", name: "values" });
+  await shop.run("sync root --wait");
+  await shop.run(`wait root --revision ${commit}`);
 });
