@@ -46,7 +46,9 @@ export async function recordRelease(): Promise<StoredObject[]> {
   }
   const objects: StoredObject[] = [];
   for (const resource of [RELEASES, RELEASE_INVENTORIES, RENDERS]) {
-    for (const object of (await system.client.list(resource)).items) {
+    // The GitRepository's list of commits is a Render too, which all Releases share.
+    const { items } = await system.client.list(resource);
+    for (const object of items.filter(({ metadata }) => metadata.name.startsWith(NAME))) {
       const key = `/${GROUP}/${resource.plural}/default/${object.metadata.name}`;
       objects.push([key, toStored(object as unknown as JsonObject)]);
     }
