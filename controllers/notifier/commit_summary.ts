@@ -39,13 +39,25 @@ export function summarizeRows(
   }
   if (stopped.length > 0) return { state: "Failure", description: `Failed in a step before ${format(stopped)}` };
   if (failures.length > 0) return { state: "Failure", description: "Failed in a child of a parent Release" };
-  if (select("Superseded").length > 0) return SUPERSEDED;
   const open = select("Pending");
+  const superseded = select("Superseded");
+  // No later commit would report a failure in an application that only this one changes.
+  if (superseded.length > 0 && !open.some(({ isReplaced }) => isReplaced === false)) {
+    const named = superseded.filter(({ relation }) => relation === "Root");
+    const others = countRoots(select("Success"));
+    if (named.length === 0 || others === 0) return SUPERSEDED;
+    return {
+      ...SUPERSEDED,
+      description: `${SUPERSEDED.description} in ${format(named)}; rolled out to ${formatCount(others, "Release")}`,
+    };
+  }
   const roots = open.filter(({ relation }) => relation === "Root");
   if (open.length === 0 || (before === "Success" && roots.every(({ isDeployed }) => isDeployed))) {
     const hasChildren = rows.some(({ relation }) => relation === "Descendant");
     const other = hasChildren ? "Rolled out to the children of a parent Release" : "Changes no application";
-    return { state: "Success", description: count > 0 ? `Rolled out to ${total}` : other };
+    const keeping = rows.filter(({ relation, keepsObjects }) => relation === "Root" && keepsObjects);
+    const rest = keeping.length > 0 ? `; removed objects remain in ${format(keeping)}` : "";
+    return { state: "Success", description: count > 0 ? `Rolled out to ${total}${rest}` : other };
   }
   // Unknown health does not show that a failure has ended.
   if (before === "Failure" && roots.some(({ isDeployed, state }) => isDeployed && state !== "RollingOut")) {

@@ -89,6 +89,7 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
       relation,
       isParent,
       isReplaced: scope.locate(application).replacedBy !== undefined,
+      ...!isSet(application) && application.status?.heldBy && { keepsObjects: true },
     });
   }
   if (describeParents(view) !== family.parents) return undefined;

@@ -88,9 +88,7 @@ export class StoredHub {
   /** Reads everything. Releases come first, so that the other objects show what those have applied. */
   async loadAll(): Promise<void> {
     await this.#listReleases("");
-    for (const set of await ignoreForbidden(this.#list<ReleaseSet>(RELEASE_SETS)) ?? []) {
-      this.sets.set(getSetKey(set), set);
-    }
+    await ignoreForbidden(this.#listSets());
     const kinds: [Resource, Map<string, KubeObject>][] = [
       [CLUSTERS, this.clusters],
       [GIT_REPOSITORIES, this.repositories],
@@ -128,9 +126,7 @@ export class StoredHub {
   async loadSuppliers(readers: readonly Release[]): Promise<void> {
     const { client, signal } = this;
     await this.#listReleases("spec.hub.scope!=");
-    for (const set of await this.#list<ReleaseSet>(RELEASE_SETS)) {
-      this.sets.set(getSetKey(set), set);
-    }
+    await this.#listSets();
     if (new Set(readers.map(({ spec }) => spec.cluster.name)).size > MAX_SELECTED_CLUSTERS) {
       await this.#listReleases("");
     }
@@ -193,6 +189,10 @@ export class StoredHub {
       : this.registries[resource.kind as "HelmRegistry" | "OCIRegistry"];
     await this.#get(resource, { namespace, name }, objects, isRequired);
     await this.#get(resource, getFollowed(this, use), objects);
+  }
+
+  async #listSets(): Promise<void> {
+    for (const set of await this.#list<ReleaseSet>(RELEASE_SETS)) this.sets.set(getSetKey(set), set);
   }
 
   async #listReleases(fieldSelector: string): Promise<void> {

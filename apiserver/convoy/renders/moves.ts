@@ -2,6 +2,9 @@
 import {
   activeRender,
   clusterKey,
+  getSourceRef,
+  GIT_REPOSITORIES,
+  type GitRepository,
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
@@ -12,7 +15,8 @@ import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 import type { ObjectChange, ObjectNote } from "../../../shared/cluster/diff/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../../shared/hub/mod.ts";
-import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { getFollowed } from "../../../shared/releaseset/order/mod.ts";
 import { createMask, isHook, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import {
   entryId,
@@ -105,13 +109,23 @@ async function findGiven(
   if (removed.length === 0 || isDeletedOrRetired(peer)) return [];
   const pending = readPending(peer);
   // Pruning waits for a pending Render only if it comes from the same source.
-  const isAwaited = pending?.revision !== undefined && pending.revision === readPending(release)?.revision;
+  const isAwaited = pending?.revision !== undefined &&
+    (pending.revision === readPending(release)?.revision || await followSameRepository(client, release, peer));
   const renderRef = (isAwaited ? pending : activeRender(peer.status))?.renderRef;
   const objects = renderRef ? await loadStoredObjects(renderRef, peer, client) : undefined;
   const find = createManifestFinder(objects ?? [], peer);
   const message = `will not be deleted: it is handed over to Release ${peer.metadata.name}`;
   return removed.filter((change) => find(locate(change, release)))
     .map((change) => ({ note: { ...entryKey(change), effect: "Keep", message } }));
+}
+
+async function followSameRepository(client: KubeClient, ...releases: [Release, Release]): Promise<boolean> {
+  if (!releases.every(({ spec }) => spec.source.git)) return false;
+  const [own, other] = await mapLimit(releases, async (release) => {
+    const repository = await ignoreNotFound(client.get<GitRepository>(GIT_REPOSITORIES, getSourceRef(release)));
+    return keyOf({ metadata: getFollowed({ repositories: { get: () => repository } }, release) });
+  });
+  return own === other;
 }
 
 function readPending(release: Release): Pick<SetPreview, "renderRef" | "revision"> | undefined {

@@ -16,7 +16,12 @@ import {
   selectApproval,
   type StepRevision,
 } from "../../../shared/api/state/mod.ts";
-import { describeUnshownRevision, reportApproval, selectApproved } from "../../../shared/api/preview/mod.ts";
+import {
+  describeUnshownRevision,
+  reportApproval,
+  selectApproved,
+  type SetDiffOptions,
+} from "../../../shared/api/preview/mod.ts";
 import { findRevisionFailure, formatSet } from "../../../shared/relations/mod.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { formatError } from "../../common/format_error.ts";
@@ -48,6 +53,8 @@ interface ApproveOptions extends SetOptions, SelectOptions {
 
 /** The summary of the changes needs a request for each Release. For more, it is shown only by `--dry-run`. */
 const MAX_SUMMARIZED_RELEASES = 50;
+/** A pipeline approves as soon as the earlier step has passed, which is when the previews start to render. */
+const PREVIEW_WAIT_MS = 5_000;
 
 const HELP: CommandHelp = {
   group: "deploy",
@@ -187,9 +194,8 @@ async function describeChanges(
   if (!isRequested && total > MAX_SUMMARIZED_RELEASES) return [];
   try {
     const target = { step, revision };
-    const current = isRequested
-      ? await awaitSetPreviews(api, set.metadata, (set) => selectApproved(set, target))
-      : { set, releases: await listMembers(api.client, set) };
+    const select = (current: ReleaseSet): SetDiffOptions => selectApproved(current, target);
+    const current = await awaitSetPreviews(api, set.metadata, select, isRequested ? undefined : PREVIEW_WAIT_MS);
     const report = await reportApproval(current.set, current.releases, createDiffReader(api, set.metadata), target);
     return ["", formatPlanText(report, { withDiffs: isRequested }), ""];
   } catch (error) {

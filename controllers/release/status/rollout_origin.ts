@@ -15,6 +15,7 @@ import {
   usesObject,
 } from "../../../shared/relations/mod.ts";
 import type { DesiredState } from "../../../shared/release/desired/mod.ts";
+import { readBranchChanges } from "../../../shared/release/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import {
   cleanPath,
@@ -44,7 +45,7 @@ export async function findRolloutOrigin(ctx: Context, desired: DesiredState): Pr
   if (last?.renderRef === rendered.renderRef) {
     return { changedBy: last.revision === rendered.revision ? last.changedBy : undefined, changes: last.changes };
   }
-  const changes = rendered.digest === undefined ? undefined : await peers.readChanges(client, release);
+  const changes = rendered.digest === undefined ? undefined : await readBranchChanges(peers, client, release);
   const paths = source.reads?.paths ?? ["."];
   const changedBy = changes?.findLastChange(peers.sets?.findSet(release) ?? release, rendered.revision, paths);
   const differences = release.spec.hub && last ? await listDifferences(ctx, desired, last) : undefined;

@@ -1,5 +1,5 @@
 /** Builds the report of a plan for an approval or a manual sync, from the reviews of the pending Renders. @module */
-import { formatCount, formatObjectRef } from "../../base/format/mod.ts";
+import { formatCount, formatNames, formatObjectRef } from "../../base/format/mod.ts";
 import type { Release, ReleaseSet } from "../kinds/types.ts";
 import type {
   ChangedVersion,
@@ -11,7 +11,7 @@ import type {
   PlanReport,
 } from "../plan/mod.ts";
 import { activeRender } from "../queries/active_render.ts";
-import type { StepRevision } from "../state/mod.ts";
+import { findReleaseStep, type StepRevision } from "../state/mod.ts";
 import { formatSetting } from "./awaited.ts";
 import {
   type DiffReader,
@@ -103,6 +103,7 @@ export async function reportApproval(
   const diffs: PlanDiff[] = [];
   const indexes = new Map<string, number>();
   const handovers = new Map<string, string>();
+  const holder = releases.find((one) => one.status?.heldBy && (findReleaseStep(set, one) ?? Infinity) < target.step);
   const read = ({ request }: Preview): Promise<ReleaseReview> => readReview(reader, request, "summary");
   await readPreviews(previews, findings, read, async (review, { member: { name, cluster }, preview, request }) => {
     const { charts, diffKey, incomplete, warning } = review;
@@ -116,7 +117,7 @@ export async function reportApproval(
       type: "Note",
       message: `Changed setting ${formatSetting(setting)}`,
     }));
-    const consequences = [...review.consequences, ...settings];
+    const consequences = [...review.consequences, ...settings, ...noteHeldDeletions(review, holder)];
     const action = request.resource === "releases" ? "Update" : "Install";
     if (!diffKey && consequences.length === 0 && action === "Update") return;
     const diff = diffKey ? { diff: indexes.get(diffKey)! } : {};
@@ -140,6 +141,13 @@ export async function reportApproval(
       .map((message) => ({ cause: "Unavailable", message })),
     isComplete: problems.length === 0,
   };
+}
+
+/** The approval still covers such a deletion, which happens once the hold ends. */
+function noteHeldDeletions({ consequences }: ReleaseReview, holder: Release | undefined): Consequence[] {
+  if (!holder || !consequences.some(({ type }) => type === "Delete")) return [];
+  const cause = `Release ${holder.metadata.name} keeps removed objects for ${formatNames(holder.status!.heldBy!)}`;
+  return [{ type: "Note", message: `${cause}. This step deletes those only after that Release has` }];
 }
 
 /** The review of a Release cannot know what a Release that does not exist yet takes from it. */

@@ -51,6 +51,8 @@ export interface CommitRow extends CommitResult {
   isParent?: boolean;
   /** Whether a later commit has changed the application, so that a failure is final. */
   isReplaced?: boolean;
+  /** Whether it keeps removed objects, because a neighbor may take them over. */
+  keepsObjects?: boolean;
 }
 
 export const SUCCEEDED: CommitResult = { state: "Succeeded", message: "", isDeployed: true };

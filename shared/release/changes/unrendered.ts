@@ -29,6 +29,7 @@ import {
 } from "../../render/pipeline/mod.ts";
 import type { ManagedEntry } from "../../status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
+import { readBranchChanges } from "../peers/branch_changes.ts";
 import type { Peer } from "../peers/peers.ts";
 import type { Rendered } from "../render/renderer.ts";
 
@@ -114,7 +115,7 @@ async function compareChanges(
   { application, peer }: UnrenderedNeighbor,
   paths: readonly string[],
 ): Promise<Pick<UnrenderedContent, "isChangedTogether" | "isAboutToRender"> & { changedPaths: string[] }> {
-  const changes = await peers.readChanges(client, release, [application]);
+  const changes = await readBranchChanges(peers, client, release, [application]);
   // A planned commit follows the newest one.
   const until = rendered.digest === peers.findHead(release)?.digest ? 0 : changes?.branch.findAge(rendered.revision);
   if (!changes || until === undefined) return { isChangedTogether: true, changedPaths: ["."] };

@@ -7,8 +7,6 @@
  *
  * @module
  */
-import { mapLimit } from "../../base/runtime/mod.ts";
-import { type Application, Changes } from "../../relations/mod.ts";
 import { readRecordedRender, type RenderedRevision } from "./recorded_render.ts";
 import { parseReleaseKey } from "../../hub/mod.ts";
 import {
@@ -47,7 +45,6 @@ import {
   RELEASE_SET,
   type ReleaseInventory,
   RELEASES,
-  type ReleaseSet,
   SET_ITEM,
 } from "../../api/mod.ts";
 import { canonicalJson } from "../../base/json/mod.ts";
@@ -63,12 +60,11 @@ import {
   isCurrent,
   listFetchedRevisions,
   listInputs,
-  listSuppliers,
   readFetch,
   reasonHas,
   type Revisions,
 } from "../../api/state/mod.ts";
-import { carryRevisions, type CommitLookup, hasSameFiles, loadBranch } from "../../hub/unaffected/mod.ts";
+import { carryRevisions, type CommitLookup, hasSameFiles } from "../../hub/unaffected/mod.ts";
 
 export interface Peer {
   release: Release;
@@ -217,25 +213,6 @@ export class PeerReleases {
       entries: () => managedEntries(this.#getInventory(key)).filter((entry) => entry.renderRef === renderRef),
       has: (id) => renderRef !== undefined && indexInventory(this.#getInventory(key))?.get(id) === renderRef,
     };
-  }
-
-  /** Reads the commits of the branch that the Release follows. Only the parents of these applications are consulted. */
-  async readChanges(
-    client: KubeClient,
-    release: Release,
-    others: readonly Application[] = [],
-  ): Promise<Changes | undefined> {
-    const repository = release.spec.source.git &&
-      this.sources.repositories.get(keyOf({ metadata: getFollowed(this.sources, release) }));
-    if (!repository) return undefined;
-    const findSet = (member: Release): ReleaseSet | undefined => this.sets?.findSet(member);
-    const keys = new Set(
-      [findSet(release) ?? release, ...others].flatMap((one) => [getOwner(one)?.release, ...listSuppliers(one)]),
-    );
-    const parents = (await mapLimit([...keys], (key) => this.readRelease(key))).flatMap((one) =>
-      one?.spec.hub ? one : []
-    );
-    return new Changes({ ...this.hub, findSet, listParents: () => parents }, await loadBranch(client, repository));
   }
 
   /** Returns the newest artifact of what the Release follows, even if its set holds it at an earlier one. */

@@ -25,7 +25,7 @@ export function listFollowed(sources: SourceDeps, release: Release): Followed[] 
 }
 
 /** @param use a Release, or the view of one of its inputs */
-export function getFollowed({ repositories }: SourceDeps, use: Release): Followed {
+export function getFollowed({ repositories }: Pick<SourceDeps, "repositories">, use: Release): Followed {
   const { namespace, name } = getSourceRef(use);
   const artifact = followedArtifact(use.spec);
   if (artifact) return { kind: artifact.kind, namespace, name, artifact: artifact.name, reference: artifact.reference };

@@ -220,3 +220,22 @@ testShop("a commit succeeds once a sync has applied its rejected manifest", {}, 
   await shop.run("sync root --wait");
   await shop.run(`wait root --revision ${commit}`);
 });
+
+for (
+  const [state, change] of Object.entries({
+    failure: BREAK_PAY,
+    "error: .*in cart-c1, cart-c2; rolled out to 2": folder("pay", "2"),
+  })
+) {
+  testShop(
+    `a commit that is superseded in one application awaits the other, and ends as ${state.split(":")[0]}`,
+    {},
+    async (shop) => {
+      await shop.run("pause releaseset/pay");
+      const [both, later] = await shop.push({ ...cart("2"), ...change }, cart("3"));
+      await shop.expectStatus(later, "success");
+      await shop.run("unpause releaseset/pay");
+      await shop.expectStatus(both, state);
+    },
+  );
+}

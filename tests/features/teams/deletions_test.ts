@@ -42,7 +42,7 @@ testShop(
     const hold =
       /waits for ReleaseSet default\/pay .*missing.yaml.*may be data.*convoy sync cart-c1 -n default --prune-held/;
     assert.match(JSON.stringify(await fleet.plan(DELETE)), hold);
-    await shop.expectStatus((await shop.push(DELETE))[0], "success");
+    await shop.expectStatus((await shop.push(DELETE))[0], "success: .*removed objects remain in cart-c1, cart-c2");
     await shop.expect("cart/old", "1 1", 20, SECRETS);
     assert.match(await fleet.output("status cart-c1"), hold);
     assert.doesNotMatch(JSON.stringify(await fleet.plan(folder("cart", "3"))), /"Delete"/);
@@ -134,3 +134,22 @@ testShop(
     await fleet.until(() => fleet.output("status cart-c2"), /needs an approval: run "convoy approve pay -n default"/);
   },
 );
+
+const APPROVED_CART = {
+  ...pipeline("cart", APPROVAL),
+  ...folder("cart", "1", object("old"), object("key", "1", "Secret")),
+};
+
+testShop("an approval says that an object moves, or that its deletion waits", {
+  ...APPROVED_CART,
+  ...MAIL,
+  ...pipeline("pay", APPROVAL),
+}, async (shop, fleet) => {
+  for (const name of ["cart", "pay"]) await fleet.approve(name);
+  await shop.push(BREAK_MAIL, folder("pay", "2", received("old", "cart")["mail/templates/moved.yaml"]), DELETE);
+  const commit = await fleet.commit(folder("cart", "3"));
+  await shop.run(`wait releaseset/cart --step 1 --revision ${commit}`);
+  const output = await shop.run(`approve cart --revision ${commit}`);
+  assert.match(output, /old.*handed over to Release pay-c2/);
+  assert.match(output, /Release cart-c1 keeps removed objects for Release default\/mail/);
+});

@@ -35,13 +35,14 @@ export function awaitSetPreviews(
   api: ApiConnection,
   key: { namespace?: string; name: string },
   select: (set: ReleaseSet) => SetDiffOptions,
+  stallMs?: number,
 ): Promise<{ set: ReleaseSet; releases: Release[] }> {
   return repeatWhileUnfinished(api.clock, async () => {
     const set = await api.client.get<ReleaseSet>(RELEASE_SETS, key);
     const releases = await listMembers(api.client, set);
     const { unfinished } = await listSetPreviews(set, releases, createDiffReader(api, key), select(set));
     return { set, releases, unfinished };
-  });
+  }, stallMs);
 }
 
 /** Waits until a Release has rendered its newest spec, and the revision that its set holds back. */
@@ -72,12 +73,13 @@ async function isUnrendered({ client }: ApiConnection, release: Release): Promis
 async function repeatWhileUnfinished<T extends { unfinished: number }>(
   clock: Clock,
   read: () => Promise<T>,
+  stallMs = STALL_MS,
 ): Promise<T> {
   const seen = new Set<number>();
   let deadline = 0;
   while (true) {
     const result = await read();
-    if (!seen.has(result.unfinished)) deadline = clock.monotonic() + STALL_MS;
+    if (!seen.has(result.unfinished)) deadline = clock.monotonic() + stallMs;
     seen.add(result.unfinished);
     if (result.unfinished === 0 || clock.monotonic() >= deadline) return result;
     await sleep(clock, POLL_MS);

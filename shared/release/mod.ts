@@ -1,0 +1,1 @@
+export { readBranchChanges } from "./peers/branch_changes.ts";
