@@ -11,6 +11,9 @@ import { publishDraft } from "./changes.ts";
 const WAITS = "waits for relays";
 const STATUSES = "successful statuses of relays";
 
+/** The last commit that changed the value. A later one passes without it, because it does not concern the relay. */
+const relayCommits = new WeakMap<App, string>();
+
 export async function installRelay(world: World, { name }: App): Promise<void> {
   const { sources, receiver } = world.platform;
   const fixed = { url: "https://git.invalid/fixed.git", ref: { commit: world.headCommit } };
@@ -43,6 +46,7 @@ export const RELAY: Record<string, Action> = {
         false,
       );
       const commit = world.headCommit;
+      relayCommits.set(app, commit);
       // The waits alternate, because only the first after a commit can end too early.
       const suffix = waits % 2 === 0 ? "-reader" : "";
       world.count(WAITS);
@@ -79,6 +83,7 @@ export async function checkRelayStatus(world: World, { path, text }: { path: str
   const app = world.apps.find(({ name }) => path === `/relay/repos/shop/${name}/statuses/${world.headCommit}`);
   if (!app || JSON.parse(text).state !== "success") return;
   world.count(STATUSES);
+  if ((relayCommits.get(app) ?? world.headCommit) !== world.headCommit) return;
   for (const suffix of ["", "-reader"]) await checkRelayed(world, app, "commit status", suffix);
 }
 
