@@ -1,7 +1,21 @@
 /** Suggests the commands to run for a condition. @module */
-import { activeRender, getClusterRef, getSourceRef, type Release, RELEASE_SET } from "../../shared/api/mod.ts";
-import { describeTakeover, isMissingPath, type ShownCondition } from "../../shared/api/state/mod.ts";
+import {
+  activeRender,
+  getClusterRef,
+  getSourceRef,
+  type Release,
+  RELEASE_SET,
+  SET_ROLLOUT,
+} from "../../shared/api/mod.ts";
+import {
+  describeTakeover,
+  isMissingPath,
+  parsePodDeletions,
+  parseStepRevision,
+  type ShownCondition,
+} from "../../shared/api/state/mod.ts";
 import { hasContainerLog } from "../../shared/cluster/health/mod.ts";
+import { HOOKS_ANNOTATION } from "../../shared/release/diff/mod.ts";
 
 export interface NextStep {
   command: string;
@@ -37,7 +51,12 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "Pending":
       return [{ command: "convoy check", purpose: "if this persists, check that all roles are running" }];
     case "HookFailed":
-      return [step("logs", "read the hook's log"), sync("run the hook again")];
+      return [
+        step("logs", "read the hook's log"),
+        ...suggestSkippingHooks(release, flag),
+        sync("run the hook again"),
+        ...suggestRollback(release, flag),
+      ];
     case "Drifted":
       if (release.status?.observedSince) return [step("diff", "show what a takeover would change")];
       return [step("diff", "show the changes", isManual && next ? " --revision live" : ""), sync("undo them")];
@@ -100,6 +119,10 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [show("Cluster", cluster)];
     case "Suspended":
       return release.spec.suspend ? [step("unpause", "continue applying")] : [show("Cluster", cluster)];
+    case "WaitingForResume":
+      return release.spec.desiredState === "Suspended"
+        ? [step("resume", "start the workloads")]
+        : [step("wait", "wait for the result")];
     case "Stopped":
       return [step("resume", "start the workloads")];
     case "Retired":
@@ -108,7 +131,11 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "RolledBack":
       return [step("diff", "show the change that failed", " --revision next"), sync("try it again", " --wait", next)];
     case "RollbackFailed":
-      return [step("tree", "show each object and its Pods"), step("history", "find a revision to pin")];
+      return [
+        step("tree", "show each object and its Pods"),
+        step("history", "find a revision to pin"),
+        ...suggestSkippingHooks(release, flag),
+      ];
     case "WaitingForPromotion": {
       if (!release.metadata.labels?.[RELEASE_SET]) return [];
       const command = `convoy status releaseset/${release.metadata.labels?.[RELEASE_SET]}${flag(namespace)}`;
@@ -122,21 +149,50 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "Degraded":
     case "Failed":
     case "TimedOut": {
-      const history = release.status?.history ?? [];
-      const last = history.at(-1);
-      // Another rollback would go back one more revision, and downgrade the objects that are healthy.
-      const isRollback = last?.action === "Rollback" || release.spec.pin?.renderRef !== undefined;
-      const canRollBack = condition.status === "False" && last?.result !== "Succeeded" && !isRollback &&
-        history.some(({ result, renderRef }) => result === "Succeeded" && renderRef !== last?.renderRef);
       return [
         hasContainerLog(condition.message)
           ? step("logs", "read the failing containers' logs")
           : step("tree", "show each object and its Pods"),
-        ...(canRollBack ? [step("rollback", "return to the last successful rollout")] : []),
+        ...condition.status === "False" ? suggestRollback(release, flag) : [],
         ...(condition.status === "Unknown" ? [step("wait", "wait for the result")] : []),
       ];
     }
     default:
       return [step("events", "show what was attempted")];
   }
+}
+
+/** Lists what a message asks a user to do on a cluster, because Kubernetes does not do it by itself. */
+export function suggestManualSteps(message: string, cluster: string): NextStep[] {
+  return parsePodDeletions(message).map((command) => ({
+    command,
+    purpose: `on cluster ${cluster}, replace the Pod that has the old template`,
+  }));
+}
+
+function suggestRollback({ metadata, spec, status: { history = [] } = {} }: Release, flag: NamespaceFlag): NextStep[] {
+  const last = history.at(-1);
+  // Another rollback would go back one more revision, and downgrade the objects that are healthy.
+  if (
+    last?.action === "Rollback" || last?.restores || spec.pin?.renderRef !== undefined || last?.result === "Succeeded"
+  ) return [];
+  if (!history.some(({ result, renderRef }) => result === "Succeeded" && renderRef !== last?.renderRef)) return [];
+  const set = metadata.labels?.[RELEASE_SET];
+  const step = parseStepRevision(metadata.annotations?.[SET_ROLLOUT])?.step;
+  const target = set && step ? `releaseset/${set} --step ${step}` : metadata.name;
+  return [{
+    command: `convoy rollback ${target}${flag(metadata.namespace!)}`,
+    purpose: "return to the last successful rollout",
+  }];
+}
+
+/** A `pre-rollback` hook can need the workload that the rollback is meant to repair. */
+function suggestSkippingHooks(
+  { metadata: { name, namespace = "" }, status }: Release,
+  flag: NamespaceFlag,
+): NextStep[] {
+  const last = status?.history?.at(-1);
+  if (last?.action !== "Rollback" || last.result !== "HookFailed") return [];
+  const command = `kubectl annotate release ${name} ${HOOKS_ANNOTATION}=Disabled${flag(namespace)}`;
+  return [{ command, purpose: "roll back without hooks; remove the annotation afterward" }];
 }

@@ -15,7 +15,7 @@ import {
 import type { Sources } from "../../shared/relations/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
-import { type NamespaceFlag, type NextStep, suggestNextSteps } from "./next_steps.ts";
+import { type NamespaceFlag, type NextStep, suggestManualSteps, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
 
 export interface ReleaseReport {
@@ -63,6 +63,9 @@ export function buildReleaseReport(
   const { git, oci, chart } = spec.source;
   const holds = explainHolds(details.state);
   const steps = [
+    ...conditions.flatMap(({ type, message }) =>
+      type === "Healthy" ? suggestManualSteps(message, spec.cluster.name) : []
+    ),
     ...cause ? suggestNextSteps(release, cause, flag) : [],
     // Ending a pin would bring back the revision that it avoids, which is no fix for a failure.
     ...holds.flatMap(({ end }) =>

@@ -2,7 +2,7 @@
 import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
 import {
   findClusterStep,
-  findStep,
+  formatStepFlags,
   getRolloutCondition,
   isCurrent,
   listSteps,
@@ -38,20 +38,30 @@ export function suggestSetCommands(set: ReleaseSet, now: number): SetCommand[] {
 function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCommand[] {
   const { name } = set.metadata;
   const { step, nextRevision, queuedRevision, checks = [] } = status;
-  const isNameUsable = /^[\w.][\w.-]*$/.test(status.name ?? "") && findStep(set, status.name!) === step;
-  const flag = ` --step ${isNameUsable ? status.name : step}`;
+  const flag = formatStepFlags(set, step);
   const run = (verb: string, flags: string, purpose: string): NextStep => ({
     command: `convoy ${verb} ${verb === "approve" ? name : `releaseset/${name}`}${flags}`,
     purpose,
   });
   const waive = checks.filter(({ state }) => ["Failed", "NoData", "Error"].includes(state))
-    .map((check) => run("approve", `${flag} --waive ${check.name} --reason TEXT`, "continue without this check"));
-  // After a failed pin, another rollback would go back one more revision.
-  const rollBack = status.trigger === "Promotion" && typeof planRollback(set, step, now) !== "string"
+    .map((check) =>
+      run(
+        "approve",
+        `${flag} --waive ${check.name} --reason TEXT --revision ${check.revision}`,
+        "continue without this check",
+      )
+    );
+  // After a failed rollback, another one would go back one more revision.
+  const isHotfix = status.trigger === "Pin" && status.revision !== status.passedRevision;
+  const rollBack = (status.trigger === "Promotion" || isHotfix) && typeof planRollback(set, step, now) !== "string"
     ? [run("rollback", flag, "return to the revision that passed this step before")]
     : [];
   const tree = run("tree", "", "show the Releases of each step");
-  const skip = run("approve", `${flag} --skip --reason TEXT`, "continue without this step");
+  const skip = run(
+    "approve",
+    `${flag} --skip --reason TEXT --revision ${nextRevision ?? status.revision ?? set.status?.revision}`,
+    "continue without this step",
+  );
   if (queuedRevision) {
     return [
       tree,
@@ -62,7 +72,13 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
   switch (status.reason) {
     case "WaitingForApproval":
       return [
-        run("approve", `${flag}${nextRevision ? ` --revision ${nextRevision}` : ""}`, "deploy this revision"),
+        run(
+          "approve",
+          formatStepFlags(set, step, nextRevision),
+          status.withheld
+            ? "deploy the changes that were rolled back again, instead of pushing a fix"
+            : "deploy this revision",
+        ),
         run("diff", "", "review what it changes"),
       ];
     case "Pinned": {
@@ -78,7 +94,7 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
     case "Failed":
     case "ClustersLost":
       return status.trigger === "Pin"
-        ? [tree, run("unpin", flag, "end the pin that has failed")]
+        ? [tree, ...rollBack, run("unpin", flag, "let a newer revision replace the one that has failed")]
         : [tree, ...rollBack.length > 0 || status.passed ? rollBack : [skip]];
     case "WaitingForClusters":
     case "ClustersUnreachable":

@@ -5,7 +5,6 @@ import {
   describeRevision,
   describeStep,
   FINAL_STEP_NAME,
-  findUnpinDowngrade,
   formatStepState,
   getFinalStep,
   getRolloutCondition,
@@ -16,7 +15,7 @@ import {
   type StepPin,
   summarizeRevision,
 } from "../../shared/api/state/mod.ts";
-import type { NamespaceFlag, NextStep } from "./next_steps.ts";
+import { type NamespaceFlag, type NextStep, suggestManualSteps } from "./next_steps.ts";
 import { formatRows } from "../common/output.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
 
@@ -57,8 +56,11 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
       ...summarizeRevision(set, status.revision),
       pin: pins.find(({ step }) => step === status.step),
     })),
-    next: suggestSetCommands(set, now).filter(({ command }) => !command.startsWith("convoy status"))
-      .map((step) => ({ command: step.command + flag(step.namespace ?? namespace), purpose: step.purpose })),
+    next: [
+      ...(set.status?.problems ?? []).flatMap(({ cluster, message }) => suggestManualSteps(message, cluster)),
+      ...suggestSetCommands(set, now).filter(({ command }) => !command.startsWith("convoy status"))
+        .map((step) => ({ command: step.command + flag(step.namespace ?? namespace), purpose: step.purpose })),
+    ],
   };
 }
 
@@ -88,7 +90,7 @@ export function formatPipeline(
 
 function formatDetails(set: ReleaseSet, status: PipelineStep): string {
   const { step, state, message, nextRevision, approvedBy, pin, checks = [], updated, clusters } = status;
-  const downgrade = pin?.expiresAt && findUnpinDowngrade(set, step);
+
   const rows = [
     [
       "Status:",
@@ -97,7 +99,10 @@ function formatDetails(set: ReleaseSet, status: PipelineStep): string {
     ["Next:", nextRevision && describeRevision(set, nextRevision)],
     ["Approved:", state !== "Done" && approvedBy && `by ${approvedBy}`],
     ["Pin:", pin && describePin(set, pin)],
-    ["Warning:", downgrade && `the step goes back to ${describeRevision(set, downgrade)} when the pin expires`],
+    [
+      "Warning:",
+      status.lacksSecrets && `the step lacks the newest values of these Secrets: ${status.lacksSecrets.join(", ")}`,
+    ],
     ...checks.flatMap(({ name, state, revision, cluster, message, query, worstValue }) => [
       [
         "Check:",

@@ -130,7 +130,7 @@ export function describeSet(name: string, flags: SetFlags, template: JsonObject)
       ".spec.strategy.onChange": "a new commit does not restart a soak or void a review",
       ".spec.strategy.onFailure": "a step that fails returns to its last good revision",
       ".spec.strategy.steps.0.soak": "how long it must stay healthy",
-      ".spec.strategy.steps.1.approval": `in the web UI, or with "convoy approve ${name}"`,
+      ".spec.strategy.steps.1.approval": `in the web UI, or with "convoy approve ${name} --revision COMMIT"`,
     },
     requested: [".spec.clusters.names", ...requested, ...flags.soak ? [".spec.strategy.steps"] : []],
   };

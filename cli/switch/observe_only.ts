@@ -1,8 +1,8 @@
 /** Changes `spec.observeOnly` where it is defined: in the Release, in its ReleaseSet or in Git. @module */
 import { CHANGE_REASON } from "../../shared/api/history/mod.ts";
 import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
-import { nextOpening } from "../../shared/api/releaseset/mod.ts";
-import { isCurrent, listSteps } from "../../shared/api/state/mod.ts";
+import { listWindows, nextOpening } from "../../shared/api/releaseset/mod.ts";
+import { findReleaseStep, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf, StatusError } from "../../shared/kube/client/mod.ts";
@@ -41,7 +41,9 @@ export async function planObserveOnly(
     const command = `convoy ${set.spec.suspend ? "unpause" : "unpin"} releaseset/${set.metadata.name}`;
     return { blockers: [`${title} would not update Release ${keyOf(release)}. Run "${command}".`] };
   }
-  const opening = set && !hasValue ? nextOpening(set.spec.strategy.windows ?? [], clock.now()) : undefined;
+  const opening = set && !hasValue
+    ? nextOpening(listWindows(set.spec, findReleaseStep(set, release)), clock.now())
+    : undefined;
   if (opening && opening > clock.now()) {
     return {
       blockers: [

@@ -1,9 +1,8 @@
 /** Decides which Releases a set writes and deletes. This step writes nothing. @module */
 import { waitForForeignSuccessors } from "./removal/foreign_successors.ts";
 import { readChanges } from "../../shared/api/history/mod.ts";
-import { type Cluster, clusterKey, isRetryPending, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
-import { nextOpening, selectsCluster, validateWindow } from "../../shared/api/releaseset/mod.ts";
-import { isFromBackup } from "../../shared/api/state/mod.ts";
+import { type Cluster, clusterKey, isRetryPending, type Release } from "../../shared/api/mod.ts";
+import { listWindows, nextValidOpening, selectsCluster } from "../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { SetDeps } from "./deps.ts";
@@ -57,7 +56,9 @@ export async function decide(
   const { heartbeats } = deps;
   const fleet = observeFleet(deps, pass, inputs);
   fleet.removal = await guardRemoval(deps, pass, fleet, inputs);
-  const plan = planSet(deps, pass, fleet, inputs);
+  let plan = planSet(deps, pass, fleet, inputs);
+  while (await cache.differences.loadRequested()) plan = planSet(deps, pass, fleet, inputs);
+  cache.differences.deleteUnused();
   cache.workloads.deleteUnused();
   const addedSince = cache.delayTimer.retainAddedSince(set, now, {
     removes: fleet.unmatched.length > 0,
@@ -72,7 +73,7 @@ export async function decide(
     fleet.findRemovedItems(assigned).plan(fleet.removal, plan),
   );
   const displaced = listDisplaced(set, fleet.members, assigned, deps.repositories);
-  const isWindowOpen = fleet.ended.length > 0 && findNextWindow(set, now) === now;
+  const isWindowOpen = fleet.ended.length > 0 && nextValidOpening(listWindows(set.spec), now) === now;
   const ended = planEndedRemoval(set, fleet.ended, {
     findCluster: findCluster.bind(undefined, deps),
     now,
@@ -162,16 +163,18 @@ export function planSet(deps: SetDeps, pass: Pass, fleet: Fleet, inputs: Current
     spec: restarts ? { ...spec, strategy: { ...spec.strategy, onChange: "Restart" } } : spec,
     status,
     changes: readChanges(set),
-    isFromBackup: (time) => isFromBackup(set, time),
+
     progress,
     observe: (revision) => fleet.observe(revision),
     unknownClusters: listUnknownClusters(pass),
     formerClusters: fleet.unmatched.map(({ spec }) => spec.cluster.name),
     predictWorkloads: (member) => cache.workloads.predict(set, member as ObservedMember),
+    listDifferences: (cluster, base, revision) =>
+      cache.differences.list(fleet.find(base, cluster)!, fleet.find(revision, cluster)!),
     readCheck: createCheckReader(deps, pass, fleet),
     soakTimer: cache.soakTimer.advanceTo(deps.clock.monotonic()),
     now,
-    opensAt: findNextWindow(set, now),
+    opensAt: nextValidOpening(listWindows(spec), now),
     observedSince: getObservedSince(set, now),
     isRetryRequested: !isNewestUncertain && sync !== undefined && sync.error === undefined && isRetryPending(set),
     isNewestUncertain,
@@ -195,11 +198,4 @@ function createCheckReader(deps: SetDeps, { set, selected, revisions }: Pass, fl
 
 function findCluster({ clusters }: SetDeps, release: Release): Cluster | undefined {
   return clusters.get(clusterKey(release));
-}
-
-/** Returns when the next window opens. Invalid windows, which Convoy's own API server rejects, never open. */
-function findNextWindow({ spec }: ReleaseSet, now: number): number | undefined {
-  const windows = spec.strategy.windows ?? [];
-  const valid = windows.filter((window) => !validateWindow(window));
-  return windows.length > 0 && valid.length === 0 ? undefined : nextOpening(valid, now);
 }

@@ -5,8 +5,10 @@ import type { SetDeps } from "./deps.ts";
 import { listMembers, listUsableClusters } from "./indexes.ts";
 import { InstallPreviews } from "./install_previews.ts";
 import { SoakTimer } from "../../shared/releaseset/steps/mod.ts";
+import { LackingSecrets } from "./lacking_secrets.ts";
 import { DelayTimer } from "./removal/delay_timer.ts";
 import { InputReader } from "./revisions/current_inputs.ts";
+import { InputDifferences } from "./revisions/differences.ts";
 import { type Revisions, RevisionStore } from "./revisions/store.ts";
 import { type FetchedSyncRequest, readSyncRequest } from "./sync_request.ts";
 import { WorkloadPreviews } from "./workload_previews.ts";
@@ -22,6 +24,8 @@ interface SetCache {
   writer: ReleaseWriter;
   previews: InstallPreviews;
   workloads: WorkloadPreviews;
+  differences: InputDifferences;
+  secrets: LackingSecrets;
   soakTimer: SoakTimer;
   delayTimer: DelayTimer;
   inputsDigest?: { key: string; value: string };
@@ -69,6 +73,8 @@ export class SetCaches {
       writer: new ReleaseWriter(this.deps),
       previews: new InstallPreviews(this.deps, key),
       workloads: new WorkloadPreviews(this.deps.previewRenderer, key),
+      differences: new InputDifferences(this.deps, set.metadata),
+      secrets: new LackingSecrets(this.deps.client, set.metadata),
       soakTimer: new SoakTimer(),
       delayTimer: new DelayTimer(),
     };

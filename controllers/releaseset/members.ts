@@ -8,6 +8,7 @@ import {
   SET_ITEM,
   SET_NEXT,
   SET_REVISION,
+  SET_ROLLBACK,
   SET_ROLLOUT,
   SET_UPDATED_AT,
 } from "../../shared/api/mod.ts";
@@ -39,6 +40,7 @@ interface ReleaseWrite {
   /** The update time to record, in ms since the epoch. */
   now: number;
   update: StepRevision;
+  isRollback: boolean;
   /** The user and the reason for the Release's history. */
   cause: { by: string | undefined; reason: string };
   freezeOverride: { id: string; reason: string } | undefined;
@@ -64,6 +66,7 @@ export async function writeRelease(client: KubeClient, input: ReleaseWrite, sign
     ...(cause.by !== undefined && { [CHANGED_BY]: cause.by }),
     [CHANGE_REASON]: cause.reason,
     [SET_REVISION]: content.digest,
+    ...input.isRollback && { [SET_ROLLBACK]: content.digest },
     [SET_ROLLOUT]: formatStepRevision(update),
     [SET_UPDATED_AT]: rfc3339(now),
     // An apply cannot remove the annotation that a patch has set, until it has taken it over.

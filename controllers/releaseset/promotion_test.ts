@@ -371,7 +371,7 @@ Deno.test("ReleaseSet: a failed check rolls back, missing data only waits, and a
   await set.assertState("False RolledBack", "a:v2 p:v2 q:v2");
 });
 
-Deno.test("ReleaseSet: a hotfix pin skips the earlier steps, promotes nothing, and ends when it expires", async () => {
+Deno.test("ReleaseSet: a hotfix pin skips the earlier steps, promotes nothing, and stays when it expires", async () => {
   await using set = await Pipeline.start({}, { soak: "1h" }, APPROVAL);
   const revision = await set.commit("hotfix");
   const expiresAt = rfc3339(set.clock.now() + 10 * MINUTE);
@@ -380,46 +380,59 @@ Deno.test("ReleaseSet: a hotfix pin skips the earlier steps, promotes nothing, a
   await set.assertState("Unknown Pinned", "a:hotfix p:hotfix q:hotfix");
   await set.wait(10);
   await set.settle();
-  await set.assertState("Unknown Soaking", "a:hotfix p:v1 q:v1");
-  assert.deepEqual(await set.history(2), ["Promotion Passed", "Pin Deployed bob", "Unpin Deployed"]);
+  await set.assertState("Unknown Soaking", "a:hotfix p:hotfix q:hotfix");
+  assert.deepEqual(await set.history(2), ["Promotion Passed", "Pin Deployed bob", "Pin Progressing bob"]);
+  assert.match(await set.message(2), /^The step keeps \w+ from its pin/);
 });
 
-Deno.test("ReleaseSet: a step reports the freeze that delays its return from an expired pin", async () => {
+Deno.test("ReleaseSet: a step reports the freeze that delays a rollback beyond its pin", async () => {
   await using set = await Pipeline.start({}, {}, APPROVAL);
   const v1 = (await set.read()).status!.revision;
-  const revision = await set.commit("hotfix");
+  await set.approve(await set.commit("v2"));
+  await set.settle();
   const after = (minutes: number): string => rfc3339(set.clock.now() + minutes * MINUTE);
-  await set.patch({ spec: { pins: [{ step: 2, revision, expiresAt: after(10) }] } });
-  await set.settle(["p", "q"]);
   await set.patch({ spec: { freeze: { reason: "sale", expiresAt: after(60) } } }, CLUSTERS, "q");
+  await set.patch({ spec: { pins: [{ step: 2, revision: v1, expiresAt: after(10) }] } });
   await set.wait(10);
   const prefix = `The pin expired, so the step returns to revision ${v1}, which is not yet on`;
   const frozen = "q (waiting for the end of the freeze)";
-  assert.equal(await set.message(2), `${prefix} p (in progress), ${frozen}`);
+  assert.ok((await set.message(2)).includes(`${prefix} p (in progress), ${frozen}`));
   await set.settle();
-  await set.assertState("Unknown WaitingForApproval", "a:hotfix p:v1 q:hotfix");
-  assert.equal(
-    await set.message(2),
-    `Waiting for approval. ${prefix} ${frozen}`,
-  );
+  await set.assertState("Unknown WaitingForApproval", "a:v2 p:v1 q:v2");
+  assert.ok((await set.message(2)).startsWith(`Waiting for approval. ${prefix} ${frozen}`));
   await set.wait(50);
   await set.settle();
-  assert.equal(await set.paths(), "a:hotfix p:v1 q:v1");
+  assert.equal(await set.paths(), "a:v2 p:v1 q:v1");
   assert.doesNotMatch(await set.message(2), /pin|not yet/);
 });
 
-Deno.test("ReleaseSet: a step reports what else delays its return from a removed pin", async () => {
-  await using set = await Pipeline.start({ onChange: "Queue", maxUnavailable: 1 }, {}, APPROVAL);
-  const revision = await set.commit("hotfix");
-  await set.patch({ spec: { pins: [{ step: 2, revision }] } });
-  await set.settle(["p", "q"]);
+Deno.test("ReleaseSet: after its pin, a hotfix reaches no further cluster until it has passed the earlier steps", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue" });
   await set.hold("q", { suspend: true });
+  await set.patch({ spec: { pins: [{ step: 2, revision: await set.commit("hotfix") }] } });
+  await set.settle(["p"]);
   await set.patch({ spec: { pins: null } });
-  assert.equal(await set.paths(), "a:hotfix p:hotfix q:hotfix");
-  assert.match(
-    await set.message(2),
-    /^The pin was removed, .* not yet on p \(waiting for maxUnavailable, which is used up by a\), q \(held\)$/,
-  );
+  await set.hold("q", { suspend: false });
+  await set.settle(["p", "q"]);
+  assert.equal(await set.paths(), "a:hotfix p:hotfix q:v1");
+  await set.settle();
+  await set.assertState("True Succeeded", "a:hotfix p:hotfix q:hotfix");
+});
+
+Deno.test("ReleaseSet: a revision that is withdrawn during its rollout does not become the target of a rollback", async () => {
+  await using set = await Pipeline.start({ onFailure: "Rollback" });
+  await set.commit("v2");
+  await set.settle(["a"]);
+  const v1 = listSteps(await set.read())[1]!.passedRevision;
+  await set.patch({ spec: { pins: [{ step: 1, revision: v1 }] } });
+  await set.settle();
+  assert.equal(await set.paths(), "a:v1 p:v2 q:v2");
+  const revision = await set.commit("v3");
+  await set.patch({ spec: { pins: null, approvals: { step: { step: 1, revision } } } });
+  await set.settle(["a"]);
+  assert.deepEqual(await set.history(2), ["Promotion Passed", "Promotion Superseded", "Promotion Progressing"]);
+  await set.fail("p");
+  assert.equal(await set.paths(), "a:v3 p:v1 q:v1");
 });
 
 Deno.test("ReleaseSet: a pin that is being deployed is reported as in progress", async () => {
@@ -612,7 +625,7 @@ Deno.test("ReleaseSet: with Queue, a final soak does not keep a fix from staging
 });
 
 Deno.test("ReleaseSet: a step does not return to a revision that it skipped without its approval", async () => {
-  for (const cause of ["unpin", "rollback", "approved"]) {
+  for (const cause of ["rollback", "approved"]) {
     await using set = await Pipeline.start({ onFailure: "Rollback" }, {}, APPROVAL);
     const revision = await set.commit("v2");
     await set.patch({ spec: { approvals: { skips: [{ step: 2, revision, by: "ann" }] } } });
@@ -621,14 +634,9 @@ Deno.test("ReleaseSet: a step does not return to a revision that it skipped with
     if (cause === "approved") await set.approve(revision);
     await set.settle();
     const v3 = await set.commit("v3");
-    if (cause === "unpin") {
-      await set.patch({ spec: { pins: [{ step: 2, revision: v3 }] } });
-      await set.patch({ spec: { pins: null } });
-    } else {
-      await set.settle();
-      await set.approve(v3);
-      await set.fail("p");
-    }
+    await set.settle();
+    await set.approve(v3);
+    await set.fail("p");
     await set.settle(["p", "q"]);
     assert.equal(await set.paths(), cause === "approved" ? "a:v3 p:v2 q:v2" : "a:v3 p:v1 q:v1", cause);
   }

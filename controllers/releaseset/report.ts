@@ -33,7 +33,8 @@ export async function report(
   const inputs = "message" in newest ? undefined : newest;
   const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
   const installs = listPendingInstalls(set, fleet, plan);
-  const steps = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
+  const previewed = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
+  const steps = await cache.secrets.update(previewed, fleet, plan);
   const progress = applyRetention(set.spec, { ...plan.progress, steps });
   const retained = [
     ...inputs ? [inputs.sources.pins] : [],
@@ -110,10 +111,10 @@ function emitPinExpiries(events: EventRecorder, before: ReleaseSet, after: Relea
     if (!expiresAt || pinned?.trigger !== "Pin" || !current || current.trigger === "Pin") continue;
     if (!after.status?.expired?.includes(expiresAt)) continue;
     const { revision } = current;
-    const isDowngrade = current.trigger === "Unpin" && revision !== pinned.revision;
-    const verb = isDowngrade ? "returns to" : revision === pinned.revision ? "stays at" : "continues with";
+
+    const verb = revision === pinned.revision ? "stays at" : "continues with";
     const outcome = revision ? `${verb} revision ${describeRevision(after, revision)}` : "waits for a revision";
     const message = `The pin of ${describeStep(after, step)}${by ? ` by ${by}` : ""} expired at ${expiresAt}`;
-    events.event(after, isDowngrade ? "Warning" : "Normal", "PinEnded", `${message}. The step ${outcome}`);
+    events.event(after, "Normal", "PinEnded", `${message}. The step ${outcome}`);
   }
 }

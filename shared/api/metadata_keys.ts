@@ -26,5 +26,7 @@ export const REMOVED = "removed";
 export const SET_UPDATED_AT = "convoy.kumodo.io/release-set-updated-at";
 /** Release annotation `REVISION/STEP`: the revision of its ReleaseSet and the step that last updated it. */
 export const SET_ROLLOUT = "convoy.kumodo.io/release-set-rollout";
+/** Annotation of a Release whose ReleaseSet has returned it to earlier content. It repeats the value of `SET_REVISION`. */
+export const SET_ROLLBACK = "convoy.kumodo.io/release-set-rollback";
 /** Release annotation `REVISION/STEP`: the revision of its ReleaseSet that it waits for, and the step that will bring it. */
 export const SET_NEXT = "convoy.kumodo.io/release-set-next";

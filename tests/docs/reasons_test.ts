@@ -35,6 +35,7 @@ const EXEMPT = [
   "NotCreated",
   "NotReadYet",
   "Pinned",
+  "Reverted",
   "SetNotFound",
   "ValuesChanged",
 ];

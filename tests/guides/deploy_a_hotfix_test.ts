@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { startGuide } from "./harness/guide.ts";
-import { addShop, application, pushImage, readImage, untilImage, untilShopRuns } from "./rollout_fixtures.ts";
+import {
+  addColleague,
+  addShop,
+  application,
+  pushImage,
+  readImage,
+  untilImage,
+  untilShopRuns,
+} from "./rollout_fixtures.ts";
 
 Deno.test("guide: deploy a hotfix", async () => {
   await using guide = await startGuide("docs/guides/deploy-a-hotfix.md", { clusters: ["staging", "prod"] });
@@ -14,6 +22,8 @@ Deno.test("guide: deploy a hotfix", async () => {
   await system.untilRolledOut("web");
   await untilShopRuns(guide, "nginx:1.27");
 
+  await addColleague(guide);
+  guide.env["SHARED"] = "web shop";
   guide.before("--clear", () => pushImage(guide, "web", "nginx:1.27.1"));
   guide.after("--clear", expectImage("web", "nginx:1.27.1"));
   guide.before("convoy pin", async () => {

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { DEPLOYMENTS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 import {
+  addColleague,
   addShop,
   application,
   pushImage,
@@ -26,12 +28,20 @@ Deno.test("guide: roll back", async () => {
   await untilImage(guide, "prod", "web", "nginx:1.28");
   await system.untilRolledOut("web");
 
-  guide.after("--dry-run", async () => assert.equal(await readImage(guide, "prod", "web"), "nginx:1.28"));
+  await addColleague(guide);
+  // Before its rollback, a commit to an application would be the change that is undone.
+  const share = (name: string): Promise<string> => guide.sh(`export SHARED=${name}`);
+  guide.after("web --dry-run", async () => assert.equal(await readImage(guide, "prod", "web"), "nginx:1.28"));
+  guide.before("git revert", () => share("web"));
   guide.after("convoy unpin web", async () => assert.equal(await readImage(guide, "prod", "web"), "nginx:1.27"));
-  guide.after("shop --step prod", async () => assert.deepEqual(await readShop(), ["nginx:1.28", "nginx:1.27"]));
-  guide.after("status releaseset/shop", async () => assert.deepEqual(await readShop(), ["nginx:1.27", "nginx:1.27"]));
+  guide.after("shop --step prod", () => share("shop"));
+  guide.after("status releaseset/shop", async () => assert.deepEqual(await readShop(), ["nginx:1.28", "nginx:1.27"]));
   guide.before("unpin releaseset/shop", () => pushImage(guide, "shop", "nginx:1.29"));
-  guide.after("unpin releaseset/shop", () => untilShopRuns(guide, "nginx:1.29"));
+  guide.after("unpin releaseset/shop", async () => {
+    await untilShopRuns(guide, "nginx:1.29");
+    // The install, the bad version, the rollback and the fix.
+    assert.equal((await guide.read("prod", DEPLOYMENTS, "default", "shop")).metadata.generation, 4);
+  });
   guide.before("convoy status web", async () => {
     await pushImage(guide, "web", "nginx:broken");
     await untilApplied(guide, "web", "False", "RolledBack");

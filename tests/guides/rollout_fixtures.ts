@@ -31,7 +31,7 @@ export async function editImage(guide: Guide, name: string, image: string): Prom
 /** Changes an application's image and pushes the commit, as the reader does. */
 export async function pushImage(guide: Guide, name: string, image: string): Promise<void> {
   await editImage(guide, name, image);
-  await guide.sh(`git commit --quiet -am "Use ${image}"\ngit push --quiet`);
+  await guide.sh(`git commit --quiet -am "Use ${image}"\ngit pull --quiet --rebase\ngit push --quiet`);
 }
 
 export async function readImage(guide: Guide, cluster: string, name: string): Promise<string | undefined> {
@@ -73,4 +73,21 @@ export async function untilShopRuns(guide: Guide, image: string): Promise<void> 
     const { status } = await guide.system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "shop" });
     return findCondition(status?.conditions, "RolloutSucceeded")?.status === "True";
   }, { timeout: 60_000, every: 100, on: "the rollout of shop" });
+}
+
+/** Lets a colleague push after each command. The commit changes a ConfigMap in another folder, and in those in `$SHARED`. */
+export async function addColleague(guide: Guide): Promise<void> {
+  const script = `
+    [ -d ~/colleague ] || git clone --quiet ${guide.system.repository.url} ~/colleague
+    cd ~/colleague
+    git pull --quiet
+    for name in other $SHARED; do
+      mkdir -p $name
+      echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: $name}, data: {after: x$(git rev-parse HEAD)}}" >$name/settings.yaml
+    done
+    git add .
+    git commit --quiet -m "Change the settings"
+    git push --quiet`;
+  await guide.addProgram("colleague", "sh", "-ec", script);
+  guide.afterEachCommand("colleague");
 }

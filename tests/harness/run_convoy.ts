@@ -15,11 +15,13 @@ export function runConvoy(kubeconfig: string, ...args: string[]): Promise<Comman
   return getTestTime().runToEnd((clock) => runWithClock(clock, [...args, "--kubeconfig", kubeconfig]));
 }
 
-export async function runWithClock(clock: Clock, args: string[]): Promise<CommandResult> {
+export async function runWithClock(clock: Clock, args: string[], answer?: boolean): Promise<CommandResult> {
   const out: string[] = [];
   const err: string[] = [];
   const code = await runCommandLine(args, {
     clock,
+    // With an answer, the command runs as on a terminal.
+    ...answer !== undefined && { confirm: (question: string) => (err.push(question), Promise.resolve(answer)) },
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),
     version: { convoy: "0", deno: "0", platform: "p" },

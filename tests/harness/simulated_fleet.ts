@@ -134,14 +134,14 @@ export class SimulatedFleet {
     assert.equal(code, 0, err);
   }
 
-  /** Returns what a command prints, whatever its exit code. Time passes while it runs. */
-  output(line: string): Promise<string> {
-    return this.start(line)();
+  /** Returns what a command prints, whatever its exit code. Time passes while it runs. With `answer`, it has a terminal. */
+  output(line: string, answer?: boolean): Promise<string> {
+    return this.start(line, answer)();
   }
 
   /** Starts a command, and returns the function that ends like {@link output}. */
-  start(line: string): () => Promise<string> {
-    const command = this.begin(line);
+  start(line: string, answer?: boolean): () => Promise<string> {
+    const command = this.begin(line, answer);
     return async () => {
       await this.platform.settle();
       while (command.output === undefined) await this.run(1);
@@ -150,9 +150,9 @@ export class SimulatedFleet {
   }
 
   /** Starts a command. It waits only while the test advances the time. */
-  begin(line: string): RunningCommand {
+  begin(line: string, answer?: boolean): RunningCommand {
     const command: RunningCommand = {};
-    this.runCommand(line.split(" ")).then(({ code, out, err }) =>
+    this.runCommand(line.split(" "), answer).then(({ code, out, err }) =>
       Object.assign(command, { code, output: `${out}\n${err}` })
     );
     return command;

@@ -31,6 +31,9 @@ const FILES = {
 const UPDATE = { "web/web.yaml": versioned("web", "2") };
 const REMOVE = { ...UPDATE, "web/old.yaml": undefined };
 const MOVE = { ...REMOVE, "db/old.yaml": FILES["web/old.yaml"] };
+const MIGRATION =
+  `{apiVersion: batch/v1, kind: Job, metadata: {name: migrate, annotations: {convoy.kumodo.io/hook: PreApply}},
+  spec: {template: {spec: {restartPolicy: Never, containers: [{name: migrate, image: migrate}]}}}}`;
 const APPROVAL = { strategy: { steps: [{ approval: "Required" }] }, clusters: { names: ["c1"] } };
 
 const cli = (line: string): Step => (fleet) => fleet.cli(...line.split(" "));
@@ -146,6 +149,12 @@ const GATES: Record<keyof typeof ROLLOUT_GATES, GateRow[]> = {
     ],
     open: [(fleet) => fleet.convoy.client.delete(RELEASES, { namespace: "default", name: "app-c1" })],
     hold: /belongs to Release default\/app-c1, which hands it over/,
+  }],
+  Resume: [{
+    close: [cli("suspend web")],
+    change: { "web/migrate.yaml": MIGRATION },
+    open: [cli("resume web")],
+    hold: /waits until the workloads run/,
   }],
 };
 

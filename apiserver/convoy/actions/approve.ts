@@ -5,7 +5,9 @@ import {
   findApproval,
   findSkip,
   getRevision,
+  listCoveredSteps,
   selectApproval,
+  selectUnspent,
   type StepApproval,
   type StepRevision,
 } from "../../../shared/api/state/mod.ts";
@@ -77,14 +79,12 @@ function approveDeletion(set: ReleaseSet, expected: string | undefined, author: 
 
 function approveStep(set: ReleaseSet, { step, revision }: StepRevision, author: Author): void {
   const { spec } = set;
-  const passedSteps = getRevision(set, revision)?.passedSteps ?? 0;
-  const covered = (spec.strategy.steps ?? []).flatMap(({ approval }, i) =>
-    i + 1 === step || (i >= passedSteps && i + 1 < step && approval === "Required") ? i + 1 : []
-  );
-  const missing = covered.filter((number) => !findApproval(spec, number, revision));
+  const covered = listCoveredSteps(set, step, getRevision(set, revision)?.passedSteps ?? 0);
+  const unspent = selectUnspent(set);
+  const missing = covered.filter((number) => !findApproval(unspent, number, revision));
   if (missing.length === 0) return;
   // An approval that is recorded only in `approvals.step` keeps its author.
-  const entries = covered.map((step) => ({ ...findApproval(spec, step, revision) ?? author, step, revision }));
+  const entries = covered.map((step) => ({ ...findApproval(unspent, step, revision) ?? author, step, revision }));
   spec.approvals = {
     ...spec.approvals,
     step: { revision, step, ...author },
@@ -94,12 +94,13 @@ function approveStep(set: ReleaseSet, { step, revision }: StepRevision, author: 
 }
 
 function skipStep(
-  { spec }: ReleaseSet,
+  set: ReleaseSet,
   { step, revision }: StepRevision,
   check: string | undefined,
   author: Author,
 ): void {
-  if (findSkip(spec, step, revision, check)) return;
+  const { spec } = set;
+  if (findSkip(selectUnspent(set), step, revision, check)) return;
   // The waivers of checks that no longer exist are dropped, which keeps the list within its limit.
   const others = (spec.approvals?.skips ?? []).filter((skip) =>
     (skip.step !== step || skip.check !== check) &&

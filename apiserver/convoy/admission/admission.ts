@@ -99,9 +99,10 @@ export async function openAdmission(
       const { group, kind, subresource, user } = request;
       if (group !== GROUP || subresource === "status") return;
       if (kind === "ReleaseSet") enableExpressions(object, old);
-      // An action subresource has been authorized, and records its own user.
+      // An approval has been authorized, and records its own user. Only its time differs from a spent one of the same revision.
+      const isAttributed = subresource || request.action === "approve";
       await requirePermissions(authorizer, object, request, [
-        ...subresource ? [] : attributeRequests(kind, object, old, { by: user.name, at: rfc3339(clock.now()) }),
+        ...isAttributed ? [] : attributeRequests(kind, object, old, { by: user.name, at: rfc3339(clock.now()) }),
         ...await admitFreeze(options, object, old, request),
         ...kind === "Cluster" ? admitInCluster(object, old, request) : [],
         ...kind === "Release" ? listHubPermissions(object, old, request) : [],

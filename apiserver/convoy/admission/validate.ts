@@ -64,6 +64,7 @@ const CHECKS: Readonly<Record<string, readonly (readonly [string, Check])[]>> = 
     ["spec.template.metadata.annotations", checkQualifiedKeys],
     ["spec.strategy.steps[]", checkStep],
     ["spec.strategy.windows[]", checkWindow],
+    ["spec.strategy.steps[].windows[]", checkWindow],
     ...["template", "overrides[]"].flatMap((part) =>
       ["helm.valuesFrom[]", "substitute.variablesFrom[]"]
         .map((list) => [`spec.${part}.spec.render.${list}`, checkNotGenerated] as const)

@@ -15,6 +15,7 @@ import { checkMask, explainRollout, NO_RENDER, respondWithDiff, withAwaitedSetti
 import { negotiateFormat, respondWithRender, streamResponse } from "./output_format.ts";
 import { respondWithLiveDiff } from "./live_diff.ts";
 import { createPlanDiffRead } from "./plan_diff.ts";
+import { previewReleaseRollback, respondWithRollback } from "./rollback.ts";
 import { createSetDiffRead } from "./set_diff.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../shared/base/yaml/mod.ts";
@@ -81,6 +82,15 @@ export function releaseReads(
         const from = isFirst ? NO_RENDER : findRender(release, ctx.query.get("from") ?? "");
         const to = ctx.query.get("to") ?? (ctx.query.get("from") ? "applied" : "live");
         checkMask(ctx);
+        if (ctx.query.get("rollback") === "true") {
+          const preview = await previewReleaseRollback(
+            client(),
+            release,
+            from.renderRef,
+            findRender(release, to).renderRef,
+          );
+          return await respondWithRollback(ctx, [preview]);
+        }
         if (to === "live") {
           const outage = describeStaleDrift?.(release);
           const inventory = await getInventory(client(), release);

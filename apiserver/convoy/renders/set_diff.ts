@@ -1,6 +1,6 @@
-/** The read-only `releasesets/diff` subresource, which shows the Releases that a step is going to create. @module */
+/** The read-only `releasesets/diff` subresource, which shows the Releases that a step is going to create, or that a rollback changes. @module */
 import { API_VERSION, GROUP, type ReleaseSet, VERSION } from "../../../shared/api/mod.ts";
-import { listSteps } from "../../../shared/api/state/mod.ts";
+import { findStep, listSteps } from "../../../shared/api/state/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { failure, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
 import { getInstallPreviews, getInstallRender } from "../../../shared/relations/mod.ts";
@@ -14,6 +14,7 @@ import {
 } from "../../generic/mod.ts";
 import { checkMask, explainRollout, NO_RENDER, respondWithDiff } from "./diff.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
+import { previewSetRollback, respondWithRollback } from "./rollback.ts";
 
 /** Lists the previews of `?step` for `?revision`. With `?release`, it responds with the diff of one of them. */
 export function createSetDiffRead(client: () => KubeClient, authorizer: Authorizer): ReadHandler {
@@ -32,6 +33,11 @@ async function respond(client: KubeClient, authorizer: Authorizer, ctx: ReadCont
   const step = ctx.query.get("step");
   const revision = ctx.query.get("revision");
   const name = ctx.query.get("release");
+  if (ctx.query.get("rollback") === "true") {
+    const number = step === null ? undefined : findStep(set, step);
+    if (typeof number === "string") throw badRequest(`The ReleaseSet ${number}`);
+    return await respondWithRollback(ctx, await previewSetRollback(client, set, number, revision ?? undefined));
+  }
   if (!step || !revision) {
     throw badRequest("step and revision are required: pass the step's number and pending.revision");
   }

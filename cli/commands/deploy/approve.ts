@@ -3,11 +3,13 @@ import type { Command } from "commander";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { getRestoreState, HISTORY_GAP_AFTER, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import {
+  countWaitingContents,
   describeRevision,
   describeStep,
   findApproval,
   findReleaseStep,
   findSkip,
+  formatApproveCommand,
   getRevision,
   isNewerRevision,
   listActivePins,
@@ -87,7 +89,7 @@ export function addApprove(program: Command, io: CommandIo): void {
       checkOptions(options);
       const selection = parseSelection(args, options, [RELEASE_SETS]);
       const request = options.deletion ? approveDeletion : approveStep;
-      await runSetRequest(selection, options, io, (set, context) => request(set, options, context));
+      await runSetRequest(selection, options, io, (set, context) => request(set, options, context, io));
     });
 }
 
@@ -150,6 +152,7 @@ async function approveStep(
   before: ReleaseSet,
   options: ApproveOptions,
   context: SetRequestContext,
+  io: CommandIo,
 ): Promise<SetRequestResult> {
   const { skip, waive, dryRun = false } = options;
   const isApproval = !skip && !waive;
@@ -157,14 +160,33 @@ async function approveStep(
   if (options.revision && !named) throw unknownRevision(before, options.revision);
   const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, context.api.clock.now());
   if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
+  const waiting = isApproval && !named && !dryRun ? countWaitingContents(before, target.step) : 0;
+  const confirm = waiting > 1 ? io.confirm : undefined;
   // The previews end when the step starts.
-  const changes = isApproval ? await describeChanges(before, target, dryRun, context) : [];
+  const changes = isApproval ? await describeChanges(before, target, dryRun || confirm !== undefined, context) : [];
   const restored = await listRestored(before, target.step, context);
+  const show = (set: ReleaseSet): void => {
+    for (const line of [listDetails(set, target, isApproval, restored), ...changes].join("\n").split("\n")) {
+      context.report(line);
+    }
+    if (waiting > 1) {
+      context.report(
+        `warning: ${waiting} revisions have arrived for this step. Name the one that you have reviewed with --revision`,
+      );
+    }
+  };
+  if (confirm) {
+    show(before);
+    if (!await confirm(`Approve revision ${target.revision}?`)) {
+      throw new Error("The approval was canceled, and nothing was changed");
+    }
+  }
   // The request names the revision, so that it cannot apply to one that arrives in the meantime.
   const set = await post(before, { ...target, skip, waive, reason: options.reason || undefined }, context, dryRun);
   const { step, revision } = target;
-  for (const line of [listDetails(set, target, isApproval, restored), ...changes].join("\n").split("\n")) {
-    context.report(line);
+  if (!confirm) show(set);
+  if (named && named !== revision) {
+    context.report(`Revision ${revision} has replaced ${named}, and gives this step the same content`);
   }
   warnIfHeld(set, target, isApproval, context);
   const { by } = (isApproval ? findApproval(set.spec, step, revision) : findSkip(set.spec, step, revision, waive)) ??
@@ -267,6 +289,6 @@ function warnIfHeld(
     report(`warning: ${title} has rolled the revision back; "convoy sync releaseset/${name}" tries it again`);
   }
   if (!isApproval && state === "WaitingForApproval") {
-    report(`warning: the clusters of ${title} still need "convoy approve ${name} --step ${step}"`);
+    report(`warning: the clusters of ${title} still need "${formatApproveCommand(set, step)}"`);
   }
 }

@@ -6,12 +6,13 @@ import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { resolveRenderCommit } from "../../wait/commit.ts";
+import { warnIfSecretsReturn } from "../common/preview/rollback.ts";
 import { pinSets, unpinSets } from "./set_pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
 import { runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../../common/targets.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "../common/shared.ts";
-import type { KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreForbidden, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { waitForSetUpdate } from "../../set/member_update.ts";
 import { waitForRequest } from "../../wait/request.ts";
 import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "../common/change.ts";
@@ -117,7 +118,8 @@ export function addPin(program: Command, io: CommandIo): void {
         selection,
         options,
         io,
-        (client, path) => {
+        async (client, path) => {
+          await confirmRedeploy(await ignoreForbidden(client.raw<Release>({ method: "GET", path })), options, io);
           const query = { reason: options.reason || undefined };
           return sendAction<Release>(client, { method: "DELETE", path: `${path}/pin`, query }, options, io.printError);
         },
@@ -125,6 +127,20 @@ export function addPin(program: Command, io: CommandIo): void {
       );
     });
   addMutate(program, io);
+}
+
+/** A Release has no gate of its own, so ending its pin is the request for whatever its source has. */
+async function confirmRedeploy(release: Release | undefined, { dryRun }: Options, io: CommandIo): Promise<void> {
+  const { history = [], next, pin } = release?.status ?? {};
+  const undone = history.findLast(({ action }) => action !== "Rollback");
+  if (!pin || !next || next.renderRef !== undone?.renderRef) return;
+  io.printError(
+    `warning: the source of Release "${release!.metadata.name}" still has the content that was rolled back. ` +
+      "To keep it away, push a fix and let Convoy fetch it before you unpin",
+  );
+  if (!dryRun && io.confirm && !await io.confirm("Deploy it again?")) {
+    throw new Error("Unpin was canceled, and nothing was changed");
+  }
 }
 
 /** The pending Render cannot be pinned, and it has the revision of a retained one if only an image or a value is new. */
@@ -152,6 +168,7 @@ async function updateReleases(
         if (release.spec.pin) {
           warnIfMutated(release, io);
           warnIfManager(release, io);
+          await warnIfSecretsReturn(api, release, io);
         }
         const { expiresAt } = release.spec.pin ?? {};
         if (expiresAt) {

@@ -1,5 +1,11 @@
 /** Implements `convoy pin`, `unpin` and `rollback` for ReleaseSets. @module */
-import { ENVIRONMENT_PIN_ERROR, type Release, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
+import {
+  ENVIRONMENT_PIN_ERROR,
+  parseCommit,
+  type Release,
+  RELEASES,
+  type ReleaseSet,
+} from "../../../shared/api/mod.ts";
 import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
 import {
   activePin,
@@ -8,9 +14,7 @@ import {
   describeRollbackGap,
   describeStep,
   findReleaseStep,
-  findUnpinDowngrade,
   getFinalStep,
-  getRevision,
   isHeldFromSet,
   isNewerRevision,
   listActivePins,
@@ -22,7 +26,9 @@ import {
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { checkStatus, describeRollout, formatSet, type Progress } from "../../../shared/relations/mod.ts";
+import { resolveCommit } from "../../wait/commit.ts";
 import { sendAction } from "../common/change.ts";
+import { previewSetReturn } from "../common/preview/rollback.ts";
 import { parseExpiry } from "../common/requests.ts";
 import type { CommandIo } from "../common/shared.ts";
 import { UsageError } from "../../common/output.ts";
@@ -63,12 +69,18 @@ export function pinSets(selection: Selection, options: PinOptions, io: CommandIo
     const targets = options.revision === undefined
       ? listCurrentRevisions(set, step, io.clock.now())
       : [{ step, revision: await fetchRevision(set, options.revision, options, context) }];
+    const { revision } = targets[0]!;
+    const steps = options.revision === undefined
+      ? []
+      : listSteps(set).filter((status) => status.step === (step ?? status.step));
+    const forward = steps.filter((status) => !isNewerRevision(set, status.revision, revision));
+    if (forward.length < steps.length) {
+      await previewSetReturn(context, set, { step, revision }, selectPreviewIo(options, io));
+    }
     const result = await storePins(set, targets, { ...options, ...expiry }, context);
-    if (options.revision !== undefined) {
-      for (const status of listSteps(set).filter((status) => status.step === (step ?? status.step))) {
-        const unshown = describeUnshownRevision(set, { step: status.step, revision: targets[0]!.revision });
-        if (unshown) context.report(`warning: ${unshown}`);
-      }
+    for (const status of forward) {
+      const unshown = describeUnshownRevision(set, { step: status.step, revision });
+      if (unshown) context.report(`warning: ${unshown}`);
     }
     return result;
   });
@@ -82,6 +94,7 @@ export function rollBackSets(selection: Selection, options: PinOptions, io: Comm
     const subject = `${step ? `${describeStep(set, step)} of ` : ""}${formatSet(set)}`;
     const rollback = planRollback(set, step, io.clock.now());
     if (typeof rollback === "string") throw new Error(`Cannot roll back ${subject}: ${rollback}`);
+    await previewSetReturn(context, set, { step }, selectPreviewIo(options, io));
     const target = { step, revision: rollback.revision, rollback: true };
     const result = await storePins(set, [target], { ...options, ...expiry }, context);
     const exceptions = describeRollbackExceptions(set, rollback).map((line) => `  ${line}`);
@@ -99,18 +112,13 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
     const query = { step: step?.toString(), reason: options.reason || undefined };
     const path = `${setPath(before.metadata)}/pin`;
     const set = await sendAction<ReleaseSet>(client, { method: "DELETE", path, query }, options, report);
-    const lines: string[] = [];
-    for (const pin of before.spec.pins?.filter((pin) => !step || pin.step === step) ?? []) {
-      const older = findUnpinDowngrade(before, pin.step);
-      const outcome = older ? `returns to ${describeRevision(set, older)}` : "gets revisions that pass its gates again";
-      lines.push(
-        `  ${describeStep(set, pin.step)} is pinned to ${describeRevision(set, pin.revision)}, and ${outcome}`,
-      );
-      if (!older) continue;
-      report(
-        `warning: ${describeStep(set, pin.step)} goes back to the older revision ${describeRevision(set, older)}, ` +
-          `because ${describeRevision(set, pin.revision)} has not passed the earlier steps`,
-      );
+    const lines = (before.spec.pins ?? []).filter((pin) => !step || pin.step === step).map((pin) =>
+      `  ${describeStep(set, pin.step)} is pinned to ${
+        describeRevision(set, pin.revision)
+      }, and gets revisions that pass its gates again`
+    );
+    if (before.status?.records?.some((record) => record.rolledBack && record.step === (step ?? record.step))) {
+      report("The changes that were rolled back stay away. A revision that still has them needs an approval");
     }
     warnIfPaused(set, report);
     return {
@@ -123,6 +131,10 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
       },
     };
   });
+}
+
+function selectPreviewIo({ dryRun, output }: PinOptions, io: CommandIo): CommandIo | undefined {
+  return dryRun && output === "name" ? io : undefined;
 }
 
 function requirePinnable(set: ReleaseSet): void {
@@ -166,7 +178,16 @@ async function fetchRevision(
   });
   const found = await findOnlyRevision(client, fetched, text);
   if (found) return found;
-  throw unknownRevision(fetched, text);
+  const { replacedBy } = await resolveCommit(client, fetched, text) ?? {};
+  const later = replacedBy &&
+    (await findOnlyRevision(client, fetched, parseCommit(replacedBy)!) ?? fetched.status?.revision);
+  if (!later) throw unknownRevision(fetched, text);
+  throw new Error(
+    `${formatSet(set)} has no revision for "${text}", because a later commit to it has replaced that one. ` +
+      `Revision ${
+        describeRevision(fetched, later)
+      } includes both: to deploy it, repeat the command with --revision ${later}`,
+  );
 }
 
 async function storePins(
@@ -220,21 +241,15 @@ async function storePins(
 
 /** Says what happens when the pin expires, and warns if it rolls back across a gap in the set's history. */
 function describeConsequences(set: ReleaseSet, { step, revision, expiresAt }: StepPin): string[] {
-  const { revision: current, passedRevision, ownClusters } = listSteps(set)[step - 1] ?? {};
+  const { revision: current, ownClusters } = listSteps(set)[step - 1] ?? {};
   if (ownClusters === 0) return [];
   const gap = isNewerRevision(set, current, revision) && describeRollbackGap(set, revision);
   const warnings = gap ? [`warning: ${gap}`] : [];
   if (!expiresAt) return warnings;
-  const title = describeStep(set, step);
-  const expiry = `when the pin expires at ${expiresAt}`;
-  const hasFailed = revision === listSteps(set)[step - 1]?.failedRevision;
-  const isUntested = (getRevision(set, revision)?.passedSteps ?? 0) < step - 1;
-  if (!passedRevision || !isNewerRevision(set, revision, passedRevision) || !(hasFailed || isUntested)) {
-    return [...warnings, `${title} gets revisions that pass its gates again ${expiry}`];
-  }
-  const exception = hasFailed ? "" : `, unless ${describeRevision(set, revision)} has passed the earlier steps by then`;
-  const older = describeRevision(set, passedRevision);
-  return [...warnings, `warning: ${title} goes back to the older revision ${older} ${expiry}${exception}`];
+  return [
+    ...warnings,
+    `${describeStep(set, step)} gets revisions that pass its gates again when the pin expires at ${expiresAt}`,
+  ];
 }
 
 function evaluatePins(set: ReleaseSet, pins: readonly StepPin[], now: number): Progress<ReleaseSet> {

@@ -1,5 +1,6 @@
 /** Compares what the clusters of a ReleaseSet wait for at the base and after the merge. @module */
 import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
+import { listWindows } from "../../../shared/api/releaseset/mod.ts";
 import { describeStep, listSteps } from "../../../shared/api/state/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
@@ -90,7 +91,7 @@ export class SetGates {
       }
       if (getPinnedSteps(this.set, now).has(from + 1)) return [];
       if (awaitsApproval && this.#layout[to]!.step.approval === "Required") return [];
-      const lifted = listLiftedSettings(base.set, this.set);
+      const lifted = listLiftedSettings(base.set, this.set, [from + 1, to + 1]);
       if (base.#isPinned(from, now) && !this.#isPinned(to, now)) lifted.push("the pin of a step");
       if (base.#faults.some((fault) => fault.index < from && !this.#has(fault))) lifted.push("a missing cluster");
       if (from > 0 && strategy.onFailure === "Continue" && base.set.spec.strategy.onFailure !== "Continue") {
@@ -138,11 +139,18 @@ export class SetGates {
   }
 }
 
-function listLiftedSettings({ spec: before }: ReleaseSet, { spec: after }: ReleaseSet): string[] {
-  const { windows = [], onChange } = after.strategy;
+/** The numbers are those of a cluster's step on each side. */
+function listLiftedSettings(
+  { spec: before }: ReleaseSet,
+  { spec: after }: ReleaseSet,
+  [from, to]: [number, number],
+): string[] {
+  const { onChange } = after.strategy;
+  const current = listWindows(before, from);
+  const windows = listWindows(after, to);
   const lifted = before.suspend ? ["the pause of its ReleaseSet"] : [];
-  const mayOpenEarlier = windows.length === 0 || windows.some((window) => !contains(before.strategy.windows, window));
-  if (before.strategy.windows?.length && mayOpenEarlier) lifted.push("the current time windows");
+  const mayOpenEarlier = windows.length === 0 || windows.some((window) => !contains(current, window));
+  if (current.length > 0 && mayOpenEarlier) lifted.push("the current time windows");
   if (onChange !== "Queue" && before.strategy.onChange === "Queue") lifted.push("older revisions (onChange: Queue)");
   return lifted;
 }

@@ -7,7 +7,7 @@ import {
   type Release,
   type ReleaseSet,
 } from "../../../shared/api/mod.ts";
-import { type ReleaseContent, selectsCluster } from "../../../shared/api/releaseset/mod.ts";
+import { listWindows, type ReleaseContent, selectsCluster } from "../../../shared/api/releaseset/mod.ts";
 import { describeStep, findReleaseStep, listActivePins } from "../../../shared/api/state/mod.ts";
 import type { ParentDeps } from "../../../shared/hub/parent/mod.ts";
 import { describeUnconfirmed, hasEnvironmentEnded } from "../../../shared/releaseset/removal/environments.ts";
@@ -132,7 +132,7 @@ async function previewDeletions(
 
 /** @param cluster undefined if the set does not select the cluster, which then belongs to no step */
 function listHolds(set: ReleaseSet, cluster: Cluster | undefined, live: Release | undefined, now: number): string[] {
-  const { suspend, strategy: { steps = [], windows = [] } } = set.spec;
+  const { suspend, strategy: { steps = [] } } = set.spec;
   const holds = suspend ? ["is paused"] : [];
   const own = cluster ? findStep(set, cluster, live, now) : 0;
   if (own > 1) holds.push(`updates the cluster in ${describeStep(set, own)}, after the earlier steps`);
@@ -142,7 +142,7 @@ function listHolds(set: ReleaseSet, cluster: Cluster | undefined, live: Release 
     if (listChecks(spec, "Before").length > 0) holds.push(`runs checks before ${step}`);
   }
   for (const step of listHoldingPins(set, own, now)) holds.push(`has a pin on ${describeStep(set, step)}`);
-  if (cluster && windows.length > 0) holds.push("starts updates only in its time windows");
+  if (cluster && listWindows(set.spec, own).length > 0) holds.push("starts updates only in its time windows");
   return holds.map((hold) => `ReleaseSet ${set.metadata.name} ${hold}`);
 }
 

@@ -38,7 +38,7 @@ import { currentArtifact, getRevisions } from "../../../shared/release/render/so
 import { ParentPending } from "./parent.ts";
 import { checkRolledBack, withoutMovedObjects } from "./rollback.ts";
 import type { Uses } from "../context.ts";
-import { decideRolloutKind } from "../../../shared/release/diff/mod.ts";
+import { awaitsSetRollback, decideRolloutKind } from "../../../shared/release/diff/mod.ts";
 
 type SelectContext = CandidateContext & SettledContext;
 
@@ -154,7 +154,11 @@ async function prepare(
     : items;
   // Only a pinned Render has no artifact digest.
   const origin = { isPinned: rendered.digest === undefined, isClusterReplaced: cluster.change === "Replaced" };
-  const kind = decideRolloutKind(status, ctx.inventory(), { ...rendered, ...origin });
+  const kind = decideRolloutKind(status, ctx.inventory(), {
+    ...rendered,
+    ...origin,
+    isSetRollback: awaitsSetRollback(release, status),
+  });
   // A mutation's message can quote map keys of a manifest, which may come from a Secret.
   const mutations = overridden.mutations.map((m) => m.message ? { ...m, message: rendered.mask(m.message) } : m);
   const previous = activeRender(status)?.inputs?.source;

@@ -44,7 +44,13 @@ export function rolloutHookContext(
   const last = status.history?.at(-1);
   const startedAt = Date.parse(activeRender(status)?.time ?? "") || 0;
   const legacy = findLegacySyncHooks(ctx, renderRef, objects);
-  const hooks = selectHooks(objects, activePhases(ctx), last?.action ?? "Upgrade", last?.completesInstall)
+  const hooks = selectHooks(
+    objects,
+    activePhases(ctx),
+    last?.action ?? "Upgrade",
+    last?.completesInstall,
+    last?.restores,
+  )
     .filter((hook) => !legacy.includes(hook.object))
     .map((hook) => {
       const timeout = spec.waves?.find(({ wave }) => wave === hook.sync?.wave)?.timeout;

@@ -49,6 +49,7 @@ export function appendRollout(
     ...(row.retries ? { retries: row.retries } : {}),
     ...(row.rollbackOf ? { rollbackOf: row.rollbackOf } : {}),
     ...(row.completesInstall ? { completesInstall: true } : {}),
+    ...(row.restores ? { restores: true } : {}),
     ...(row.moved ? { moved: true } : {}),
     ...(row.clusterReplaced ? { clusterReplaced: true } : {}),
   };

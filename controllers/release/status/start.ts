@@ -1,6 +1,6 @@
 /** Records the start of an apply, so that a restarted controller continues it. @module */
 import type { Cause, HistoryEntry } from "../../../shared/api/history/mod.ts";
-import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
+import { activeRender, type ReleaseStatus, SET_REVISION, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { hasDrifted, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
@@ -44,7 +44,8 @@ export function recordStart(
     spendApproval(builder);
   }
   if (stored) addRender(status, rendered, stored, now);
-  recordInputs(status, rendered);
+  const isFromSpec = !desired.isFallback && rendered.digest !== undefined;
+  recordInputs(status, rendered, isFromSpec ? release.metadata.annotations?.[SET_REVISION] : undefined);
   const hasDrift = managedEntries(ctx.inventory()).some(hasDrifted);
   const causes = takeCauses(builder, ctx.status, desired, hasDrift);
   if (plan.rollout) openRollout(ctx, builder, desired, causes.shift(), origin);
@@ -82,11 +83,12 @@ function addRender(
  * Records the Render's inputs, which can change without changing its objects. A restarted controller would otherwise
  * render them again with new lookups.
  */
-function recordInputs(status: ReleaseStatus, rendered: Rendered): void {
+function recordInputs(status: ReleaseStatus, rendered: Rendered, setContent: string | undefined): void {
   const { renderRef, rollout, digests, chart, publicImageParts } = rendered;
   const recorded = {
     rollout,
     ...digests && { inputs: digests },
+    ...setContent && { setContent },
     ...chart && { chart },
     ...publicImageParts && { publicImageParts },
   };
@@ -110,7 +112,18 @@ function continueRollout({ status, now }: StatusBuilder, cause: Cause | undefine
 
 /** Returns the fields that a further entry for the same rollout repeats. */
 function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "result"> {
-  const { commit, changedBy, changes, renderRef, action, rollbackOf, completesInstall, moved, clusterReplaced } = entry;
+  const {
+    commit,
+    changedBy,
+    changes,
+    renderRef,
+    action,
+    rollbackOf,
+    completesInstall,
+    moved,
+    restores,
+    clusterReplaced,
+  } = entry;
   return {
     ...pickRevisions(entry),
     commit,
@@ -121,6 +134,7 @@ function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "
     rollbackOf,
     completesInstall,
     moved,
+    restores,
     clusterReplaced,
   };
 }
@@ -128,7 +142,7 @@ function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "
 function openRollout(
   { release, now, inventory, repositories }: Uses<"release" | "now" | "inventory" | "repositories">,
   builder: StatusBuilder,
-  { plan, rendered, items, action, completesInstall, moved, cluster }: DesiredState,
+  { plan, rendered, items, action, completesInstall, moved, restores, cluster }: DesiredState,
   cause: Cause | undefined,
   origin: RolloutOrigin | undefined,
 ): void {
@@ -140,9 +154,17 @@ function openRollout(
   const commit = artifact?.revision === revision ? artifact.commit : undefined;
   const { remediation } = status;
   const remedy = remediation?.rollback ? { rollbackOf: remediation.revision } : { retries: remediation?.retries };
-  const row = reopened
-    ? inheritRollout(reopened)
-    : { ...pickRevisions(rendered), commit, renderRef, action, clusterReplaced, completesInstall, moved, ...remedy };
+  const row = reopened ? inheritRollout(reopened) : {
+    ...pickRevisions(rendered),
+    commit,
+    renderRef,
+    action,
+    clusterReplaced,
+    completesInstall,
+    moved,
+    restores,
+    ...remedy,
+  };
   const isAutomaticRetry = plan.rollout === "Retry" && status.interruptedBy === "Remediation" && !cause;
   status.history = appendRollout(status.history, { ...row, ...origin, ...cause }, now, isAutomaticRetry);
   if (!reopened) status.waves = computeWaves(items.map((item) => ({ ...item, applied: false })), [], now);

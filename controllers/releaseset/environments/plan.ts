@@ -33,6 +33,7 @@ export function planEnvironments(stored: PlanInput, fleet: Fleet, selection: Pul
   const record = new StepRecord(progress, 0, stored.now);
   const input = { ...stored, progress };
   const context: StepContext = {
+    approvals: undefined,
     input,
     step: FINAL_STEP,
     index: 0,

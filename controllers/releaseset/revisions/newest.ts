@@ -151,7 +151,10 @@ export function noteSources(revision: SetRevisionStatus, sources: Sources): void
 export function restartSteps(set: ReleaseSet, progress: Progress, clusters: readonly Cluster[]): void {
   const passedRevision = progress.revisions.find(({ finishedAt, withdrawn }) => finishedAt && !withdrawn)?.revision;
   for (const revision of progress.revisions) revision.passedSteps = 0;
-  for (const revision of progress.revisions.slice(1)) revision.discarded = true;
+  for (const revision of progress.revisions.slice(1)) {
+    revision.discarded = true;
+    delete revision.stepDigests;
+  }
   progress.records = progress.records?.map((record) =>
     record.failure ? { ...record, failure: { ...record.failure, step: undefined } } : record
   );

@@ -19,7 +19,7 @@ import {
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
 import { EVENTS } from "../../../shared/kube/controller/mod.ts";
-import { keepsPodsRunning } from "../../../shared/api/state/mod.ts";
+import { formatOutdatedPod, keepsPodsRunning } from "../../../shared/api/state/mod.ts";
 
 /** A live object whose fields can be read as JSON. */
 export type LiveObject = Unstructured & JsonObject;
@@ -197,6 +197,5 @@ function describeOutdatedPod(owner: JsonObject, pod: JsonObject): string | undef
   const next = getString(owner, "status", index < partition ? "currentRevision" : "updateRevision");
   const revision = getString(pod, "metadata", "labels", "controller-revision-hash");
   if (!next || !revision || revision === next) return undefined;
-  const command = `kubectl delete pod ${name} -n ${getString(pod, "metadata", "namespace")}`;
-  return `pod ${name} has an outdated template and must be deleted (on the target cluster, run ${command})`;
+  return formatOutdatedPod(name, getString(pod, "metadata", "namespace"));
 }

@@ -101,6 +101,16 @@ const override = withRules(
   oneOf(["spec", "configMap", "variables"], 1),
 );
 
+const window = z.object({
+  schedule: text(256, forbidPattern("^$", "must not be empty")).describe(
+    "Cron schedule on which the window opens: minute, hour, day of month, month, day of week.",
+  ),
+  duration: duration().describe("How long the window stays open."),
+  timeZone: text(64, forbidPattern("^$", "must not be empty: omit the field instead")).default("Etc/UTC").describe(
+    "Time zone of schedule, such as Europe/Berlin.",
+  ),
+});
+
 const step = z.object({
   name: text(63, forbidPattern("^$", "must not be empty: omit the field instead")).optional().describe(
     "Display name of the step.",
@@ -118,15 +128,8 @@ const step = z.object({
     "If Required, the step starts only after it is approved with POST …/approve.",
   ),
   checks: atomicList(check, 10).optional().describe("Queries that must pass before the step or during its soak."),
-});
-
-const window = z.object({
-  schedule: text(256, forbidPattern("^$", "must not be empty")).describe(
-    "Cron schedule on which the window opens: minute, hour, day of month, month, day of week.",
-  ),
-  duration: duration().describe("How long the window stays open."),
-  timeZone: text(64, forbidPattern("^$", "must not be empty: omit the field instead")).default("Etc/UTC").describe(
-    "Time zone of schedule, such as Europe/Berlin.",
+  windows: atomicList(window, 20).optional().describe(
+    "Time windows that replace those of the strategy for this step. An empty list allows updates at any time.",
   ),
 });
 
@@ -230,7 +233,7 @@ const fields = z.object({
   approvals: z.object({
     step: z.object({
       revision: text(64).describe("The approved status.revision."),
-      step: int(1, 20).describe("Number of the approved step, starting at 1. The approval includes earlier steps."),
+      step: stepNumber("Number of the approved step, starting at 1. The approval includes earlier steps."),
       ...approval,
     }).optional().describe("The last step that was approved."),
     steps: boundedListMap(

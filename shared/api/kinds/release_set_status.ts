@@ -58,6 +58,9 @@ const revision = z.object({
   heldStep: int(1).optional().describe(
     "The step before which it last waited for an approval, a window or a freeze. Omitted once that wait has ended.",
   ),
+  stepDigests: z.record(z.string(), z.string()).optional().describe(
+    "For each step with an approval, a digest of the Releases that it lets through. An approval covers revisions with an equal digest.",
+  ),
   passedSteps: int(0).describe("Number of steps that it has passed. A later failure or a rollback lowers it."),
   finishedAt: time().optional().describe("Time when it passed the last step and reached the remaining clusters."),
 });
@@ -94,6 +97,18 @@ const step = z.object({
   failedRevision: z.string().optional().describe("The revision that was rolled back. Only a sync tries it again."),
   retrying: z.boolean().optional().describe("Whether a sync has asked to try failedRevision again."),
   approvedRevision: z.string().optional().describe("The last revision that the step started with an approval."),
+  spentApprovals: atomicList(z.string()).optional().describe(
+    "The approvals, skips and waivers in the spec that no longer count, as REVISION/TIME.",
+  ),
+  withheld: z.object({
+    revision: z.string().describe("The revision."),
+    reason: z.enum(["RolledBack", "Reverted"]).describe(
+      "RolledBack: it has changes that a rollback has undone, and needs an approval. Reverted: the newest revision undoes its changes.",
+    ),
+  }).optional().describe("A revision that has passed the earlier steps, but that the step does not start by itself."),
+  lacksSecrets: atomicList(z.string()).optional().describe(
+    "While the step is pinned or rolled back, the first 20 Secrets that have another value in the newest revision.",
+  ),
   failedClusters: atomicList(z.string()).optional().describe(
     "The first 20 clusters on which the revision failed and has not recovered. Holding one does not remove it.",
   ),
@@ -162,6 +177,9 @@ const record = z.object({
   joined: int(0).optional().describe("Sequence number of the first revision that was compared with them."),
   passed: atomicList(passedContent).optional().describe("The last 5 different contents that passed, newest first."),
   unproven: z.boolean().optional().describe("Whether they were given other content than the one that passed last."),
+  rolledBack: atomicList(z.string()).optional().describe(
+    "The last 5 revisions that a user has rolled back on them, until their step gets a newer one.",
+  ),
   failure: z.object({
     revision: z.string().describe("A revision with the content that failed."),
     step: int(1).optional().describe("The step that the failure stops, by default their own."),

@@ -204,6 +204,9 @@ export const releaseStatus = z.object({
       ),
       retries: int(1).optional().describe("Number of times that spec.remediation retried the rollout."),
       rollbackOf: z.string().optional().describe("For an automatic rollback, the revision that failed."),
+      restores: z.boolean().optional().describe(
+        "Whether it returns to content that ran before. Of the Jobs and Pods that precede the workloads, it runs only pre-rollback hooks.",
+      ),
       completesInstall: z.boolean().optional().describe(
         "Whether the rollout also runs the post-install hooks that the install did not reach.",
       ),
@@ -301,6 +304,7 @@ export const releaseStatus = z.object({
       publicImageParts: z.string().optional().describe(
         "For a Render with Secret data, one digit for each distinct part of its images. Versions show only the parts with a 1.",
       ),
+      setContent: z.string().optional().describe("Digest of the last spec from a ReleaseSet that yielded this Render."),
       hooksCompleted: z.boolean().optional().describe(
         "Its rollout succeeded and was reopened by a change of spec.mutations, which runs no hooks.",
       ),

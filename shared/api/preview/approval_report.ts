@@ -11,7 +11,7 @@ import type {
   PlanReport,
 } from "../plan/mod.ts";
 import { activeRender } from "../queries/active_render.ts";
-import { findReleaseStep, type StepRevision } from "../state/mod.ts";
+import { findReleaseStep, hasSameContent, listSteps, type StepRevision } from "../state/mod.ts";
 import { formatSetting } from "./awaited.ts";
 import {
   type DiffReader,
@@ -86,7 +86,11 @@ export function reportSync({ metadata, spec, status }: Release, review: ReleaseR
 
 /** Selects what an approval lets through. */
 export function selectApproved(set: ReleaseSet, { step, revision }: StepRevision): SetDiffOptions {
-  return { steps: listApprovedSteps(set, step), revisions: [revision] };
+  const shown = listSteps(set)[step - 1]?.pending?.revision;
+  return {
+    steps: listApprovedSteps(set, step),
+    revisions: [hasSameContent(set, step, revision, shown) ? shown! : revision],
+  };
 }
 
 /** @param releases those with the set's label */

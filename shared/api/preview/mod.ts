@@ -7,3 +7,4 @@ export * from "./images.ts";
 export * from "./set_diff.ts";
 export * from "./set_previews.ts";
 export * from "./approval_report.ts";
+export * from "./rollback.ts";

@@ -6,6 +6,7 @@ import {
   describeRevision,
   describeStep,
   findReleaseStep,
+  hasSameContent,
   hasUnrecordedInputs,
   isCurrent,
   isHeldFromSet,
@@ -111,7 +112,9 @@ export function listApprovedSteps({ spec }: Pick<ReleaseSet, "spec">, step: numb
 export function describeUnshownRevision(set: ReleaseSet, { step, revision }: StepRevision): string | undefined {
   const status = listSteps(set)[step - 1];
   const shown = status?.pending?.revision;
-  if (!status || status.ownClusters === 0 || revision === shown || revision === status.revision) return undefined;
+  if (
+    !status || status.ownClusters === 0 || hasSameContent(set, step, revision, shown) || revision === status.revision
+  ) return undefined;
   const missing = `there is no preview of revision ${describeRevision(set, revision)} for ${describeStep(set, step)}`;
   if (!shown) return `${missing}, because the step does not wait for it`;
   return `${missing}, because "convoy diff" shows only the waiting revision ${describeRevision(set, shown)}`;

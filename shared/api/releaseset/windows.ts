@@ -42,3 +42,14 @@ export function nextOpening(windows: readonly Window[] | undefined, now: number)
   const next = Math.min(...openings);
   return next === Infinity ? undefined : next;
 }
+
+/** Returns the windows that apply to the step with this number. Without a step, they are those of the set. */
+export function listWindows({ strategy }: Pick<ReleaseSetSpec, "strategy">, step = 0): readonly Window[] {
+  return strategy.steps?.[step - 1]?.windows ?? strategy.windows ?? [];
+}
+
+/** Like {@link nextOpening}. Invalid windows, which Convoy's own API server rejects, never open. */
+export function nextValidOpening(windows: readonly Window[], now: number): number | undefined {
+  const valid = windows.filter((window) => !validateWindow(window));
+  return windows.length > 0 && valid.length === 0 ? undefined : nextOpening(valid, now);
+}

@@ -35,6 +35,7 @@ const TABLE = {
   WaitingForSync: { status: "Unknown", holdsRender: true, endsApproval: true },
   Frozen: { status: "Unknown", holdsRender: true },
   WaitingForPromotion: { status: "Unknown", holdsRender: true },
+  WaitingForResume: { status: "Unknown", holdsRender: true },
   WaitingForClusterWave: { status: "Unknown", holdsRender: true, waitsForReleases: true },
   WaitingForDependency: { status: "Unknown", holdsRender: true, waitsForReleases: true },
   DependencyCycle: { status: "False", holdsRender: true, waitsForReleases: true },

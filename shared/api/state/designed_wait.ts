@@ -93,6 +93,7 @@ export class DesignedWaits {
     const applied = state.conditions.Applied.current;
     if (!applied || applied.status === "False" || release.spec.observeOnly) return undefined;
     if (reasonHas(applied.reason, "waitsForReleases")) return this.#findForPredecessors(release);
+    if (applied.reason === "WaitingForResume" && !state.holds.includes("Stopped")) return undefined;
     if (reasonHas(applied.reason, "holdsRender") || reasonHas(applied.reason, "requested")) return "Held";
     if (release.status?.healthSummary?.promoting) return hasRolledOut(state) ? "Verifying" : "RollingOut";
     return state.holds.includes("Stopped") && hasRolledOut(state) ? "Held" : undefined;

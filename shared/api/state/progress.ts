@@ -127,6 +127,7 @@ export function mayBeRepaired(release: Release, source: GitRepository | undefine
 /** Whether a newer Render waits for a sync or the end of a freeze. Only the history then describes the active one. */
 export function isWithheld(release: Release): boolean {
   const reason = readReleaseState(release).conditions.Applied.current?.reason;
+  if (reason === "WaitingForResume") return release.spec.desiredState === "Suspended";
   return reason === "WaitingForSync" || (reason === "Frozen" && release.status!.next !== undefined);
 }
 

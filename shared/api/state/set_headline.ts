@@ -72,7 +72,8 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   const entries = set.status?.history?.filter((entry) => entry.step === step) ?? [];
   const isDeployed = entries.at(-1)?.result === "Deployed";
   if (reason === "WaitingForApproval") {
-    return { summary: `${title} waits for approval of ${nameRevision(set, nextRevision)}` };
+    const cause = status.withheld && { cause: "It still has the changes that were rolled back" };
+    return { summary: `${title} waits for approval of ${nameRevision(set, nextRevision)}`, ...cause };
   }
   if (queuedRevision) {
     const queued = nameRevision(set, queuedRevision);

@@ -64,3 +64,16 @@ export function endWithRule(message: string, suffix = ""): string {
 export function omitBuiltInRule(message: string): string {
   return message.replace(formatRuleSuffix(), "");
 }
+
+/** Describes a Pod that its StatefulSet will not replace. */
+export function formatOutdatedPod(name: string, namespace: string): string {
+  return `pod ${name} has an outdated template and must be deleted (on the target cluster, run kubectl delete pod ${name} -n ${namespace})`;
+}
+
+/** Returns the commands that {@link formatOutdatedPod} has put into a message. */
+export function parsePodDeletions(message: string): string[] {
+  return Array.from(
+    message.matchAll(/on the target cluster, run (kubectl delete pod [\w.-]+ -n [\w-]+)\)/g),
+    ([, command]) => command!,
+  );
+}

@@ -7,3 +7,4 @@ export { matchCondition } from "./helpers.ts";
 export { assessOnTarget } from "./assess_on_target.ts";
 export { formatPodSelector, PODS } from "./pod_selector.ts";
 export { describePod, describeRejection, hasContainerLog } from "./pod_causes.ts";
+export { type Check } from "./types.ts";

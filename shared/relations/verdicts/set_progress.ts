@@ -6,6 +6,7 @@ import {
   describeStep,
   findClusterStep,
   findStepFailure,
+  formatApproveCommand,
   getRolloutCondition,
   hasSucceeded,
   hasUnrecordedInputs,
@@ -144,7 +145,9 @@ function describeWait(set: ReleaseSet, step: number): string {
   const cause = problem && !progress.includes(problem.message)
     ? `; cluster ${problem.cluster}: ${problem.reason}: ${problem.message}`
     : "";
-  const advice = state === "WaitingForApproval" ? `; run "convoy approve ${set.metadata.name}"` : "";
+  const advice = state === "WaitingForApproval" && !listSteps(set)[step - 1]!.withheld
+    ? `; run "${formatApproveCommand(set, step)}"`
+    : "";
   return `${describeStep(set, step)} is ${state}: ${progress}${cause}${advice}`;
 }
 

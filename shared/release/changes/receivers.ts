@@ -1,6 +1,13 @@
 /** Lists the Releases, existing or not, that can receive a removed object, each with what is known about its content. @module */
 import { goesToHub, GROUP, isInOtherEnvironment, type Release, RELEASE_SET, type ReleaseSet } from "../../api/mod.ts";
-import { activePin, formatSetHeadline, hasUnrecordedInputs, isCurrent, reasonHas } from "../../api/state/mod.ts";
+import {
+  activePin,
+  formatApproveCommand,
+  formatSetHeadline,
+  hasUnrecordedInputs,
+  isCurrent,
+  reasonHas,
+} from "../../api/state/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { loadStoredObjects } from "../../hub/mod.ts";
@@ -245,5 +252,7 @@ function describeSetGate(application: Application, reason: string | undefined): 
   if (!isSet(application)) return undefined;
   const target = `${application.metadata.name} -n ${application.metadata.namespace}`;
   if (application.spec.suspend) return `the set is paused: run "convoy unpause releaseset/${target}"`;
-  return reason === "WaitingForApproval" ? `the set needs an approval: run "convoy approve ${target}"` : undefined;
+  return reason === "WaitingForApproval"
+    ? `the set needs an approval: run "${formatApproveCommand(application)} -n ${application.metadata.namespace}"`
+    : undefined;
 }

@@ -1,5 +1,5 @@
 /** The decisions about a rollout that the Release controller shares with the previews of the API server and the CLI. @module */
-export { type RenderHook, selectHooks } from "./select_hooks.ts";
+export { holdsWorkloads, type RenderHook, selectHooks } from "./select_hooks.ts";
 export * from "./rollout_hooks.ts";
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";
 export * from "./find_render.ts";
@@ -10,3 +10,4 @@ export * from "./compare_renders.ts";
 export * from "./consequences.ts";
 export * from "./report_diff.ts";
 export * from "./review.ts";
+export { listChangedSecrets } from "./changed_secrets.ts";

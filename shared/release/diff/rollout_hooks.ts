@@ -1,5 +1,13 @@
 /** Decides which hook phases a rollout has, and whether it installs, upgrades or rolls back the application. @module */
-import { activeRender, type Release, type ReleaseInventory, type ReleaseStatus } from "../../api/mod.ts";
+import {
+  activeRender,
+  type Release,
+  type ReleaseInventory,
+  type ReleaseStatus,
+  type RenderRow,
+  SET_REVISION,
+  SET_ROLLBACK,
+} from "../../api/mod.ts";
 import { activePin } from "../../api/state/mod.ts";
 import { unlessThrown } from "../../base/errors/mod.ts";
 import { applyOverrides, MutationError } from "../../cluster/apply/mod.ts";
@@ -29,6 +37,10 @@ interface RolloutTarget {
   renderRef: string;
   /** Whether a pin or a rollback selects the Render, instead of the source. */
   isPinned: boolean;
+  /** Whether the Release's set returns it to earlier content. */
+  isSetRollback?: boolean;
+  /** Identifies a chart's inputs, whose Renders can differ. */
+  digests?: RenderRow["inputs"];
   isClusterReplaced?: boolean;
   /** Set if the render has checked whether the application exists on the cluster. */
   action?: RolloutAction | undefined;
@@ -37,7 +49,7 @@ interface RolloutTarget {
 type PreviewTarget = Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined };
 
 /** What selects the hooks of a rollout. Its entry in `status.history` records it. */
-export interface RolloutKind extends Pick<HistoryEntry, "completesInstall" | "moved"> {
+export interface RolloutKind extends Pick<HistoryEntry, "completesInstall" | "moved" | "restores"> {
   action: RolloutAction;
 }
 
@@ -54,10 +66,35 @@ export function decideRolloutKind(
       ? { action, moved }
       : { action, completesInstall: isPostInstallPending(status, target, inventory) };
   if (state !== "Installed" && state !== "Installing") return decide(target.action ?? "Install");
-  if (last?.action && last.renderRef === target.renderRef) return decide(last.action, last.moved);
-  if (target.isPinned) return decide("Rollback");
+  if (last?.action && last.renderRef === target.renderRef) {
+    return { ...decide(last.action, last.moved), ...last.restores && { restores: true } };
+  }
+  const restores = isRestoring(status, target) && { restores: true };
+  if (target.isPinned || target.isSetRollback) return { ...decide("Rollback"), ...restores };
   if (state === "Installing") return decide(target.action ?? "Install", last?.moved);
-  return decide(target.action ?? "Upgrade", true);
+  return { ...decide(target.action ?? "Upgrade", true), ...target.action !== "Install" && restores };
+}
+
+/** Whether the rollout returns to content whose migrations have run: in a rollback, or in the revert of a failed change. */
+function isRestoring({ history = [], renders = [] }: ReleaseStatus, target: RolloutTarget): boolean {
+  const { renderRef, isPinned, isSetRollback, digests } = target;
+  if (isPinned) {
+    const attempts = history.filter((entry) => entry.renderRef === renderRef);
+    return attempts.length > 0
+      ? attempts.some(({ result }) => result === "Succeeded")
+      : renders.some((row) => row.renderRef === renderRef);
+  }
+  if (isSetRollback) return true;
+  const success = history.findLast(({ result }) => result === "Succeeded");
+  const row = renders.find((one) => one.renderRef === success?.renderRef);
+  if (!row || row.renderRef === history.at(-1)!.renderRef) return false;
+  return row.renderRef === renderRef || (digests !== undefined && digests.source === row.inputs?.source);
+}
+
+/** Whether the Release's set has rolled it back, and it has yet to render that spec. A later Render is an upgrade again. */
+export function awaitsSetRollback({ metadata: { annotations = {} } }: Release, status: ReleaseStatus): boolean {
+  const digest = annotations[SET_ROLLBACK];
+  return digest !== undefined && digest === annotations[SET_REVISION] && digest !== activeRender(status)?.setContent;
 }
 
 /** Whether the install was superseded before its PostApply hooks started, for example because it never became healthy. */
@@ -113,8 +150,14 @@ export function selectRolloutHooks(
   const pending = [status.next, status.setPreview].find((one) => one?.renderRef === renderRef);
   const isPinned = target.isPinned ?? (isSelected || (row !== undefined && !pending));
   const checked = isPinned ? undefined : target.action ?? pending?.action;
-  const { action, completesInstall } = decideRolloutKind(status, inventory, { renderRef, isPinned, action: checked });
+  const isSetRollback = renderRef === status.next?.renderRef && awaitsSetRollback(release, status);
+  const { action, completesInstall, restores } = decideRolloutKind(status, inventory, {
+    renderRef,
+    isPinned,
+    isSetRollback,
+    action: checked,
+  });
   const hooks = objects.filter(isHook);
   const overridden = unlessThrown(MutationError, () => hooks.map((hook) => applyOverrides(hook, release, now)));
-  return selectHooks(overridden ?? hooks, rolloutPhases(release), action, completesInstall);
+  return selectHooks(overridden ?? hooks, rolloutPhases(release), action, completesInstall, restores);
 }

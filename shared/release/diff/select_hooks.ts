@@ -9,6 +9,7 @@ import {
   type HookSettings,
   hookSettings,
   isHook,
+  isPreRollbackHook,
   type RolloutAction,
   runsToCompletion,
 } from "../../render/pipeline/mod.ts";
@@ -36,12 +37,21 @@ export interface RenderHook extends HookSettings {
   runsToCompletion: boolean;
 }
 
-/** Returns the hooks that run in these phases of an install, upgrade or rollback. */
+/** Whether the hook is a Job or Pod that has to succeed before some workloads are applied, as a migration is. */
+export function holdsWorkloads({ phase, runsToCompletion }: RenderHook): boolean {
+  return runsToCompletion && (phase === "PreApply" || phase === "Sync");
+}
+
+/**
+ * Returns the hooks that run in these phases of an install, upgrade or rollback.
+ * @param restores omits the Jobs and Pods that would hold the workloads, except for a rollback's `pre-rollback` hooks
+ */
 export function selectHooks(
   objects: readonly Unstructured[],
   phases: readonly HookPhase[],
   action: RolloutAction,
   completesInstall = false,
+  restores = false,
 ): RenderHook[] {
   const all = objects.filter(isHook);
   const getRecordName = createRecordNamer(all);
@@ -66,6 +76,7 @@ export function selectHooks(
         };
       },
     ).sort(compareHooks)
+      .filter((hook) => !restores || !holdsWorkloads(hook) || (action === "Rollback" && isPreRollbackHook(hook.object)))
       // An install hook and an upgrade hook may share a name, but only one of them can be recorded.
       .filter((hook, _, list) =>
         hookPhases(hook.object, actions.at(-1)!).includes(phase) ||

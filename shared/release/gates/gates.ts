@@ -18,6 +18,7 @@ import { checkApproval } from "./manual_sync.ts";
 import { checkDeletionSuccessors, checkLeavingOwners, checkRetirementSuccessors } from "./leaving_owner.ts";
 import type { PendingRollout } from "../desired/mod.ts";
 import { checkDependents, checkHigherWaves } from "./deletion_order.ts";
+import { checkResumed } from "./resume.ts";
 
 /** Returns `Blocked` if the Release must not act on the subject. */
 export type Gate<T, Context = GateContext> = {
@@ -99,6 +100,12 @@ export const ROLLOUT_GATES = {
    * @end The set does so.
    */
   LeavingOwner: checkLeavingOwners,
+  /**
+   * A [hook](docs/reference/hooks.md#rollbacks-and-resumes) has to run first, and the workloads are stopped or still starting.
+   * @reason WaitingForResume
+   * @end Run `convoy resume NAME`.
+   */
+  Resume: checkResumed,
 } satisfies Record<string, Gate<PendingRollout>>;
 
 export const RETIREMENT_GATES = {

@@ -23,9 +23,11 @@ export class ClusterRecords {
   readonly #views = new Map<string, Map<string, ClusterState>>();
 
   constructor(private readonly input: Pick<PlanInput, "progress" | "observe" | "formerClusters">) {
-    for (const { clusters, step, joined, passed = [], unproven, failure, hold } of input.progress.records ?? []) {
+    for (
+      const { clusters, step, joined, passed = [], unproven, rolledBack, failure, hold } of input.progress.records ?? []
+    ) {
       for (const [name, digests] of Object.entries(clusters)) {
-        this.#records.set(name, { step, joined, passed, unproven, failure, hold, digests });
+        this.#records.set(name, { step, joined, passed, unproven, rolledBack, failure, hold, digests });
       }
     }
   }
@@ -124,13 +126,14 @@ export class ClusterRecords {
     const valid = new Set(revisions.flatMap(({ revision, withdrawn }) => withdrawn ? [] : revision));
     const groups = new Map<string, SetRecord>();
     for (const name of [...selected, ...formerClusters.filter((name) => this.#records.has(name)).sort()]) {
-      const { step, joined = 0, passed, unproven, failure, hold, digests } = this.get(name);
+      const { step, joined = 0, passed, unproven, rolledBack, failure, hold, digests } = this.get(name);
       const text = JSON.stringify({
         step: selected.has(name) ? step : undefined,
         joined: joined > oldest ? joined : undefined,
         // Equal records must have equal text, whichever order the API server gave their keys.
         passed: passed.length > 0 ? passed.map(({ revision, first, last }) => ({ revision, first, last })) : undefined,
         unproven: unproven || undefined,
+        rolledBack,
         failure: failure && { revision: failure.revision, step: failure.step, rolledBack: failure.rolledBack },
         // A cluster that has left the set has no gates, but must not start a withdrawn revision.
         hold: selected.has(name) || hold?.revisions.some((id) => !valid.has(id)) ? hold : undefined,

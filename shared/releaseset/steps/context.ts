@@ -9,6 +9,8 @@ import type { ClusterState, PlanInput, StepClusters, StepSpec, Verdict } from ".
 export interface StepContext {
   /** Its `progress` includes what the earlier steps have recorded in this pass. */
   input: PlanInput;
+  /** As stored. Those of `input.spec` lack the ones that were spent before this pass. */
+  approvals: PlanInput["spec"]["approvals"];
   step: StepSpec;
   index: number;
   /** Whether this is the implicit step for the remaining clusters. */
@@ -32,6 +34,8 @@ export interface StepResult {
   waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
   /** How to deploy a queued revision, if the step keeps its own for a rollout or for a wait that has no timeout. */
   queueHint?: string | undefined;
+  /** Says that frequent commits keep every revision from a later step. */
+  starvation?: string;
   /** The revision that `queueHint` is about. */
   queuedRevision?: string | undefined;
 }

@@ -37,6 +37,14 @@ export function assignRollbackTargets(
   return { clusters: { ...clusters, own }, targets };
 }
 
+/** Whether a rollback gives the cluster content from before its last update. One that lags behind is upgraded instead. */
+export function isReturning({ record, records }: StepContext, cluster: string, revision: string): boolean {
+  const { trigger = "Promotion" } = record.status;
+  if (trigger === "Promotion" || record.hasHotfix) return false;
+  return records.isProven(cluster, revision) ||
+    record.isNewer(records.compare(cluster, revision)?.lastUpdate?.revision, revision);
+}
+
 export function advancePin(context: StepContext, clusters: StepClusters, pin: StepPin): Verdict {
   const title = `Pinned to revision ${pin.revision}${pin.by ? ` by ${pin.by}` : ""}`;
   const { hasFailed, detail, wanted } = deploy(context, clusters, pin.overrideFreeze === true);

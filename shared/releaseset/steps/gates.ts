@@ -1,8 +1,12 @@
 /** The gates that a step passes before it starts a revision, and again before it updates any cluster. @module */
-import { findApproval, findSkip } from "../../api/state/mod.ts";
+import { findSkip } from "../../api/state/mod.ts";
+import { findStepApproval } from "./approvals.ts";
 import { readOpenChecks, waitForChecks } from "./checks.ts";
 import { finishedEarlier, formatClusters, participates, type StepContext } from "./context.ts";
+import { listGuarded } from "./step_clusters.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
+
+export const UNAPPROVED: Verdict = { reason: "WaitingForApproval", message: "Waiting for approval", isStuck: true };
 
 /** Returns the first gate that keeps the step from starting a revision. */
 export function checkStart(
@@ -48,14 +52,6 @@ export function checkLaterApproval(context: StepContext, { later }: StepClusters
   return listGuarded(context, later).some(isWaiting) ? checkApproval(context, revision) : undefined;
 }
 
-/** Lists the later clusters that rely on this step's gates, because no later step with an approval is sure to get them. */
-function listGuarded({ input, index }: StepContext, later: readonly ClusterState[]): ClusterState[] {
-  const approving = (input.spec.strategy.steps ?? []).flatMap(({ approval, upTo }, i) =>
-    i > index && approval === "Required" && upTo === "100%" ? i : []
-  );
-  return later.filter((state) => !approving.some((i) => state.steps[i]));
-}
-
 /** A held Release counts, because it gets the revision when its hold ends. */
 export function isClusterOutdated({ current, members }: ClusterState): boolean {
   return !current || members.some((member) => !member.current);
@@ -73,19 +69,23 @@ function checkPermission(
   return open.length === 0 ? undefined : waitForChecks(open);
 }
 
-function checkApproval({ input, step, record }: StepContext, revision: string): Verdict | undefined {
+function checkApproval(context: StepContext, revision: string): Verdict | undefined {
+  const { step, record } = context;
   if (step.approval !== "Required" || record.status.approvedRevision === revision) return undefined;
-  const approval = findApproval(input.spec, record.status.step, revision);
-  if (!approval) return { reason: "WaitingForApproval", message: "Waiting for approval", isStuck: true };
+  const approval = findStepApproval(context, revision);
+  if (!approval) return UNAPPROVED;
   if (record.status.revision === revision) record.approve(approval);
   return undefined;
 }
 
-function checkTime({ input: { opensAt, now } }: StepContext, outdated: readonly ClusterState[]): Verdict | undefined {
+function checkTime(
+  { input: { opensAt, now }, step, index }: StepContext,
+  outdated: readonly ClusterState[],
+): Verdict | undefined {
   if (outdated.length === 0) return undefined;
   if (opensAt === now) return checkFrozenClusters(outdated);
   const when = opensAt === undefined ? "none will open again" : `the next opens at ${new Date(opensAt).toISOString()}`;
-  const message = `No window in spec.strategy.windows is open and ${when}`;
+  const message = `No window in spec.strategy.${step.windows ? `steps[${index}].` : ""}windows is open and ${when}`;
   return { reason: "WaitingForWindow", message, requeueAt: opensAt };
 }
 

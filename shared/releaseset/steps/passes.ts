@@ -1,23 +1,45 @@
 /** Keeps the records of a step's clusters up to date, and derives the step's passed revisions from them. @module */
 import { findLatestPass } from "../../api/state/mod.ts";
 import { hasClusterRolledOut, hasShortSoak, participates, type StepContext, type StepResult } from "./context.ts";
+import { isEvidence } from "./evidence.ts";
 import type { ClusterState } from "./types.ts";
 
 /** Records the revision that has passed the step on each cluster that runs it. A late cluster gets its record later. */
 export function recordPasses(context: StepContext, own: readonly ClusterState[]): void {
-  const { record, records, step } = context;
+  const { record, records } = context;
   const revision = record.revision!;
-  const runsWell = (state: ClusterState): boolean =>
-    participates(context, state) && hasClusterRolledOut(state) && state.health === "Succeeded" && !state.podsUnknown &&
-    (hasShortSoak(step) || state.settlesAt === undefined) && !state.difference?.isInPods &&
-    !records.hasFailed(state.cluster, revision.revision);
   const hasPassed = record.status.passed && record.status.passedRevision === revision.revision;
   for (const state of record.mayRun(revision) ? own : []) {
     // Without a record of the observation, a rollback would make the cluster deploy again.
     const isRecorded = state.excluded === "Observing" ||
-      (hasPassed && (runsWell(state) || records.isProven(state.cluster, revision.revision)));
+      (hasPassed && (runsWell(context, state) || records.isProven(state.cluster, revision.revision)));
     if (isRecorded) records.pass(state.cluster, revision);
   }
+}
+
+function runsWell(context: StepContext, state: ClusterState): boolean {
+  const { record, records, step } = context;
+  return participates(context, state) && hasClusterRolledOut(state) && state.health === "Succeeded" &&
+    !state.podsUnknown &&
+    (hasShortSoak(step) || state.settlesAt === undefined) && !state.difference?.isInPods &&
+    !records.hasFailed(state.cluster, record.status.revision!);
+}
+
+/**
+ * Makes a hotfix that runs well the target of a rollback, before a newer revision replaces it. The step would otherwise
+ * return to the version that had the incident. This promotes nothing.
+ */
+export function recordHotfix(context: StepContext, next: string, own: readonly ClusterState[]): void {
+  const { record, records } = context;
+  const { revision } = record.status;
+  if (!record.hasHotfix || record.entry!.result === "Failed" || !record.isNewer(next, revision)) return;
+  const states = own.flatMap(({ cluster }) => records.compare(cluster, revision) ?? []).filter((state) =>
+    participates(context, state)
+  );
+  const isReplaced = states.some(({ cluster }) => !records.isSame(cluster, revision, next));
+  if (!isReplaced || !states.every((state) => runsWell(context, state) && state.members.every(isEvidence))) return;
+  for (const { cluster } of states) records.pass(cluster, record.revision!);
+  record.setRollbackTarget();
 }
 
 /**

@@ -3,15 +3,18 @@
  * evidence for one revision, so a crash, a stale cache or a hold can delay a step but never skip one.
  * @module
  */
+import { nextValidOpening } from "../../api/releaseset/mod.ts";
+import { selectUnspent } from "../../api/state/mod.ts";
 import { selectUpdates } from "./budget.ts";
 import { ClusterRecords } from "./cluster_records.ts";
 import type { StepResult } from "./context.ts";
+import { isReturning } from "./forced.ts";
 import { recordHolds } from "./holds.ts";
 import { recordMembers } from "./passes.ts";
 import { numberRevisions, StepRecord } from "./record.ts";
 import { listRestores } from "./restores.ts";
 import { planStep } from "./step.ts";
-import { setStepSummary, summarizeSteps } from "./summary.ts";
+import { noteStarvation, setStepSummary, summarizeSteps } from "./summary.ts";
 import { type Assignment, type Plan, type PlanInput, type Progress, REASONS, type StepSpec } from "./types.ts";
 
 /** The implicit final step, which updates all remaining clusters. */
@@ -20,16 +23,32 @@ export const FINAL_STEP: StepSpec = { upTo: "100%", approval: "None" };
 export function planRollout(stored: PlanInput): Plan {
   const steps = [...stored.spec.strategy.steps ?? [], FINAL_STEP];
   const progress = copyProgress(stored.progress, steps);
-  const input = { ...stored, progress };
+  const { approvals } = stored.spec;
+  const input = {
+    ...stored,
+    progress,
+    spec: { ...stored.spec, ...selectUnspent({ spec: stored.spec, status: progress }) },
+  };
   const records = new ClusterRecords(input);
   const taken = new Set<string>();
   let record: StepRecord | undefined;
   const results = steps.map((step, index) => {
     record = new StepRecord(progress, index, input.now, record);
-    const result = planStep({ input, step, index, isFinal: step === FINAL_STEP, record, records, taken });
+    const opensAt = step.windows ? nextValidOpening(step.windows, input.now) : input.opensAt;
+    const result = planStep({
+      input: { ...input, opensAt },
+      approvals,
+      step,
+      index,
+      isFinal: step === FINAL_STEP,
+      record,
+      records,
+      taken,
+    });
     for (const { cluster } of [...result.clusters.own, ...result.clusters.reserved]) taken.add(cluster);
     return result;
   });
+  noteStarvation(results);
   const updates = selectUpdates(input, results);
   for (const result of results) {
     recordMembers(result);
@@ -42,7 +61,13 @@ export function planRollout(stored: PlanInput): Plan {
   return {
     toUpdate: updates.chosen,
     toRestore: new Map(results.flatMap(listRestores)),
-    assignments: new Map(results.flatMap(listAssignments)),
+    assignments: new Map(
+      results.flatMap((result) =>
+        listAssignments(result).map((
+          [cluster, own],
+        ) => [cluster, isReturning(result.context, cluster, own.revision) ? { ...own, isRollback: true } : own])
+      ),
+    ),
     progress: { ...copyDefined({ ...progress, records: undefined }), records: records.toStatus() },
     status: REASONS[reason],
     reason,
@@ -76,9 +101,10 @@ function listAssignments(
   { context: { input, record, records }, clusters, targets }: StepResult,
 ): [string, Assignment][] {
   const { revisions } = input.progress;
-  const { step, state, nextRevision, revision = revisions[0]!.revision } = record.status;
+  const { step, state, nextRevision, withheld, revision = revisions[0]!.revision } = record.status;
   // Of the newer revisions, the one that has passed the most steps reaches this step first.
   const coming = revisions.filter((other) => record.isNewer(other.revision, record.status.revision))
+    .filter((other) => !withheld || record.isNewer(other.revision, withheld.revision))
     .filter((_, i) => i === 0 || input.spec.strategy.onChange === "Queue")
     .sort((a, b) => b.passedSteps - a.passedSteps)[0];
   const isStepRunning = state === "Progressing" || state === "Soaking";

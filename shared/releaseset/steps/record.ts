@@ -1,6 +1,6 @@
 /** Records what each step has started, passed and withdrawn. No other module changes the progress of a revision. @module */
 import type { SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../api/mod.ts";
-import { SET_HOLDS, type StepApproval, type StepPin, type StepSkip } from "../../api/state/mod.ts";
+import { isNewerRevision, SET_HOLDS, type StepApproval, type StepPin, type StepSkip } from "../../api/state/mod.ts";
 import { rfc3339 } from "../../base/runtime/mod.ts";
 import type { Progress } from "./types.ts";
 
@@ -45,6 +45,11 @@ export class StepRecord {
     return last?.revision === this.status.revision ? last : undefined;
   }
 
+  /** Whether that revision has come through a pin, and has not passed the step. */
+  get hasHotfix(): boolean {
+    return ["Pin", "Unpin"].includes(this.entry?.trigger ?? "") && this.status.revision !== this.status.passedRevision;
+  }
+
   find(id: string | undefined): SetRevisionStatus | undefined {
     return this.progress.revisions.find(({ revision }) => revision === id);
   }
@@ -63,8 +68,7 @@ export class StepRecord {
 
   /** Whether the first revision was seen after the second one. */
   isNewer(id: string | undefined, other: string | undefined): boolean {
-    const position = (id: string | undefined) => this.progress.revisions.findIndex(({ revision }) => revision === id);
-    return position(id) >= 0 && (position(other) < 0 || position(id) < position(other));
+    return isNewerRevision({ status: this.progress }, id, other);
   }
 
   /** Records whether a revision waits as designed for this step, which readers need after a newer one has replaced it. */
@@ -89,7 +93,7 @@ export class StepRecord {
   }
 
   /**
-   * Makes the step's revision the one that it returns to if a later revision fails or a pin ends.
+   * Makes the step's revision the one that it returns to if a later revision fails.
    */
   setRollbackTarget(): void {
     const { status } = this;
@@ -176,24 +180,23 @@ export class StepRecord {
       status.passedRevision = hasPassed ? revision : undefined;
       delete status.previousRevision;
     }
-    const rollback: Details | undefined = this.isNewer(status.revision, revision) || isRollback
+    const rollback: Details | undefined = this.isNewer(status.revision, revision) || isRollback ||
+        (rollbackTo !== undefined && revision !== status.revision)
       ? { trigger: "Rollback", message: `Rollback from ${status.revision}` }
       : undefined;
     this.#switchTo(revision, "Pin", hasClusters ? { by, reason, ...rollback } : undefined);
   }
 
   /**
-   * Ends a pin. A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision.
+   * Ends a pin, and keeps its revision. A hotfix reaches no further cluster until it has passed the earlier steps.
    * @param request who removed the pin, or undefined if it has expired
-   * @param keepsHotfix makes the step stay at a hotfix that has not passed. It updates no cluster to it, and promotes it no further.
    */
-  unpin(request: Pick<Details, "by" | "reason"> | undefined, keepsHotfix = false): void {
+  unpin(request: Pick<Details, "by" | "reason"> | undefined): void {
     const { status, revision } = this;
     const { passedRevision } = status;
     const hasEntry = this.entry !== undefined;
     const details = { by: request?.by, reason: request?.reason, ...(!request && { message: "The pin expired" }) };
-    const isHotfix = this.isNewer(status.revision, passedRevision);
-    if (revision && isHotfix && (keepsHotfix || this.mayRun(revision) && revision.revision !== status.failedRevision)) {
+    if (revision && revision.revision !== passedRevision) {
       const { by, reason } = this.entry ?? {};
       this.start(revision.revision, undefined, hasEntry);
       const cause: Details = request ? { ...details, trigger: "Unpin" } : { ...details, trigger: "Pin", by, reason };

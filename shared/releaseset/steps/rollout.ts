@@ -1,7 +1,8 @@
 /** Advances the revision that a step has started: it updates the clusters, collects the evidence and passes. @module */
 import { isGateEdit } from "../../api/history/mod.ts";
-import { findApproval, findSkip, type StepSkip } from "../../api/state/mod.ts";
+import { findSkip, type StepSkip } from "../../api/state/mod.ts";
 import { formatCount } from "../../base/format/mod.ts";
+import { findStepApproval } from "./approvals.ts";
 import {
   findFailureCause,
   formatClusters,
@@ -102,7 +103,7 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   if (skip) {
     // A rollback or the end of a pin deploys `passedRevision` without an approval, so that must not be an unapproved one.
     const isUnapproved = step.approval === "Required" && status.approvedRevision !== revision &&
-      !findApproval(input.spec, status.step, revision) && clusters.own.some(isClusterOutdated);
+      !findStepApproval(context, revision) && clusters.own.some(isClusterOutdated);
     if (!status.passed) pass(context, clusters, skip, !isUnapproved);
     else if (!isUnapproved) record.setRollbackTarget();
     return catchUp(context, clusters, active);

@@ -1,15 +1,26 @@
 /** Selects the revision of one step: a pin, a rollback, the one that it has started, or the next one. @module */
 import type { SetRevisionStatus } from "../../api/mod.ts";
-import { findApproval, findSkip, listActivePins, locatePin, type StepPin } from "../../api/state/mod.ts";
+import { findSkip, listActivePins, locatePin, type StepPin } from "../../api/state/mod.ts";
+import { asksForApproval, findStepApproval, recordStepDigests, spendApprovals } from "./approvals.ts";
 import { getSoakMs, type StepContext, type StepResult } from "./context.ts";
 import { advancePin, advanceReturn, advanceRollback, assignRollbackTargets, recheckForced } from "./forced.ts";
-import { checkStart } from "./gates.ts";
-import { convertStepStatus, findCommonPass, revokePasses } from "./passes.ts";
+import { checkStart, UNAPPROVED } from "./gates.ts";
+import { convertStepStatus, findCommonPass, recordHotfix, revokePasses } from "./passes.ts";
 import { advanceRollout, mayUpdate } from "./rollout.ts";
 import { assignClusters } from "./step_clusters.ts";
 import type { StepClusters, Verdict } from "./types.ts";
+import { findObjection, forgetRollbacks, recordRollback } from "./undone_changes.ts";
 
 export function planStep(context: StepContext): StepResult {
+  delete context.record.status.withheld;
+  recordStepDigests(context);
+  const result = selectRevision(context);
+  spendApprovals(context);
+  forgetRollbacks(context, result.clusters.own);
+  return result;
+}
+
+function selectRevision(context: StepContext): StepResult {
   const { input, record, records } = context;
   const { status } = record;
   if (!input.progress.records || !status.revision || !status.passedRevision) {
@@ -24,8 +35,8 @@ export function planStep(context: StepContext): StepResult {
     const request = input.changes?.findLast(({ trigger, detail }) =>
       trigger === "Unpin" && detail?.split(",").includes(String(status.step))
     );
-    // The hotfix may have been promoted after the backup, so a restored pin's expiry must not undo it.
-    record.unpin(expired ? undefined : request ?? {}, expired && input.isFromBackup?.(expired.at));
+    recordRollback(context, assignClusters(context, status.revision!).own);
+    record.unpin(expired ? undefined : request ?? {});
   }
   if (input.isRetryRequested) retry(context);
 
@@ -40,6 +51,7 @@ export function planStep(context: StepContext): StepResult {
     );
     result = advance(context);
   }
+  spendApprovals(context);
   const next = selectNext(context);
   if (!next) return result;
   if (!isFree(context, result.running) && !mayEndWait(result, next)) {
@@ -54,11 +66,22 @@ export function planStep(context: StepContext): StepResult {
     else record.rollBack("It has the content of a revision that was rolled back", revision);
     return advance(context);
   }
-  const verdict = findSkip(input.spec, status.step, revision) ? undefined : checkStart(context, revision, clusters);
+  const skip = findSkip(input.spec, status.step, revision);
+  const approval = findStepApproval(context, revision);
+  const objection = skip ? undefined : findObjection(context, revision, clusters.own, approval !== undefined);
+  if (objection?.reason) status.withheld = { revision, reason: objection.reason };
+  if (objection?.isFixComing) return result;
+  const verdict = skip ? undefined : objection ? UNAPPROVED : checkStart(context, revision, clusters);
   record.noteGate(next, verdict?.reason);
   if (verdict) return { ...result, waiting: { revision, verdict, clusters } };
-  const approval = context.step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
-  record.start(revision, approval, clusters.own.length > 0);
+
+  recordHotfix(context, revision, clusters.own);
+  // The approval of an equal revision is recorded only once a cluster needs it.
+  record.start(
+    revision,
+    asksForApproval(context) && approval?.revision === revision ? approval : undefined,
+    clusters.own.length > 0,
+  );
   for (const { cluster } of clusters.own) {
     if (records.get(cluster).failure?.rolledBack) records.get(cluster).failure = undefined;
   }
@@ -89,10 +112,14 @@ function planPin(context: StepContext, pin: StepPin): StepResult {
       `The pinned revision ${pin.revision} is not retained: pin one from convoy history, or run convoy unpin`;
     return { context, clusters, running: { reason: "Failed", message }, isPinned: true };
   }
-  if (status.trigger !== "Pin" || status.revision !== pin.revision) record.pin(pin, clusters.own.length > 0);
+  if (status.trigger !== "Pin" || status.revision !== pin.revision) {
+    if (pin.rollbackTo === undefined) recordHotfix(context, pin.revision, clusters.own);
+    record.pin(pin, clusters.own.length > 0);
+  }
   for (const { cluster } of clusters.own) {
     records.revokeAfter(cluster, locatePin(pin, records.get(cluster).passed, record.revision!.sequence));
   }
+  recordRollback(context, clusters.own);
   const assigned = pin.rollbackTo === undefined ? { clusters } : assignRollbackTargets(context, clusters);
   return recheckForced({ context, ...assigned, running: advancePin(context, assigned.clusters, pin), isPinned: true });
 }
@@ -199,7 +226,8 @@ function mayEndWait({ context: { input }, clusters }: StepResult, { revision }: 
 }
 
 /** Returns the newest revision that has passed the earlier steps, unless a user has approved or skipped an older one. */
-function selectNext({ input, record, step }: StepContext): SetRevisionStatus | undefined {
+function selectNext(context: StepContext): SetRevisionStatus | undefined {
+  const { input, record } = context;
   const { spec, progress: { revisions } } = input;
   const { status } = record;
   // A revision that was recorded before the set had any cluster has nothing to promote.
@@ -219,8 +247,12 @@ function selectNext({ input, record, step }: StepContext): SetRevisionStatus | u
     .filter((candidate) =>
       candidate.renderRef && !candidate.discarded && record.mayRun(candidate) && isNewEnough(candidate.revision)
     );
-  const isRequested = ({ revision }: SetRevisionStatus) =>
-    (step.approval === "Required" && findApproval(spec, status.step, revision)) ||
-    findSkip(spec, status.step, revision);
-  return eligible.find(isRequested) ?? eligible[0];
+  const isAsked = asksForApproval(context);
+  const findRequested = ({ revision }: SetRevisionStatus): string | undefined =>
+    (findSkip(spec, status.step, revision) ?? (isAsked ? findStepApproval(context, revision) : undefined))?.revision;
+  const requested = eligible.find((one) => findRequested(one) === one.revision) ?? eligible.find(findRequested);
+  if (!requested || requested === eligible[0]) return eligible[0];
+  // A reverted revision must not keep the newer ones from the step.
+  const { own: clusters } = assignClusters(context, requested.revision);
+  return findObjection(context, requested.revision, clusters, true)?.reason ? eligible[0] : requested;
 }

@@ -90,3 +90,11 @@ function chooseClusters(
   if (clusters.length === 0 && (sharing === 0 || goal > sharing)) return candidates.slice(0, room);
   return [...clusters, ...unreplaced];
 }
+
+/** Lists the later clusters that rely on this step's gates, because no later step with an approval is sure to get them. */
+export function listGuarded({ input, index }: StepContext, later: readonly ClusterState[]): ClusterState[] {
+  const approving = (input.spec.strategy.steps ?? []).flatMap(({ approval, upTo }, i) =>
+    i > index && approval === "Required" && upTo === "100%" ? i : []
+  );
+  return later.filter((state) => !approving.some((i) => state.steps[i]));
+}

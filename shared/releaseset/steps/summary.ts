@@ -1,13 +1,14 @@
 /** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
 import type { StepStatus } from "../../api/mod.ts";
 import {
+  describeStep,
   describeStep as formatStep,
-  findApproval,
   findSkip,
   formatStepMessage,
   selectHeadlineStep,
 } from "../../api/state/mod.ts";
 import { formatCount, formatNames } from "../../base/format/mod.ts";
+import { findStepApproval } from "./approvals.ts";
 import type { Updates } from "./budget.ts";
 import {
   describeRestoreBlock,
@@ -23,7 +24,10 @@ import { hasFailed } from "./failures.ts";
 import { describeLagging, describeTargets, describeWithdrawn } from "./lagging.ts";
 import { mayUpdate } from "./rollout.ts";
 import { type ClusterState, type Reason, REASONS, type Verdict } from "./types.ts";
+import { describeWithheld } from "./undone_changes.ts";
 
+/** Fewer revisions in a row are an ordinary burst of commits. */
+const MIN_SUPERSEDED = 3;
 const MAX_CLUSTER_NAMES = 10;
 const MAX_MESSAGE_LENGTH = 1024;
 
@@ -65,11 +69,36 @@ function selectProgress({ context, running, waiting, isPinned }: StepResult): Ve
   if (trigger === "Rollback") {
     return !retrying && (isQueued || failedRevision === newest.revision) ? running : undefined;
   }
+  if (record.hasHotfix && REASONS[running.reason] === "False") return running;
   if (record.revision === newest) return record.mayRun(newest) ? running : undefined;
   return isQueued && mayUpdate(context) && (!passed || running.reason === "WaitingForApproval") &&
       running.reason !== "Succeeded"
     ? running
     : undefined;
+}
+
+/** Marks the first step that gets nothing because each revision restarts the rollout before the previous one arrives. */
+export function noteStarvation(results: readonly StepResult[]): void {
+  const { input, input: { spec: { strategy }, progress: { revisions, history } } } = results[0]!.context;
+  if (strategy.onChange === "Queue" || strategy.commits === "Follow" || results.some(({ isPinned }) => isPinned)) {
+    return;
+  }
+  const failed = new Set(history.flatMap(({ revision, result }) => result === "Failed" ? revision : []));
+  for (const result of results.slice(revisions[0]!.passedSteps + 1)) {
+    const { record, records, index } = result.context;
+    const last = revisions.find(({ revision, heldStep }) =>
+      revision === record.status.revision || heldStep || failed.has(revision)
+    );
+    const count = revisions[0]!.sequence! - (last?.sequence ?? 0) - 1;
+    if (
+      count < MIN_SUPERSEDED ||
+      result.clusters.own.every(({ cluster }) => records.compare(cluster, revisions[0]!.revision)?.current)
+    ) continue;
+    result.starvation =
+      `${count} revisions in a row were superseded before they reached ${describeStep(input, index + 1)}: ` +
+      "set spec.strategy.onChange: Queue, so that each step finishes its revision";
+    return;
+  }
 }
 
 /** Sets the fields of the step's status that only describe it. */
@@ -85,7 +114,7 @@ export function setStepSummary(result: StepResult, updates: Updates): void {
     input.progress.revisions[0]!.revision;
   const promoted = entry?.revision === revision && status.trigger === "Promotion" ? entry : undefined;
   const approver = promoted?.trigger === "Promotion" ? promoted.by : undefined;
-  const approval = step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
+  const approval = step.approval === "Required" ? findStepApproval(context, revision) : undefined;
   const state = verdict
     ? STATES[verdict.reason] ?? (REASONS[verdict.reason] === "False" ? "Failed" : "Waiting")
     : "Pending";
@@ -100,6 +129,11 @@ export function setStepSummary(result: StepResult, updates: Updates): void {
     describeTargets(result),
     lagging,
     result.queueHint,
+    result.starvation,
+    describeWithheld(context),
+    state === "Pending" && record.hasHotfix
+      ? `The step keeps ${status.revision} from its pin until a newer revision passes its gates`
+      : undefined,
   );
   Object.assign(
     status,
@@ -132,7 +166,10 @@ export function summarizeSteps(results: readonly StepResult[], updates: Updates)
     !chosen.has(cluster) && members.some(({ isMissing }) => isMissing)
   );
   const missing = empty.length > 0 ? `no Release yet on ${formatClusters(empty)}` : undefined;
-  return { reason, message: joinMessages(message, missing, ...results.map(describeWithdrawn)) };
+  const notes = results.flatMap((
+    result,
+  ) => [describeWithdrawn(result), result.starvation, describeWithheld(result.context)]);
+  return { reason, message: joinMessages(message, missing, ...notes) };
 }
 
 function selectHeadline(

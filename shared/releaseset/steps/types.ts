@@ -119,6 +119,12 @@ export interface Progress {
   finishedSequence?: number | undefined;
 }
 
+/**
+ * Identifies each line and setting that only one of two revisions has. If a revision differs from a base in the same entry
+ * as another one, both have that change. After `Loading`, the caller plans again.
+ */
+export type Differences = ReadonlySet<string> | "Loading" | "Unknown";
+
 export interface PlanInput {
   /** The name of the set, for the commands in messages. */
   name: string;
@@ -127,8 +133,6 @@ export interface PlanInput {
   status?: Pick<ReleaseSetStatus, "expired"> | undefined;
   /** Who has changed the set. */
   changes?: readonly Change[];
-  /** Whether a request with this time was restored from a backup. */
-  isFromBackup?(time: string | undefined): boolean;
   /** Has at least one revision. */
   progress: Progress;
   /** Compares the clusters with a revision. Each revision has the same clusters, sorted by name. */
@@ -139,6 +143,8 @@ export interface PlanInput {
   formerClusters?: readonly string[];
   /** Lists the workloads that a revision would give a Release, or returns undefined while it is being rendered. */
   predictWorkloads?: ((member: ReleaseEvidence) => readonly Workload[] | undefined) | undefined;
+  /** Compares what two retained revisions give a cluster. */
+  listDifferences?(cluster: string, base: string, revision: string): Differences;
   readCheck: CheckReader;
   soakTimer: SoakTimer;
   now: number;
@@ -220,6 +226,8 @@ export interface Assignment extends StepRevision {
   next: string | undefined;
   /** Whether the step is updating or soaking, so the cluster must not leave it. */
   isStepRunning: boolean;
+  /** Whether an update returns the cluster to earlier content, and so runs the hooks of a rollback. */
+  isRollback?: boolean;
 }
 
 export interface Plan {

@@ -41,6 +41,7 @@ export {
   type HookSettings,
   hookSettings,
   isHook,
+  isPreRollbackHook,
   isSyncHook,
   type RolloutAction,
   RUN_ANNOTATION,

@@ -44,7 +44,17 @@ Deno.test("ReleaseSet writes on kube-apiserver preserve other managers' changes 
     };
     return writeRelease(
       client,
-      { set, cluster: "a", item: undefined, content, live, now: Date.now(), backupMarks: {}, ...step },
+      {
+        set,
+        cluster: "a",
+        item: undefined,
+        content,
+        live,
+        now: Date.now(),
+        backupMarks: {},
+        isRollback: false,
+        ...step,
+      },
       signal,
     );
   };

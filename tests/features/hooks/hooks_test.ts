@@ -85,7 +85,7 @@ async function listHookRecords(system: System, name = "web"): Promise<string[]> 
   return hooks.map((h) => `${h.phase} ${h.name} ${h.state}`).sort();
 }
 
-Deno.test("hooks run once per Render before and after the rollout, and a pin runs the pinned Render's hooks", async () => {
+Deno.test("hooks run once per Render before and after the rollout, and a pin runs them without the migration", async () => {
   await using system = await startVirtualSystem();
   using recorder = await ChangeRecorder.start(system);
   const files = (image: string) => ({
@@ -135,7 +135,7 @@ Deno.test("hooks run once per Render before and after the rollout, and a pin run
   assert.deepEqual(recorder.next(), rerun);
   await request(system, "PUT", "pin", { renderRef: first.status!.renderRef, reason: "2 is slow" });
   const pinned = await system.until("web", succeeded(3), "the pin");
-  assert.deepEqual(recorder.next(), rerun);
+  assert.deepEqual(recorder.next(), after);
   assert.deepEqual(pinned.status!.history!.map((h) => h.action), ["Install", "Upgrade", "Rollback"]);
 });
 

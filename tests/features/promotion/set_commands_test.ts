@@ -114,7 +114,10 @@ Deno.test("a rollback pins a step or the whole set, goes further back when repea
   assert.equal(await system.readVersions(), "2 2");
   await system.run("rollback releaseset/web --wait");
   assert.equal(await system.readVersions(), "1 1");
-  await system.run("unpin releaseset/web --step staging --reason fixed --wait");
+  await system.run("unpin releaseset/web --step staging --reason fixed");
+  await system.advance(10);
+  assert.equal(await system.readVersions(), "1 1");
+  await system.run("approve web --step staging --wait");
   assert.equal(await system.readVersions(), "3 1");
   assert.match(
     await system.run("events releaseset/web"),
@@ -138,7 +141,10 @@ Deno.test("a hotfix is fetched and pinned past the earlier steps, but past a fre
   assert.equal(await system.readVersions(), "fix fix");
   assert.match(await system.run("history releaseset/web --step prod"), /Deployed .* Pin +admin/);
   assert.match(await system.run("pin releaseset/web --revision 0123456789", 1), /has no revision "0123456789"/);
-  assert.match(await system.run("unpin releaseset/web"), /warning: step 2 \(prod\) goes back to the older revision/);
+  await system.run("unpin releaseset/web");
+  await system.run("unpause cluster/prod --freeze");
+  await system.advance(20);
+  assert.equal(await system.readVersions(), "fix fix");
 });
 
 Deno.test("after a push, a sync never succeeds at the old commit", async () => {

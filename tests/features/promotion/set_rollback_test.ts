@@ -118,6 +118,8 @@ Deno.test("the end of a rollback's pin does not bring back what an earlier rollb
   await set.run("rollback releaseset/web --wait");
   await set.expect(0, "1 1 1");
   await set.run("unpin releaseset/web");
+  await set.expect(20, "1 1 1", /rolled back/);
+  await set.run("approve web --step canary");
   await set.expect(60, "3 1 1", /^WaitingForApproval/);
   await set.run("approve web --step prod --wait");
   await set.expect(0, "3 3 3");
@@ -143,6 +145,7 @@ Deno.test("a rollback of all steps deploys nothing to a step that no earlier con
   await set.run("rollback releaseset/web --wait");
   await set.expect(20, "1 1 -", /no Release yet on c/);
   await set.run("unpin releaseset/web");
+  await set.run("approve web --step 2");
   await set.expect(90, "2 2 -", /^WaitingForApproval/);
   await set.run("approve web --step prod --wait");
   assert.match(await set.run("rollback releaseset/web", 1), /step 3 \(prod\).*--step/);

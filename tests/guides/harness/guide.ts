@@ -152,6 +152,13 @@ export class Guide {
     this.#find(block).after.push(step);
   }
 
+  /** Runs a command of the fixture after each command of the page. Call it before `expectExit`. */
+  afterEachCommand(command: string): void {
+    for (const block of this.#blocks.filter(({ language }) => language === "sh")) {
+      block.text = block.text.replace(/^(convoy|kubectl|git) .*(?<!\\)$/gm, (line) => `${line}\n${command}`);
+    }
+  }
+
   /** Requires the command that contains the text to exit with `code`, instead of 0. */
   expectExit(command: BlockRef, code: number): void {
     const block = this.#find(command);

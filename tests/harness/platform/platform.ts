@@ -66,7 +66,7 @@ export interface Platform extends AsyncDisposable {
   connectCli(
     server: RunningApiServer,
     wrap?: (hub: Transport) => Transport,
-  ): Promise<(args: readonly string[]) => Promise<CommandResult>>;
+  ): Promise<(args: readonly string[], answer?: boolean) => Promise<CommandResult>>;
   /** Resolves when all work that is due has been done. */
   settle(): Promise<void>;
   /** Lets time pass, by at most `ms`, and settles. */

@@ -147,7 +147,7 @@ export async function startSimulatedPlatform(
         const transport = name === "hub" ? hub : clusters[name!]!.connect();
         return time.sendForCommand(() => transport.request({ ...request, path: path! }));
       }));
-      return (args) => time.runCommand((clock) => runWithClock(clock, [...args, "--kubeconfig", file]));
+      return (args, answer) => time.runCommand((clock) => runWithClock(clock, [...args, "--kubeconfig", file], answer));
     },
     settle: () => time.settle(),
     advance: (ms) => time.advance(ms),

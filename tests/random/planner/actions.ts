@@ -49,6 +49,7 @@ function commit(quality: "good" | "bad" | "crash", folder?: Name): Action {
   return change(`commit ${quality}${folder ? ` ${folder}` : ""}`, isEnabled, (world) => {
     const images = { ...world.inputs.images };
     world.commits++;
+    world.revertedImages = undefined;
     for (const name of folder ? [folder] : NAMES) images[name] = `${quality}${world.commits}`;
     world.previousImages = world.inputs.images;
     world.inputs = { ...world.inputs, images };
@@ -131,9 +132,15 @@ export const ACTIONS: readonly Action[] = [
   commit("good", "b"),
   commit("bad", "b"),
   change("revert", ({ previousImages }) => previousImages !== undefined, (world) => {
+    world.revertedImages = world.inputs.images;
     world.inputs = { ...world.inputs, images: world.previousImages! };
     world.previousImages = undefined;
   }),
+  routine(change("merge again", ({ revertedImages }) => revertedImages !== undefined, (world) => {
+    world.inputs = { ...world.inputs, images: world.revertedImages! };
+    world.revertedImages = undefined;
+    for (const cluster of world.clusters) cluster.rolledBack = [];
+  })),
   edit("template", "hasNewValue", true),
   edit("timeout", "hasNewTimeout", true),
   edit("override", "hasOverride", true),
@@ -169,8 +176,6 @@ export const ACTIONS: readonly Action[] = [
     world.hasHadFault ||= NAMES.every((name) => name === cluster.name || folders[name] !== folders[cluster.name]);
     cluster.isSelected = true;
     cluster.needsOverride = cluster.name === "c" && inputs.hasOverride && !cluster.desired;
-    // Neither can one that lacks its override.
-    world.hasHadFault ||= cluster.needsOverride;
   }).map(routine),
   ...onClusters("repair", ["a", "b"], isRunning, (cluster, world) => {
     cluster.isRepaired = true;

@@ -11,6 +11,11 @@ export async function runCommand(world: World, command: Command): Promise<string
   const result = send(world, command);
   if (typeof result === "string") return result;
   const changes = world.changes.filter(({ id }) => id === result.revision);
+  for (const cluster of world.clusters.filter((one) => findStep(world, one) <= (step ?? Infinity))) {
+    cluster.rolledBack = cluster.rolledBack.filter((one) =>
+      changes.every(({ contents }) => contents[cluster.name] !== one)
+    );
+  }
   if (verb === "approve") {
     const list = command.skip ? "skipped" : command.waive ? "waived" : "approved";
     for (const change of changes) change[list] = addStep(change[list], step!);
@@ -79,7 +84,10 @@ async function rollBack(world: World, command: Command): Promise<string | undefi
     before: cluster.applied,
     contents: [...new Set(listTargets(world, cluster, scope))],
   }));
-  for (const { cluster, contents } of expected) cluster.pin = { step: findStep(world, cluster), contents };
+  for (const { cluster, contents } of expected) {
+    cluster.pin = { step: findStep(world, cluster), contents };
+    cluster.mayGoBack = true;
+  }
   await settle(world).catch((error) => {
     throw error.kind === "1/pin-ignored" ? new Violation("6/wrong-content", error.message) : error;
   });

@@ -13,7 +13,7 @@ import {
 import type { SetDeps } from "../../../controllers/releaseset/deps.ts";
 import { observeFleet, planSet } from "../../../controllers/releaseset/decide.ts";
 import type { Pass } from "../../../controllers/releaseset/load.ts";
-import { type CheckReader, SoakTimer } from "../../../shared/releaseset/steps/mod.ts";
+import { type CheckReader, type Differences, SoakTimer } from "../../../shared/releaseset/steps/mod.ts";
 import type { CurrentInputs } from "../../../controllers/releaseset/revisions/current_inputs.ts";
 import { resolveNewest } from "../../../controllers/releaseset/resolve.ts";
 import { applyRetention } from "../../../controllers/releaseset/revisions/retention.ts";
@@ -56,7 +56,7 @@ interface Report {
   /** The clusters that the message names. */
   named: Name[];
   revision: string;
-  steps: { reason: string | undefined; revision: string | undefined; clusters: Name[] }[];
+  steps: { reason: string | undefined; revision: string | undefined; isRollingBack: boolean; clusters: Name[] }[];
   pinned: number[];
   /** When the soak periods started. */
   soaks: string;
@@ -119,6 +119,14 @@ let currentTime = 0;
 const clock = { now: (): number => currentTime, monotonic: (): number => currentTime };
 const writer = { written: new Map(), rejected: new Map() };
 const workloads = { predict: (): object[] => [{ kind: "Deployment", name: "web", hasPods: true }] };
+const differences = {
+  list(...sides: { members: { content?: ReleaseContent }[] }[]): Differences {
+    const [base, other] = sides.map(({ members: [member] }) =>
+      member?.content && new Set([...render(member.content.spec).split("+"), member.content.spec.timeout])
+    );
+    return base && other ? base.symmetricDifference(other) : "Unknown";
+  },
+};
 const repositories = { get: (): undefined => undefined };
 /** All states share the store, which names each revision's Render after its inputs. One configuration runs at a time. */
 const store = new RevisionStore({ clock, repositories } as unknown as SetDeps);
@@ -211,7 +219,7 @@ export async function reconcile(
   const set = { ...hub.set, spec: { ...inputs.resolved.set.spec, pins, approvals, suspend: world.isSetPaused } };
   const deps = createDeps(world, createCheckReader(world, onCheckFailure));
   const soakTimer = new ForkedTimer(hub.timer);
-  const cache = { store, writer, workloads, soakTimer, inputs: { read: () => inputs } };
+  const cache = { store, writer, workloads, differences, soakTimer, inputs: { read: () => inputs } };
   const sync = set.metadata.annotations && { request: SYNC_REQUEST };
   const pass = { set, cache, selected, sync, now, revisions: await store.load(set) } as unknown as Pass;
   const newest = (await resolveNewest(deps, pass))!;
@@ -269,8 +277,9 @@ function readReport(set: ReleaseSet, now: number): Report {
     message,
     named: NAMES.filter((name) => message.includes(toClusterName(name))),
     revision: set.status?.revision ?? "",
-    steps: steps.map(({ reason, revision, clusterNames = [] }) => ({
+    steps: steps.map(({ reason, revision, trigger, clusterNames = [] }) => ({
       reason,
+      isRollingBack: trigger === "Rollback",
       revision,
       clusters: clusterNames.map(toModelName),
     })),

@@ -95,6 +95,9 @@ export function recordRun(world: World, cluster: ModelCluster): void {
   cluster.needsOverride = false;
   if (pin) cluster.pin = { ...pin, contents: [content] };
   if (current?.content === content) return;
+  cluster.mayGoBack = false;
+  if (!pin) cluster.rolledBack = cluster.rolledBack.filter((other) => isOlder(world, name, content, other));
+  spendApprovals(world, cluster);
   const last = world.changes.findLastIndex(({ contents }) => contents[name] === content);
   const first = world.changes.findIndex(({ contents }) => contents[name] === content);
   const earlier = runs.findLast((run) => run.content === content);
@@ -105,6 +108,20 @@ export function recordRun(world: World, cluster: ModelCluster): void {
   const isRolledBack = world.hub.report.steps[findStep(world, cluster) - 1]!.reason === "RolledBack";
   const passed = earlier && earlier.passed !== "No" ? "Maybe" : "No";
   cluster.runs = [...cluster.runs, { content, first, last, passed, isReturn: !pin && (isBack || isRolledBack) }];
+}
+
+/** Whether the inputs had the first content last before they had the second one. */
+export function isOlder({ changes }: World, name: Name, content: Content, other: Content): boolean {
+  const locate = (one: Content): number => changes.findLastIndex(({ contents }) => contents[name] === one);
+  return locate(content) < locate(other);
+}
+
+/** An approval does not bring back content that a cluster of its step has left. */
+function spendApprovals(world: World, cluster: ModelCluster): void {
+  if (!cluster.isSelected) return;
+  for (const change of world.changes.filter(({ contents }) => contents[cluster.name] === cluster.applied)) {
+    change.approved = removeStep(change.approved, findStep(world, cluster));
+  }
 }
 
 /** Lowers the result of every run of the content. */
@@ -136,6 +153,10 @@ function withdraw(change: Change, step: number): void {
 export function recordRollback(world: World, cluster: ModelCluster, content: Content): void {
   const step = findStep(world, cluster);
   doubtContent(cluster, content, "No");
+  cluster.rolledBackIn = step;
+  if (world.changes.at(-1)!.contents[cluster.name] !== cluster.applied) {
+    cluster.rolledBack = [...cluster.rolledBack, content];
+  }
   for (const change of world.changes.filter(({ contents }) => contents[cluster.name] === content)) {
     withdraw(change, step);
     change.isFinished = false;
@@ -203,7 +224,10 @@ export function recordEvidence(world: World): void {
   const groups = report.steps.map((_, i) => listMembers(world, i + 1));
   for (const [i, members] of groups.entries()) {
     const step = i + 1;
-    for (const cluster of members) recordResult(world, cluster, step);
+    for (const cluster of members) {
+      cluster.mayGoBack ||= report.steps[i]!.isRollingBack;
+      recordResult(world, cluster, step);
+    }
     for (const change of changes) {
       if (change.proven.includes(step) || findStepObjection(world, members, change, step)) continue;
       change.proven = addStep(change.proven, step);

@@ -49,6 +49,12 @@ export interface ModelCluster {
   runs: readonly Run[];
   /** The contents that the pin of its step permits. */
   pin: { step: number; contents: readonly Content[] } | undefined;
+  /** The contents that a user has rolled back, and has not asked for since. */
+  rolledBack: readonly Content[];
+  /** The step of that rollback. A cluster that moves to another step gets the revision of that one. */
+  rolledBackIn?: number;
+  /** A rollback has covered the cluster since its last apply. It may still be waiting. */
+  mayGoBack: boolean;
   /** It has joined after its override was written, and has not applied anything since. */
   needsOverride: boolean;
 }
@@ -60,6 +66,8 @@ export interface World {
   commits: number;
   /** The images before the last commit. */
   previousImages: Inputs["images"] | undefined;
+  /** The images that the last commit has reverted. */
+  revertedImages?: Inputs["images"] | undefined;
   isSetPaused: boolean;
   /** A Pod or a check has failed at some time, or a revision can lack the source of a cluster. */
   hasHadFault: boolean;
@@ -107,6 +115,8 @@ export function createWorld(configuration: Configuration, hub: Hub): World {
       scaledAt: 0,
       runs: [],
       pin: undefined,
+      rolledBack: [],
+      mayGoBack: false,
       needsOverride: false,
     })),
     changes: [],

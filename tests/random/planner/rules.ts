@@ -1,10 +1,10 @@
 /** The rules for what a cluster may apply, and for what the set must report. @module */
-import { type Change, findStep, findStepObjection, listMembers } from "./ledger.ts";
+import { type Change, findStep, findStepObjection, isOlder, listMembers } from "./ledger.ts";
 import { getSteps, isAtRest, isFree, type ModelCluster, Violation, type World } from "./model.ts";
 
 /** @throws Violation unless the cluster may apply its desired content now */
 export function checkApply(world: World, cluster: ModelCluster): void {
-  const { name, pin, isSelected, needsOverride } = cluster;
+  const { name, pin, isSelected, needsOverride, applied, mayGoBack } = cluster;
   const content = cluster.desired!;
   const title = `${name} applies ${content}`;
   if (!isSelected) return;
@@ -16,7 +16,17 @@ export function checkApply(world: World, cluster: ModelCluster): void {
     throw new Violation("1/pin-ignored", `${title} while it is pinned to ${pin.contents.join(" or ")}`);
   }
   const step = findStep(world, cluster);
-  if (world.hub.report.pinned.includes(step) || isReturn(world, cluster)) return;
+  if (world.hub.report.pinned.includes(step)) return;
+  if (cluster.rolledBack.includes(content) && cluster.rolledBackIn === step) {
+    throw new Violation("9/rolled-back", `${title}, which was rolled back and which nobody has asked for since`);
+  }
+  if (
+    applied && !mayGoBack && isOlder(world, name, content, applied) &&
+    cluster.runs.some((run) => run.content === content)
+  ) {
+    throw new Violation("8/went-back", `${title} after ${applied}, without a rollback`);
+  }
+  if ((!applied || mayGoBack) && isReturn(world, cluster)) return;
   // A cluster that has just joined returns with its step, although nothing has passed on it yet.
   const isNew = cluster.applied && cluster.runs.every(({ passed }) => passed === "No");
   const hasPassedStep = listMembers(world, step).some(({ runs }) =>
@@ -50,7 +60,10 @@ function findClosedGate(world: World, change: Change, own: number): [kind: strin
       return ["2/drift-after-pass", `step ${step} no longer runs`];
     }
   }
-  const isUnapproved = getSteps(world)[own - 1]?.needsApproval && !change.approved.includes(own);
+  const isUnapproved = getSteps(world)[own - 1]?.needsApproval &&
+    !world.changes.some(({ approved, contents }) =>
+      approved.includes(own) && listMembers(world, own).every(({ name }) => contents[name] === change.contents[name])
+    );
   return isUnapproved && !change.isFinished ? ["5/unapproved", `is not approved for step ${own}`] : undefined;
 }
 

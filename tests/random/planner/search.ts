@@ -77,12 +77,21 @@ const TIME = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
  * a cluster's rollout and the end of a revision still matters, so `describeHub` includes it.
  */
 function identify(world: World): string {
-  const { inputs, commits, previousImages, hasHadFault, changes } = world;
+  const { inputs, commits, previousImages, revertedImages, hasHadFault, changes } = world;
   const clusters = world.clusters.map((cluster) =>
     Object.values({ ...cluster, appliedAt: 0, podsChangedAt: 0, scaledAt: 0 })
   );
   const ledger = changes.map((change) => Object.values({ ...change, inputs: 0 }));
-  const text = JSON.stringify([inputs, commits, previousImages, hasHadFault, clusters, ledger, describeHub(world)]);
+  const text = JSON.stringify([
+    inputs,
+    commits,
+    previousImages,
+    revertedImages,
+    hasHadFault,
+    clusters,
+    ledger,
+    describeHub(world),
+  ]);
   return createHash("sha1").update(text.replace(TIME, "")).digest("base64");
 }
 

@@ -3,6 +3,11 @@ import assert from "node:assert/strict";
 import { replay } from "./search.ts";
 
 const SEQUENCES = {
+  "a hotfix stays after its pin, although a later commit has superseded it":
+    "approval: commit good; commit good; pin 2; commit good; wait; wait; unpin",
+  "a rolled-back version stays away while its fix soaks": "chain: rollback 2; commit good; unpin",
+  "an approval is not used for a change that is merged again":
+    "approval: commit bad b; approve; wait; revert; wait; merge again",
   "drift on a rolled-back canary holds the revision that it returned to":
     "soak: hold b; commit good; wait; commit crash; wait; repair a",
   "drift on a rolled-back canary holds an approved revision":

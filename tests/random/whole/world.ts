@@ -84,6 +84,8 @@ export class World {
   /** The Releases whose pods crash. */
   readonly crashing = new Set<ReleaseModel>();
   hasCrashed = false;
+  /** Whether the backup was made before the second commit, and so has no list of commits. */
+  isBackupEarly = false;
   /** Puts the model back into its state at the time of the backup, if there is one. */
   revertToBackup: (() => void) | undefined;
   /** The reporters whose claims have been checked. */
@@ -234,6 +236,9 @@ export class World {
       }
       const steps = release.app.has("set") ? findSteps(this, release, this.step) : [];
       const stepPins = steps.flatMap(({ number }) => this.getSet(release.app).findStoredPin(number) ?? []);
+      if (stepPins.length > 0 && release.lastStepPinnedStep < Math.max(0, this.step - 1)) {
+        release.stepPinStarts.push(this.lastKnownStep);
+      }
       if (stepPins.length > 0) release.lastStepPinnedStep = this.step;
       const pins = [...stepPins, ...release.requests.pin ? [release.requests.pin] : []];
       if (!pins.some(({ step, expiresAt = Infinity }) => step === release.rejected?.step && expiresAt === Infinity)) {

@@ -13,7 +13,11 @@ export function describeGateEdits(set: JsonObject, old: JsonObject | undefined):
     const { name } = step;
     const edited = steps.find((other) => name !== undefined && other["name"] === name) ??
       (steps.length === oldSteps.length ? steps[i] : steps.find((other) => equalJson(other, step)));
-    return listStepEdits(step, edited ?? {}).map((edit) => `${edit} of step ${i + 1}${name ? ` (${name})` : ""}`);
+    const hadWindows = objectItems(step["windows"] ?? before["windows"]).length > 0;
+    const windows = hadWindows ? compare(step["windows"], edited?.["windows"], "windows") : [];
+    return [...listStepEdits(step, edited ?? {}), ...windows].map((edit) =>
+      `${edit} of step ${i + 1}${name ? ` (${name})` : ""}`
+    );
   });
   if (objectItems(before["windows"]).length > 0) edits.push(...compare(before["windows"], after["windows"], "windows"));
   for (const [field, value] of Object.entries({ commits: "Follow", onFailure: "Continue" })) {

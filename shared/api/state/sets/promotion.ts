@@ -32,15 +32,36 @@ export function findRevisions({ status }: Pick<ReleaseSet, "status">, text: stri
     .slice(-1);
 }
 
+/** Returns the entry of `spentApprovals` for an approval, a skip or a waiver. */
+export function identifyApproval({ revision, at = "" }: StepApproval): string {
+  return `${revision}/${at}`;
+}
+
+/** Lists the approvals in the spec, with an entry for each step that `spec.approvals.step` includes. */
+export function listApprovals({ approvals }: Pick<ReleaseSet["spec"], "approvals">): StepApproval[] {
+  const { step: last, steps = [] } = approvals ?? {};
+  return [...steps, ...Array.from({ length: last?.step ?? 0 }, (_, i) => ({ ...last!, step: i + 1 }))];
+}
+
+/** Returns the approvals, skips and waivers that still count, for {@link findApproval} and {@link findSkip}. */
+export function selectUnspent(
+  set: Pick<ReleaseSet, "status"> & { spec: Pick<ReleaseSet["spec"], "approvals"> },
+): Pick<ReleaseSet["spec"], "approvals"> {
+  const steps = listSteps(set);
+  const counts = (entry: StepApproval): boolean =>
+    !steps[entry.step - 1]?.spentApprovals?.includes(identifyApproval(entry));
+  return {
+    approvals: { steps: listApprovals(set.spec).filter(counts), skips: set.spec.approvals?.skips?.filter(counts) },
+  };
+}
+
 /** Returns the approval of a step for a revision. `spec.approvals.step` also approves the steps before its own. */
 export function findApproval(
-  { approvals }: Pick<ReleaseSet["spec"], "approvals">,
+  spec: Pick<ReleaseSet["spec"], "approvals">,
   step: number,
   revision: string,
 ): StepApproval | undefined {
-  const last = approvals?.step;
-  return approvals?.steps?.find((entry) => entry.step === step && entry.revision === revision) ??
-    (last?.revision === revision && last.step >= step ? last : undefined);
+  return listApprovals(spec).find((entry) => entry.step === step && entry.revision === revision);
 }
 
 /** Returns the skip of a step for a revision, or the waiver of one of its checks. */

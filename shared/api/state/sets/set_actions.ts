@@ -21,7 +21,7 @@ export function getFinalStep({ spec }: SetSteps): number {
 }
 
 /** Returns the number of a step, which is given by its number or name. A string explains why there is none. */
-export function findStep(set: Pick<ReleaseSet, "spec">, step: number | string): number | string {
+export function findStep(set: SetSteps, step: number | string): number | string {
   const { steps = [] } = set.spec.strategy;
   if (typeof step === "number" || /^\d+$/.test(step)) {
     if (Number(step) >= 1 && Number(step) <= getFinalStep(set)) return Number(step);
@@ -77,8 +77,30 @@ export function isNewerRevision(
   id: string | undefined,
   other: string | undefined,
 ): boolean {
-  return id !== other && id !== undefined &&
-    status?.revisions?.find(({ revision }) => revision === id || revision === other)?.revision === id;
+  if (id === other || id === undefined) return false;
+  const [first, second] = status?.revisions?.filter(({ revision }) => revision === id || revision === other) ?? [];
+  // A revision that was recorded only for a pin is listed behind the one that was the newest then.
+  const isForPin = second?.discarded && !first!.discarded && second.sequence !== undefined &&
+    second.sequence === first!.sequence;
+  return (isForPin ? second : first)?.revision === id;
+}
+
+/** Whether an approval of the step lets the same Releases through in both revisions. */
+export function hasSameContent(
+  set: Pick<ReleaseSet, "status">,
+  step: number,
+  id: string,
+  other: string | undefined,
+): boolean {
+  const digest = getRevision(set, id)?.stepDigests?.[step];
+  return id === other || (digest !== undefined && digest === getRevision(set, other)?.stepDigests?.[step]);
+}
+
+/** Returns the flags with which a command names a step and a revision, with a leading space. */
+export function formatStepFlags(set: SetSteps, step: number, revision?: string): string {
+  const { name = "" } = set.spec.strategy.steps?.[step - 1] ?? {};
+  const isNameUsable = /^[\w.][\w.-]*$/.test(name) && findStep(set, name) === step;
+  return ` --step ${isNameUsable ? name : step}${revision ? ` --revision ${revision}` : ""}`;
 }
 
 /**
@@ -149,12 +171,4 @@ export function canReachStep(set: SetState, id: string, step: number): boolean {
     const last = status.trigger === "Pin" ? status.passedRevision : status.failedRevision ?? status.revision;
     return !isNewerRevision(set, last, id);
   });
-}
-
-/** Returns the older revision that the step would go back to if its pin were removed or expired. */
-export function findUnpinDowngrade(set: SetState, step: number): string | undefined {
-  const { trigger, revision, passedRevision, failedRevision } = listSteps(set)[step - 1] ?? {};
-  if (trigger !== "Pin" || !isNewerRevision(set, revision, passedRevision)) return undefined;
-  const stays = getRevision(set, revision)!.passedSteps >= step - 1 && revision !== failedRevision;
-  return stays ? undefined : passedRevision;
 }

@@ -2,7 +2,16 @@
 import type { StepCheck } from "../../kinds/release_set_check.ts";
 import type { ReleaseSet } from "../../kinds/types.ts";
 import { findSkip, listActivePins, listSteps, type StepRevision } from "./promotion.ts";
-import { canReachStep, describeStep, findStep, getFinalStep, getRevision } from "./set_actions.ts";
+import {
+  canReachStep,
+  describeStep,
+  findStep,
+  formatStepFlags,
+  getFinalStep,
+  getRevision,
+  hasSameContent,
+  isNewerRevision,
+} from "./set_actions.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status">;
 type Selected = { step: number; revision: string | undefined } | string;
@@ -26,9 +35,11 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
     : selectStep(set, request);
   if (typeof selected === "string") return selected;
   const { step } = selected;
-  const revision = request.revision ?? selected.revision ?? set.status?.revision;
-  if (revision === undefined) return "has no revision yet";
-  const failed = request.skip || request.waive !== undefined ? undefined : findFailedStep(set, revision, step);
+  const named = request.revision ?? selected.revision ?? set.status?.revision;
+  if (named === undefined) return "has no revision yet";
+  const isApproval = !request.skip && request.waive === undefined;
+  const revision = isApproval && !canReachStep(set, named, step) && findEqualSuccessor(set, named, step) || named;
+  const failed = isApproval ? findFailedStep(set, revision, step) : undefined;
   if (failed) {
     return `cannot promote revision "${revision}", which has failed in ${describeStep(set, failed)}; ` +
       "convoy status shows the cause. Approve a fix, or this revision once that step has recovered";
@@ -39,6 +50,35 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   if (canReachStep(set, revision, step)) return { step, revision };
   const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
   return `is rolling out revision "${next}", not "${revision}"; review it before approving`;
+}
+
+/** Returns the newer revision that is nearest to the step, among those with which the approval would let the same through. */
+function findEqualSuccessor(set: SetState, id: string, step: number): string | undefined {
+  return set.status?.revisions?.filter(({ revision, passedSteps }) =>
+    isNewerRevision(set, revision, id) && canReachStep(set, revision, step) &&
+    listCoveredSteps(set, step, passedSteps).every((number) => hasSameContent(set, number, id, revision))
+  ).sort((a, b) => b.passedSteps - a.passedSteps)[0]?.revision;
+}
+
+/** Lists the step, and the earlier ones whose approval a revision still needs after it has passed `passedSteps`. */
+export function listCoveredSteps({ spec }: SetState, step: number, passedSteps: number): number[] {
+  const earlier = spec.strategy.steps?.slice(0, step - 1) ?? [];
+  return [...earlier.flatMap(({ approval }, i) => i >= passedSteps && approval === "Required" ? i + 1 : []), step];
+}
+
+/** Counts the different contents that have become ready for the step since it started its revision. */
+export function countWaitingContents(set: SetState, step: number): number {
+  const own = listSteps(set)[step - 1]?.revision;
+  const waiting = set.status?.revisions?.filter(({ revision, passedSteps }) =>
+    passedSteps >= step - 1 && isNewerRevision(set, revision, own) && !hasSameContent(set, step, revision, own)
+  );
+  return new Set(waiting?.map(({ revision, stepDigests }) => stepDigests?.[step] ?? revision)).size;
+}
+
+/** Returns the command that approves what the step waits for. By default, that is the first step that waits. */
+export function formatApproveCommand(set: ReleaseSet, step?: number): string {
+  const status = listSteps(set).find((one) => step ? one.step === step : one.state === "WaitingForApproval");
+  return `convoy approve ${set.metadata.name}${status ? formatStepFlags(set, status.step, status.nextRevision) : ""}`;
 }
 
 /** Returns the step before `step` in which the revision has failed. */
@@ -59,7 +99,9 @@ function selectStep(set: SetState, request: ApprovalRequest): Selected {
     ? selectOnly(set, reviewed.length > 0 ? reviewed : waiting, "waiting for approval")
     : findStep(set, request.step);
   if (typeof step === "string") return step;
-  if (step === getFinalStep(set)) return `has only ${step - 1} steps, so step ${step} does not exist`;
+  if (step === getFinalStep(set) && !steps[step - 1]?.withheld) {
+    return `has only ${step - 1} steps, so step ${step} does not exist`;
+  }
   const earlier = waiting.findLast((status) => status.step < step);
   return { step, revision: steps[step - 1]?.nextRevision ?? earlier?.nextRevision };
 }

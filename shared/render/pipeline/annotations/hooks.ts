@@ -149,6 +149,10 @@ export function hookPhases(object: Unstructured, action: RolloutAction): HookPha
   return [...new Set(triggers.filter(([, only]) => only === undefined || only === action).map(([phase]) => phase))];
 }
 
+export function isPreRollbackHook(object: Unstructured): boolean {
+  return parseHook(object)?.triggers.some(([phase, only]) => phase === "PreApply" && only === "Rollback") ?? false;
+}
+
 /** Returns each combination of phase and action in which the hook runs. */
 export function hookSlots(object: Unstructured): string[] {
   return ACTIONS.flatMap((action) => hookPhases(object, action).map((phase) => `${phase} ${action}`));

@@ -35,6 +35,7 @@ export const BACKUP: Record<string, Action> = {
     group: "restore",
     choose: (world) => world.revertToBackup ? undefined : [],
     async run(world) {
+      world.isBackupEarly = world.commits.filter(({ step }) => world.isKnown(step)).length < 2;
       await world.run(
         ["backup", join(world.platform.dir, "backup")],
         () => world.revertToBackup = captureRequests(world),

@@ -114,15 +114,18 @@ export const FLEET: Record<string, Action> = {
   confirm: {
     weight: 6,
     choose: (world) => world.apps.some((app) => app.currentSettings.isRemoved) ? [] : undefined,
-    async run(world) {
-      await world.run(["sync", "root", "--confirm-prune"], () => {
+    async run(world, [name = "root"]) {
+      await world.run(["sync", name, "--confirm-prune"], () => {
         world.confirmedStep = world.step;
         for (const release of world.releases) {
           if (release.app.currentSettings.isRemoved && !release.app.has("set")) allowDeletion(world, release);
         }
       });
     },
-    finish: (world) => readAppliedReason(world.readRelease({ name: "root" })) === "PruneBlocked" ? [["confirm"]] : [],
+    finish: (world) =>
+      ["root", ...world.apps.map(({ name }) => `${name}-inputs`)].filter((name) =>
+        readAppliedReason(world.readRelease({ name })) === "PruneBlocked"
+      ).map((name) => ["confirm", name]),
   },
 
   /**

@@ -85,7 +85,13 @@ function expectPins(world: World, app: App, command: string): void {
 export async function approve(world: World, app: App, age?: string): Promise<void> {
   const step = listSteps(app).find(({ needsApproval }) => needsApproval)?.number;
   const named = age === undefined ? undefined : nameRevision(app, age);
-  const flags = named && step ? ["--step", String(step), ...named.flags] : [];
+  // After a rollback, several steps can wait.
+  const waiting = listStatuses(world, app).filter(({ state }) => state === "WaitingForApproval");
+  const flags = named && step
+    ? ["--step", String(step), ...named.flags]
+    : waiting.length > 1
+    ? ["--step", String(waiting[0]!.step)]
+    : [];
   const { code } = await world.run(["approve", app.name, "--namespace", app.namespace, ...flags]);
   if (code !== 0 || !named || !step) return;
   const { steps, step: last } = world.readSet(app)!.spec.approvals ?? {};
@@ -170,6 +176,7 @@ export const SETS: Record<string, Action> = {
     vary: (random, app) => random.chance(0.6) ? [chooseStep(random, app)] : [],
     async run(world, app, [number]) {
       const running = new Map(world.listReleases(app).map((release) => [release, release.live]));
+      world.getSet(app).hasRolledBack = true;
       const { code } = await runOnSet(world, app, "rollback", ...number ? ["--step", number] : []);
       if (code !== 0) return;
       const set = world.getSet(app);

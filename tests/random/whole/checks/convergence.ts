@@ -1,4 +1,5 @@
 /** When the faults and holds end, everything converges. @module */
+import { findCondition } from "../../../../shared/kube/controller/mod.ts";
 import { ACTIONS } from "../actions/mod.ts";
 import { formatObjects } from "../model/expected.ts";
 import { isMutated, type ReleaseModel } from "../model/release.ts";
@@ -27,8 +28,15 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   const lacksDependency = app.has("set") && app.dependency?.currentSettings.isNarrowed === true;
   // With `onChange: Queue`, the other clusters of that step wait with it.
   if (lacksDependency && (release.cluster === "c2" || app.has("queue") && app.has("parallel"))) return undefined;
-  // That Release also uses up `maxUnavailable: 1`, so the cluster after it waits too.
-  if (lacksDependency && app.has("serial") && release.cluster === "c3") return undefined;
+  // That Release also uses up `maxUnavailable: 1`, so the cluster after it waits too. The set must name that cause.
+  const { message = "" } = findCondition(world.readSet(app)?.status?.conditions, "RolloutSucceeded") ?? {};
+  if (
+    lacksDependency && app.has("serial") && release.cluster === "c3" && message.includes(`${app.dependency!.name}-`)
+  ) return undefined;
+  // Nobody approves the deletion of a renamed item's old Release, so a failure of that keeps holding the higher waves.
+  const applied = findCondition(stored?.status?.conditions, "Applied");
+  const awaited = world.releases.find(({ name }) => applied?.message.includes(`waits for ${name} `));
+  if (applied?.reason === "WaitingForClusterWave" && awaited?.app.isRenamed) return undefined;
   const newest = world.findNewest(app);
   if (!newest) return "its newest revision does not render";
   if (!release.contains(newest)) return `the cluster does not have ${formatObjects(release.render(newest))}`;

@@ -73,7 +73,10 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
 
   frozen(version, { world, release }) {
     const { beforeFreeze, app } = release;
-    const hasStarted = app.isAt(version.revision, beforeFreeze?.revision) && version.step <= beforeFreeze!.step;
+    // A set deploys a revert under the name of the earlier commit.
+    const isRevert = app.has("set") && app.hasSameFiles(version.revision, beforeFreeze?.revision);
+    const hasStarted = (isRevert || app.isAt(version.revision, beforeFreeze?.revision)) &&
+      version.step <= beforeFreeze!.step;
     return world.findFreeze(release) === undefined || hasStarted || isContinued(version, release) ||
       version.step <= release.overridingSyncStep ||
       release.isPinTarget(version) && version.step <= release.overriddenStep ||
@@ -102,9 +105,10 @@ function isExempt(version: Version, release: ReleaseModel): boolean {
 }
 
 /** Whether the Release can be in a step that has an older revision than its cluster. */
-function mayReturn(world: World, { app, cluster, lastStepPinnedStep }: ReleaseModel): boolean {
+function mayReturn(world: World, { app, cluster }: ReleaseModel): boolean {
   return app.has("set") &&
-    (lastStepPinnedStep >= 0 || app.has("upto") || app.has("rollback") || world.clusters[cluster]!.stages.length > 1 ||
+    (world.getSet(app).hasRolledBack || world.restoredStep >= 0 || app.has("upto") || app.has("rollback") ||
+      world.clusters[cluster]!.stages.length > 1 ||
       app.layoutEdits.length > 0);
 }
 
@@ -119,7 +123,7 @@ function listUnready(
     by === "dependsOn"
       ? app === release.app.dependency && (!app.has("set") || cluster === release.cluster)
       : app.namespace === release.app.namespace && cluster === release.cluster &&
-        app.clusterWave < release.app.clusterWave && requests.deleted === undefined &&
+        app.clusterWave < release.app.clusterWave && (requests.deleted ?? requests.retired) === undefined &&
         Math.max(lastAbsentStep, lastHeldStep) < version.step;
   return world.releases.filter((other) => isRequired(other) && !hasPreceded(world, other, release, version));
 }

@@ -13,6 +13,8 @@ export function checkIsolation(world: World): void {
 }
 
 export function checkStatusIsolation(world: World, { path, text }: { path: string; text: string }): void {
+  // After a gap in the known commits, everything may have changed.
+  if (world.isBackupEarly && world.restoredStep >= 0) return;
   // The first commit has added it.
   const isLater = world.commits.slice(1).some(({ id }) => path.endsWith(`/statuses/${id}`));
   if (isLater && /failed: .*neighbor-/.test(text)) world.report({ rule: "isolation/status", message: text });

@@ -113,6 +113,8 @@ export class ReleaseModel {
   lastPinnedStep = -1;
   /** The last step in which its step of a set was pinned. */
   lastStepPinnedStep = -1;
+  /** The first step of each period during which its step was pinned. */
+  readonly stepPinStarts: number[] = [];
   /** The last step in which the Release had a mutation, or a field that a user added to what its set writes. */
   lastMutatedStep = -1;
   /** The contents that had passed all gates of the Release's set at one of the set's updates of the Release. */

@@ -36,6 +36,8 @@ export class SetModel {
   readonly samples: Record<"errors" | "open", Sample[]> = { errors: [], open: [] };
   /** Whether the check before a step fails. */
   isClosed = false;
+  /** Whether a user has rolled a step back, which can give each cluster other content than the pin names. */
+  hasRolledBack = false;
   /** The reports in the status that have been checked. */
   readonly #checkedReports = new Set<string>();
   /** The numbers of the steps that a user has skipped for any revision. */

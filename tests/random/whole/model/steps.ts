@@ -64,8 +64,10 @@ export function findSteps(world: World, release: ReleaseModel, since: number): S
     if (!earlier.every((other) => wasDisturbed(world, other, since))) return steps.slice(1);
     return earlier.length === 0 && !wasDisturbed(world, release, since) ? steps.slice(0, 1) : steps;
   }
-  // A pinned step keeps its clusters, although their labels have changed.
-  const labeledSince = release.lastStepPinnedStep >= Math.max(0, since - 1) ? 0 : since;
+  // A pinned step keeps its clusters, although their labels have changed since the pin began.
+  const labeledSince = release.lastStepPinnedStep >= Math.max(0, since - 1)
+    ? release.stepPinStarts.findLast((start) => start <= since) ?? since
+    : since;
   const stages = world.clusters[release.cluster]!.listStagesSince(labeledSince - 1);
   const { settings } = release.app;
   const layouts = settings.slice(Math.max(0, settings.findLastIndex(({ step }) => step < since)));

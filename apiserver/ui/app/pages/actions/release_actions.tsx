@@ -1,4 +1,5 @@
 /** The actions on a Release, and their previews. @module */
+import { ReturningSecrets } from "../common/returning_secrets.tsx";
 import {
   activeRender,
   explainDeletedSets,
@@ -278,6 +279,16 @@ function rollBack(release: Release, target: RenderRow): Action {
         release,
         !!release.status?.mutations?.length && "The active mutations also apply to that Render.",
         !!gap && `Warning: ${gap}.`,
+      ),
+      inputs: (
+        <ReturningSecrets
+          namespace={release.metadata.namespace}
+          request={{
+            resource: "releases",
+            name: release.metadata.name,
+            query: { from: "latest", to: target.renderRef },
+          }}
+        />
       ),
       diff: diffTo(release, target.renderRef, true),
     }),

@@ -7,10 +7,12 @@ import {
   describeStep,
   findApproval,
   findSkip,
+  hasSameContent,
   isNewerRevision,
   listShownSteps,
   listSteps,
   selectApproval,
+  selectUnspent,
 } from "../../../../../shared/api/state/mod.ts";
 import { formatCount } from "../common/format.ts";
 import { Review } from "./review.tsx";
@@ -31,8 +33,9 @@ function listApprovable(set: ReleaseSet, { step, state, revision: current, nextR
   if (state !== "WaitingForApproval") return [];
   return (set.status?.revisions ?? []).filter(({ revision, passedSteps }) =>
     revision === nextRevision ||
-    (passedSteps >= step - 1 && isNewerRevision(set, revision, current) && canReachStep(set, revision, step))
-  ).map(({ revision }) => revision).filter((revision) => !findApproval(set.spec, step, revision));
+    (passedSteps >= step - 1 && isNewerRevision(set, revision, current) &&
+      (canReachStep(set, revision, step) || hasSameContent(set, step, revision, nextRevision)))
+  ).map(({ revision }) => revision).filter((revision) => !findApproval(selectUnspent(set), step, revision));
 }
 
 function approve(set: ReleaseSet, status: StepStatus, revision: string): SetAction {
@@ -55,6 +58,8 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
         `${ownClusters > 0 ? `: ${formatClusterNames(clusterNames, ownClusters)}` : ""}. ` +
         (later.length > 0 ? `These steps follow without another approval: ${later.join(", ")}. ` : "") +
         "The approval applies only to this revision:",
+      ...status.withheld?.revision === revision &&
+        { warning: "This revision still has the changes that were rolled back." },
       review: (onLoaded) => <Review key={JSON.stringify(basis)} step={step} revision={revision} onLoaded={onLoaded} />,
     }),
     body: ({ reason }) => ({ step, revision, reason }),
@@ -64,7 +69,7 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
 function skip(set: ReleaseSet, { step, state }: StepStatus, now: number): SetAction[] {
   if (["Pending", "Done", "WaitingForApproval"].includes(state)) return [];
   const target = selectApproval(set, { step, skip: true }, now);
-  if (typeof target === "string" || findSkip(set.spec, step, target.revision)) return [];
+  if (typeof target === "string" || findSkip(selectUnspent(set), step, target.revision)) return [];
   return [{
     id: `skip/${step}`,
     location: `step/${step}`,
@@ -84,7 +89,7 @@ function skip(set: ReleaseSet, { step, state }: StepStatus, now: number): SetAct
 
 function waive(set: ReleaseSet, { step }: StepStatus, check: string, now: number): SetAction[] {
   const target = selectApproval(set, { step, waive: check }, now);
-  if (typeof target === "string" || findSkip(set.spec, step, target.revision, check)) return [];
+  if (typeof target === "string" || findSkip(selectUnspent(set), step, target.revision, check)) return [];
   return [{
     id: `waive/${step}/${check}`,
     location: `check/${step}/${check}`,

@@ -1,4 +1,5 @@
 /** The actions that hold steps at a revision or release them: roll back, pin and unpin. @module */
+import { ReturningSecrets } from "../common/returning_secrets.tsx";
 import type { ComponentChildren, JSX } from "preact";
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
@@ -6,12 +7,10 @@ import {
   describeRollbackExceptions,
   describeRollbackGap,
   describeStep,
-  findUnpinDowngrade,
   getRevision,
   isNewerRevision,
   listActivePins,
   listShownSteps,
-  listSteps,
   planRollback,
   type SetRollback,
 } from "../../../../../shared/api/state/mod.ts";
@@ -40,10 +39,10 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
   }
   return [
     ...rollBackOnce(undefined),
-    ...pins.length > 0 ? [unpin(set, undefined, pins.map(({ step }) => step))] : [],
+    ...pins.length > 0 ? [unpin(set, undefined)] : [],
     ...listShownSteps(set).flatMap((status) => [
       ...rollBackOnce(status.step),
-      ...pins.some(({ step }) => step === status.step) ? [unpin(set, status.step, [status.step])] : pin(set, status),
+      ...pins.some(({ step }) => step === status.step) ? [unpin(set, status.step)] : pin(set, status),
       ...pinQueued(set, status),
       ...canRollBack ? listHistoryActions(set, status) : [],
     ]),
@@ -124,8 +123,7 @@ function requestPin(
     hasReason: true,
     preview: (form) => ({
       summary: "The clusters get this revision immediately, without approval, checks or windows. " +
-        "They get no other revision until the pin is removed or expires. " +
-        "The step then returns to its last passed revision, unless this one has passed the earlier steps.",
+        "They get no other revision until the pin is removed or expires.",
       warning: warnAboutPin(set, steps, getTarget(form)),
       inputs: (
         <>
@@ -144,6 +142,16 @@ function requestPin(
               to={rollback?.pins.find((pin) => pin.step === status.step)?.revision ?? getTarget(form)}
             />
           ))}
+          {(rollback || steps.some(({ revision }) => isNewerRevision(set, revision, getTarget(form)))) && (
+            <ReturningSecrets
+              namespace={set.metadata.namespace}
+              request={{
+                resource: "releasesets",
+                name: set.metadata.name,
+                query: { ...step && { step: `${step}` }, ...!rollback && { revision: getTarget(form) } },
+              }}
+            />
+          )}
           {rollback && describeRollbackExceptions(set, rollback).map((line) => <p key={line}>{line}</p>)}
         </>
       ),
@@ -187,29 +195,19 @@ function warnAboutPin(set: ReleaseSet, steps: readonly StepStatus[], id: string)
   ].filter(Boolean).join("\n");
 }
 
-/** @param pinned the steps whose pins the request removes */
-function unpin(set: ReleaseSet, step: number | undefined, pinned: number[]): SetAction {
-  const downgrades = pinned.flatMap((step) => {
-    const older = findUnpinDowngrade(set, step);
-    if (!older) return [];
-    const hotfix = describeRevision(set, listSteps(set)[step - 1]!.revision!);
-    return `${describeStep(set, step)} goes back to the older revision ${describeRevision(set, older)}, ` +
-      `because ${hotfix} has not passed the earlier steps.`;
-  });
+function unpin(set: ReleaseSet, step: number | undefined): SetAction {
   return {
     id: `pin/${step ?? "all"}`,
     location: step === undefined ? "header" : `step/${step}`,
     label: step === undefined ? "Unpin all" : "Unpin",
     title: `Unpin ${step === undefined ? "all steps" : describeStep(set, step)}`,
     access: getAccess(set, "delete", "pin"),
-    basis: [set.spec.pins, downgrades],
+    basis: [set.spec.pins],
     hasReason: true,
     preview: () => ({
       summary: "Newer revisions are promoted again, through their approvals and checks. " +
-        "That includes a revision that you rolled back, unless a newer one replaces it.",
-      warning: [...downgrades.map((text) => `Downgrade: ${text}`), set.spec.suspend && PAUSED].filter(Boolean).join(
-        "\n",
-      ),
+        "Until then, the clusters keep what they run. Changes that you rolled back return only with an approval.",
+      warning: set.spec.suspend ? PAUSED : "",
     }),
     query: ({ reason }) => ({ ...step && { step: `${step}` }, ...reason && { reason } }),
   };

@@ -2,21 +2,16 @@
 import { createContext, type JSX } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import type { Release, ReleaseSet } from "../../../../../shared/api/mod.ts";
-import {
-  type DiffReader,
-  type DiffRequest,
-  readAwaitedRevision,
-  reportApproval,
-  type StepReport,
-} from "../../../../../shared/api/preview/mod.ts";
-import { describeRevision, listSteps } from "../../../../../shared/api/state/mod.ts";
+import { readAwaitedRevision, reportApproval, type StepReport } from "../../../../../shared/api/preview/mod.ts";
+import { describeRevision, hasSameContent, listSteps } from "../../../../../shared/api/state/mod.ts";
 import { Loading } from "../../components/mod.ts";
+import { createReader } from "../common/diff_reader.ts";
 import { Report } from "../common/report.tsx";
 import { Banner } from "../common/layout.tsx";
 import { Revision } from "./revision.tsx";
-import { request, requestJson, toApiError } from "../../api/client.ts";
+import { toApiError } from "../../api/client.ts";
 import { type Loaded, useList } from "../../api/hooks.ts";
-import { apiPath, GROUP, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
+import { GROUP, RELEASES } from "../../api/resources.ts";
 
 /** The ReleaseSet of the page. The action of an open dialog has only the state at the time of opening. */
 export const CurrentSet = createContext<ReleaseSet | undefined>(undefined);
@@ -33,7 +28,7 @@ export function Review(
       <div class="step-note tone-progress">
         <Revision set={set} id={revision} />
       </div>
-      {next && next !== revision && (
+      {next && !hasSameContent(set, step, next, revision) && (
         <Banner tone="warn">
           Revision {describeRevision(set, next)} has arrived since you opened this review. It needs its own approval.
         </Banner>
@@ -71,16 +66,4 @@ function useStepReport(set: ReleaseSet, step: number, revision: string): Loaded<
     return () => abort.abort();
   }, [inputs, isFinal]);
   return { data: diff.data, error: diff.error ?? list.error };
-}
-
-/** The server masks Secret data, so it never reaches the browser. */
-function createReader(namespace: string | undefined, signal: AbortSignal): DiffReader {
-  const getPath = ({ resource, name, query }: DiffRequest): string => {
-    const path = apiPath(resource === "releases" ? RELEASES : RELEASE_SETS, namespace, name, "diff");
-    return `${path}?${new URLSearchParams({ ...query, mask: "strict" })}`;
-  };
-  return {
-    json: (diff) => requestJson(getPath(diff), { signal }),
-    text: async (diff) => await (await request(`${getPath(diff)}&output=text`, { signal })).text(),
-  };
 }

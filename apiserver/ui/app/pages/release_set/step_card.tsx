@@ -2,9 +2,7 @@
 import type { JSX } from "preact";
 import type { CheckStatus, Cluster, ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
-  describeRevision,
   describeStep,
-  findUnpinDowngrade,
   formatStepState,
   getFinalStep,
   listActivePins,
@@ -71,7 +69,13 @@ export function StepCard(
           <Revision set={set} id={failedRevision} />
         </div>
       )}
-      {pin && <PinNote set={set} pin={pin} />}
+      {pin && <PinNote pin={pin} />}
+      {step.lacksSecrets && (
+        <div class="step-note tone-warn">
+          <h3>Secrets with newer values</h3>
+          <p class="message">{step.lacksSecrets.join(", ")}</p>
+        </div>
+      )}
       <FreezeNote clusters={clusters.filter(({ metadata }) => clusterNames.includes(metadata.name))} />
       {message && <StepMessage set={set} step={step} text={message} />}
       {state === "Progressing" && (
@@ -87,6 +91,9 @@ export function StepCard(
           Selects: (spec?.clusters?.selector || ownClusters === 0) && selection,
           "Up to": spec?.upTo !== "100%" && spec?.upTo,
           Soak: state !== "Soaking" && spec?.soak,
+          Windows: spec?.windows &&
+            (spec.windows.map((one) => `${one.schedule} for ${one.duration} (${one.timeZone})`).join("; ") ||
+              "Always open"),
           Approval: step.approvedBy
             ? (
               <>
@@ -149,8 +156,7 @@ function SoakProgress({ set, step: { step, soak, soakEndsAt } }: StepProps): JSX
   );
 }
 
-function PinNote({ set, pin }: { set: ReleaseSet; pin: StepPin }): JSX.Element {
-  const older = pin.expiresAt && findUnpinDowngrade(set, pin.step);
+function PinNote({ pin }: { pin: StepPin }): JSX.Element {
   return (
     <div class="step-note tone-paused">
       <h3>
@@ -165,7 +171,7 @@ function PinNote({ set, pin }: { set: ReleaseSet; pin: StepPin }): JSX.Element {
             </>
           )
           : "Does not expire"}
-        {older && `, and the step then goes back to ${describeRevision(set, older)}`}
+
         {pin.overrideFreeze && ". Overrides any freeze"}
       </p>
     </div>

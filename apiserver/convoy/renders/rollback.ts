@@ -1,0 +1,117 @@
+/** Finds the Render and the Secrets that a rollback returns to, for a Release or for each Release of a set. @module */
+import {
+  activeRender,
+  API_VERSION,
+  type Cluster,
+  CLUSTERS,
+  type Release,
+  RELEASE_SET,
+  RELEASES,
+  type ReleaseSet,
+  SECRETS,
+  SET_ITEM,
+  SET_REVISION,
+} from "../../../shared/api/mod.ts";
+import type { RollbackPreview } from "../../../shared/api/preview/mod.ts";
+import { findClusterStep, isNewerRevision, listSteps, planRollback } from "../../../shared/api/state/mod.ts";
+import { setLabel } from "../../../shared/hub/mod.ts";
+import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { listChangedSecrets } from "../../../shared/release/diff/mod.ts";
+import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
+import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
+import { badRequest, type ReadContext, type ServerResponse } from "../../generic/mod.ts";
+import { negotiateFormat, streamResponse } from "./output_format.ts";
+
+/** The Releases of a step mostly have the same Secrets, so only this many Renders of each step are compared. */
+const MAX_COMPARED = 50;
+
+export function respondWithRollback(ctx: ReadContext, items: readonly RollbackPreview[]): Promise<ServerResponse> {
+  const list = { apiVersion: API_VERSION, kind: "RollbackPreviewList", items };
+  return streamResponse(negotiateFormat(ctx, ["json"]), [JSON.stringify(list)]);
+}
+
+export async function previewReleaseRollback(
+  client: KubeClient,
+  release: Release,
+  from: string,
+  to: string,
+): Promise<RollbackPreview> {
+  const { metadata, spec, status } = release;
+  const secrets = await listChangedSecrets(client, metadata, [from, to]);
+  const renderedAt = Date.parse(
+    status?.history?.findLast(({ renderRef, action }) => renderRef === to && action !== "Rollback")?.startedAt ?? "",
+  );
+  // A Release keeps no copy of the data that it references, so the time of a Secret's last change has to tell.
+  for (const { name } of listHubReferences(spec).filter(({ kind }) => kind === "Secret" && from !== to)) {
+    const secret = await ignoreNotFound(client.get(SECRETS, { namespace: metadata.namespace!, name }));
+    const writes = secret?.metadata.managedFields?.filter(({ fieldsV1 = {} }) =>
+      ["f:data", "f:stringData"].some((field) => Object.hasOwn(fieldsV1, field))
+    );
+    if (writes?.some(({ time = "" }) => Date.parse(time) > renderedAt)) secrets.push(name);
+  }
+  return { name: metadata.name, renderRef: to, secrets: [...new Set(secrets)] };
+}
+
+/**
+ * Lists the Releases that a rollback changes.
+ * @param step by default all steps
+ * @param revision that of a pin. By default, each cluster gets its previous content
+ * @throws StatusError 400 if the set cannot be rolled back
+ */
+export async function previewSetRollback(
+  client: KubeClient,
+  set: ReleaseSet,
+  step: number | undefined,
+  revision: string | undefined,
+): Promise<RollbackPreview[]> {
+  const rollback = revision ? undefined : planRollback(set, step, Date.now());
+  if (typeof rollback === "string") throw badRequest(`Cannot roll back: ${rollback}`);
+  const { items } = await client.list<Cluster>(CLUSTERS, {
+    namespace: set.spec.clusters.namespace ?? set.metadata.namespace!,
+  });
+  const clusters = new Map(items.map((cluster) => [cluster.metadata.name, cluster]));
+  const revisions = new Map<string, Promise<SetRevision | undefined>>();
+  const changes = new Map<string, Promise<string[]>>();
+  const compare = (...refs: [string | undefined, string | undefined]): Promise<string[]> =>
+    changes.getOrInsertComputed(refs.join(), () => listChangedSecrets(client, set.metadata, refs));
+  const previews: RollbackPreview[] = [];
+  const releases = await client.list<Release>(RELEASES, {
+    namespace: set.metadata.namespace!,
+    labelSelector: `${RELEASE_SET}=${setLabel(set.metadata.name)}`,
+  });
+  const byStep = Map.groupBy(releases.items, ({ spec }) => findClusterStep(set, spec.cluster.name));
+  for (
+    const [number, members] of byStep.entries().filter(([number]) =>
+      number !== undefined && number === (step ?? number)
+    )
+  ) {
+    const limit = previews.length + MAX_COMPARED;
+    for (const release of members) {
+      const { metadata: { name, labels, annotations }, spec, status } = release;
+      const cluster = clusters.get(spec.cluster.name);
+      const own = rollback?.exceptions.find((one) => one.clusters.includes(spec.cluster.name)) ??
+        rollback?.pins.find((pin) => pin.step === number);
+      const id = revision ?? own?.revision;
+      if (!id || !cluster || (revision && !isNewerRevision(set, listSteps(set)[number! - 1]?.revision, id))) continue;
+      const stored = await revisions.getOrInsertComputed(id, () => loadRevision(client, set, id));
+      const content = stored?.resolveCluster(cluster).find(({ item }) => item === labels?.[SET_ITEM])?.content;
+      if (!content || !("digest" in content) || content.digest === annotations?.[SET_REVISION]) continue;
+      const renderRef = findRenderOf(release, content.digest, id);
+      const referenced = await compare(spec.pinnedInputs?.references, content.spec.pinnedInputs?.references);
+      const rendered = previews.length < limit ? await compare(activeRender(status)?.renderRef, renderRef) : [];
+      previews.push({ name, renderRef, secrets: [...new Set([...referenced, ...rendered])] });
+    }
+  }
+  return previews;
+}
+
+/** A Render names only the last spec that yielded it, and none if an earlier version stored it. The history then has the revision. */
+function findRenderOf(
+  { status: { renders = [], history = [] } = {} }: Release,
+  digest: string,
+  revision: string,
+): string | undefined {
+  const named = history.findLast(({ reason }) => reason?.split(": ")[0]?.endsWith(`revision ${revision}`))?.renderRef;
+  return (renders.findLast(({ setContent }) => setContent === digest) ??
+    renders.find(({ renderRef }) => renderRef === named))?.renderRef;
+}

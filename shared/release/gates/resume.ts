@@ -1,0 +1,33 @@
+/** Holds an upgrade whose hooks may need the workloads, such as a migration of their database, until those run again. @module */
+import { activeRender, appliedRender, type Release } from "../../api/mod.ts";
+import { installState } from "../../render/pipeline/mod.ts";
+import { Blocked, FAST_POLL_MS } from "../common/mod.ts";
+import type { Uses } from "../context.ts";
+import { overridesDigest, type PendingRollout, settingsDigest } from "../desired/mod.ts";
+import { holdsWorkloads, selectRolloutHooks } from "../diff/mod.ts";
+
+export function checkResumed(
+  { release, status, wallTime }: Uses<"release" | "status" | "wallTime">,
+  { plan, rendered, objects, cluster }: PendingRollout,
+): Blocked | undefined {
+  if (plan.rollout !== "Start" || rendered.isFallback || rendered.digest === undefined) return undefined;
+  if (
+    installState(status, cluster.change === "Replaced") !== "Installed" ||
+    activeRender(status) !== appliedRender(status)
+  ) return undefined;
+  const stopped: Release = { ...release, spec: { ...release.spec, desiredState: "Suspended" } };
+  // One of the digests can have changed together with the resume.
+  const isStopped = status.appliedSettings === settingsDigest(stopped) ||
+    status.appliedOverrides === overridesDigest(stopped, wallTime);
+  const last = status.history?.at(-1);
+  // A resume that fails or times out lets the upgrade start, because that may be the fix.
+  if (!isStopped && !(last?.trigger === "Resume" && last.result === "Progressing")) return undefined;
+  const target = { renderRef: rendered.renderRef, isPinned: false };
+  const hook = selectRolloutHooks({ ...release, status }, undefined, objects, target, wallTime).find(holdsWorkloads);
+  if (!hook) return undefined;
+  const message =
+    `The rollout of ${rendered.revision} waits until the workloads run, because its ${hook.phase} hooks may need them`;
+  return release.spec.desiredState === "Suspended"
+    ? new Blocked("WaitingForResume", `${message}: run "convoy resume ${release.metadata.name}"`)
+    : new Blocked("WaitingForResume", message, FAST_POLL_MS);
+}

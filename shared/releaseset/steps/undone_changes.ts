@@ -1,0 +1,96 @@
+/** Keeps changes that were rolled back or reverted from a step, whichever revision contains them. @module */
+import type { StepStatus } from "../../api/mod.ts";
+import { formatStepFlags } from "../../api/state/mod.ts";
+import type { StepContext } from "./context.ts";
+import { isClusterOutdated } from "./gates.ts";
+import type { ClusterState } from "./types.ts";
+
+const MAX_ROLLED_BACK = 5;
+
+/** Why a step does not start a revision by itself. */
+export interface Objection {
+  /** Undefined while the revisions are being compared. */
+  reason: NonNullable<StepStatus["withheld"]>["reason"] | undefined;
+  /** Whether the newest revision lacks the changes, so that the step only has to wait for it. */
+  isFixComing: boolean;
+}
+
+/** Remembers what the step's pin rolls back. That is read from the history, which earlier versions of Convoy wrote too. */
+export function recordRollback({ input, record, records }: StepContext, own: readonly ClusterState[]): void {
+  if (record.status.trigger !== "Pin" || record.entry?.trigger !== "Rollback") return;
+  const undone = input.progress.history.filter(({ step }) => step === record.status.step).at(-2)?.revision;
+  if (!record.isNewer(undone, record.status.revision)) return;
+  for (const { cluster } of own) {
+    const stored = records.get(cluster);
+    if (records.isSame(cluster, stored.passed[0]?.revision ?? record.status.revision, undone!)) continue;
+    stored.rolledBack = [...new Set([undone!, ...stored.rolledBack ?? []])].slice(0, MAX_ROLLED_BACK);
+  }
+}
+
+/** Once a step has moved past a revision that was rolled back, merging its changes again is a request for them. */
+export function forgetRollbacks({ record, records }: StepContext, own: readonly ClusterState[]): void {
+  for (const stored of own.map(({ cluster }) => records.get(cluster))) {
+    const rest = stored.rolledBack?.filter((id) => record.isNewer(id, record.status.revision));
+    stored.rolledBack = rest?.length ? rest : undefined;
+  }
+}
+
+/** @param isRequested whether a user has asked for the revision, which overrules a rollback */
+export function findObjection(
+  { input, record, records }: StepContext,
+  revision: string,
+  own: readonly ClusterState[],
+  isRequested: boolean,
+): Objection | undefined {
+  const newest = input.progress.revisions[0]!.revision;
+  let isLoading = false;
+  const listChanges = (cluster: string, id: string): ReadonlySet<string> | undefined => {
+    const { passed, unproven } = records.get(cluster);
+    const base = unproven ? record.status.revision : passed[0]?.revision;
+    const found = records.compare(cluster, base) && records.compare(cluster, id) &&
+      input.listDifferences?.(cluster, base!, id);
+    isLoading ||= found === "Loading";
+    return typeof found === "string" ? undefined : found;
+  };
+  const clusters = own.filter(isClusterOutdated).map(({ cluster }) => cluster);
+
+  /** Whether it has all changes that a user has rolled back on some cluster. Revisions that cannot be compared may have them. */
+  const repeatsRollback = (id: string): boolean =>
+    clusters.flatMap((cluster) =>
+      records.get(cluster).rolledBack?.map((undone) => {
+        if (records.isSame(cluster, undone, id) || record.isNewer(undone, id)) return true;
+        const [bad, changes] = [undone, id].map((one) => listChanges(cluster, one));
+        return !bad || !changes || (bad.size > 0 && bad.isSubsetOf(changes));
+      })
+    ).includes(true);
+
+  const queued = revision === newest ? [] : clusters.map((cluster) => {
+    const { rolledBack = [], failure } = records.get(cluster);
+    const undone = [...rolledBack, ...failure?.rolledBack ? [failure.revision] : []].map((id) =>
+      listChanges(cluster, id)
+    );
+    const [changes, latest] = [revision, newest].map((id) => listChanges(cluster, id));
+    const dropped = latest && changes?.difference(latest);
+    return {
+      isReverted: dropped !== undefined && dropped.size > 0 && dropped.size === changes!.size,
+      predatesFix: dropped !== undefined && undone.some((bad) => bad && !bad.isDisjointFrom(dropped)),
+    };
+  });
+  const isRolledBack = !isRequested && (repeatsRollback(revision) || queued.some(({ predatesFix }) => predatesFix));
+  const isFixComing = isRolledBack && !repeatsRollback(newest);
+  if (isLoading) return { reason: undefined, isFixComing: true };
+  if (queued.length > 0 && queued.every(({ isReverted }) => isReverted)) {
+    return { reason: "Reverted", isFixComing: true };
+  }
+  return isRolledBack ? { reason: "RolledBack", isFixComing } : undefined;
+}
+
+export function describeWithheld({ input, record: { status: { step, withheld } } }: StepContext): string | undefined {
+  if (!withheld) return undefined;
+  const { revision, reason } = withheld;
+  if (reason === "Reverted") {
+    return `Revision ${revision} is not deployed, because the newest revision reverts its changes`;
+  }
+  return `Revision ${revision} still has changes that were rolled back, so the step waits for a fix. ` +
+    `To deploy it anyway, run convoy approve ${input.name}${formatStepFlags(input, step, revision)}`;
+}

@@ -1,0 +1,144 @@
+/** A cluster goes back only through a rollback, and what was rolled back or reverted stays away. */
+import assert from "node:assert/strict";
+import { inGit, testFleet } from "../../harness/simulated_fleet.ts";
+import { APPROVAL, colleague, OnCall, testIncident, version } from "./on_call.ts";
+
+const ROLLBACK = "rollback releaseset/web --step prod --wait";
+const UNPIN = "unpin releaseset/web";
+
+for (const [end, onChange] of [["unpin", "Queue"], ["expiry", "Restart"]]) {
+  testIncident(`a superseded hotfix stays after its ${end}, and is what a rollback returns to`, {
+    prod: APPROVAL,
+    strategy: { onChange },
+  }, async (team) => {
+    await team.push(version("2"));
+    const fix = await team.push(version("fix"));
+    await team.run(`pin releaseset/web --step prod --revision ${fix} --wait${end === "expiry" ? " --for 30s" : ""}`);
+    await team.stage(colleague("1"));
+    if (end === "unpin") await team.run(UNPIN);
+    assert.equal(await team.watchProd(20), "fix");
+    await team.ship(version("3"));
+    await team.run(ROLLBACK);
+    await team.expect("3 fix");
+  });
+}
+
+testIncident("the status of a failed hotfix suggests the rollback that ends it", {}, async (team) => {
+  await team.run(`pin releaseset/web --step prod --revision ${await team.push(version("broken"))}`);
+  await team.follow("rollback");
+  await team.expect("1 1");
+});
+
+testIncident("the revert of a hotfix goes through the gates", { prod: APPROVAL }, async (team) => {
+  await team.run(`pin releaseset/web --step prod --revision ${await team.push(version("fix"))} --wait`);
+  await team.push(version("1"));
+  await team.run(UNPIN);
+  await team.expect("1 fix", 50);
+  await team.follow("approve");
+  await team.expect("1 1");
+});
+
+for (const [title, between] of Object.entries({ nothing: undefined, "a colleague's commit": colleague("2") })) {
+  testIncident(`production waits for the fix if the pin ends early, with ${title} in between`, {}, async (team) => {
+    await team.ship({ ...version("2"), ...colleague("1") });
+    await team.run(ROLLBACK);
+    if (between) await team.stage(between);
+    await team.push(version("3"));
+    await team.run(UNPIN);
+    assert.equal(await team.watchProd(60), "1 3");
+  });
+}
+
+testIncident(
+  "neither an expiry, a sync nor a colleague brings back what was rolled back, but an approval does",
+  {},
+  async (team, fleet) => {
+    await team.ship(version("2"));
+    await team.run(`${ROLLBACK} --for 20s`);
+    await team.expectState(/^WaitingForApproval.*rolled back/);
+    await team.run("sync releaseset/web");
+    await team.stage(colleague("1"));
+    fleet.convoy.killProcess("manager");
+    fleet.convoy.startProcess("manager");
+    assert.equal(await team.watchProd(40), "1");
+    await team.follow("approve");
+    await team.expect("2 2");
+    await team.push(colleague("2"));
+    await fleet.expect({ extra: "2 2" });
+  },
+);
+
+testIncident("a fix that has passed staging is deployed while a later commit fails there", {}, async (team) => {
+  await team.ship(version("2"));
+  await team.run(ROLLBACK);
+  await team.stage(version("3"));
+  await team.push(version("broken"));
+  await team.run(UNPIN);
+  assert.match(await team.watchProd(8), /3$/);
+});
+
+testIncident("a change that was rolled back and reverted is deployed when it is merged again", {}, async (team) => {
+  await team.ship(version("2"));
+  await team.run("rollback releaseset/web --wait");
+  await team.push(version("1"));
+  await team.run(`${UNPIN} --wait`);
+  await team.push(version("2"));
+  await team.expect("2 2");
+});
+
+testIncident("a set without steps can approve what it has rolled back", { strategy: { steps: [] } }, async (team) => {
+  await team.run(`wait releaseset/web --revision ${await team.push(version("2"))}`);
+  await team.run("rollback releaseset/web --wait");
+  await team.run(UNPIN);
+  await team.expect("1 1", 10);
+  await team.follow("approve");
+  await team.expect("2 2");
+});
+
+const inOneFile = (tag: string) => ({
+  "web/app.yaml": Object.values({ ...version(tag), ...colleague("1") }).join("\n---\n"),
+});
+const REVERTS = { "another file": [colleague("1"), version("1")], "the same file": [inOneFile("bad"), inOneFile("1")] };
+
+for (const [title, commits] of Object.entries(REVERTS)) {
+  testIncident(
+    `a reverted change skips production, although a colleague has changed ${title}`,
+    {},
+    async (team, fleet) => {
+      for (const files of [version("bad"), ...commits]) await team.push(files);
+      await team.expectState(/newest revision reverts/);
+      assert.equal(await team.watchProd(55), "1");
+      await fleet.expect({ extra: "1 1" });
+    },
+  );
+}
+
+testIncident("a queued change that a later commit only edits is deployed", {}, async (team, fleet) => {
+  await team.push(colleague("1"));
+  await team.push(colleague("2"));
+  await fleet.expect({ extra: "2 1" });
+});
+
+testFleet("unpinning a Release asks before it deploys what was rolled back", version("1"), async (fleet) => {
+  const team = new OnCall(fleet);
+  await fleet.applyRelease("web", "c1", inGit("web"));
+  await team.run("wait web");
+  await team.run(`wait web --revision ${await team.push(version("2"))}`);
+  await team.run("rollback web --wait");
+  assert.match(await fleet.output("unpin web", false), /rolled back[^]*canceled/);
+  await team.push(version("3"));
+  await team.expect("1 -");
+  assert.doesNotMatch(await fleet.output("unpin web", false), /rolled back/);
+  await team.expect("3 -");
+});
+
+testIncident("a hotfix that was fetched together with a colleague's commit leads to the revision with both", {
+  prod: APPROVAL,
+}, async (team, fleet) => {
+  const fix = await fleet.commit(version("fix"));
+  await fleet.commit(colleague("1"));
+  const pin = "pin releaseset/web --step prod --wait";
+  const [, flag] = /repeat the command with (.*)/.exec(await fleet.output(`${pin} --revision ${fix}`))!;
+  await team.run(`${pin} ${flag}`);
+  await team.expect("fix fix");
+});
