@@ -20,7 +20,7 @@ const SETS = Object.keys(SET_REASONS);
 const WITH_APPROVAL = ["waiting", "returned"];
 
 /** Each set deploys a Deployment `web` to the namespace of its name. */
-function setFiles(name: string, tag: string): Record<string, string> {
+export function setFiles(name: string, tag: string): Record<string, string> {
   return {
     [`${name}/namespace.yaml`]: namespace(name),
     [`${name}/web.yaml`]: deployment("web", { namespace: name, image: `web:${tag}` }),

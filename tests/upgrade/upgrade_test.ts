@@ -28,8 +28,8 @@ function rolloutResult(release: Release): unknown[] {
 }
 
 for (const { name: fixture } of Deno.readDirSync(FIXTURES)) {
-  // holds_test.ts, steps_test.ts and sets_test.ts cover these.
-  if (/-(holds|steps|sets)/.test(fixture)) continue;
+  // The tests with these names cover them.
+  if (/-(holds|steps|sets|incidents)/.test(fixture)) continue;
   Deno.test(`upgrading Convoy on the data directory ${fixture}`, async (t) => {
     await using stack = new AsyncDisposableStack();
     const { dir, recorded, repository, target, readTarget } = await openFixture(t, stack, fixture);

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { ROOT } from "../../../scripts/repository.ts";
 import { PodCluster, podClusterSkipReason } from "../../support/node/pod_cluster.ts";
 import { run } from "../../support/node/run.ts";
+import { testDatabaseIncidents } from "./database.ts";
 import { testDefaultLayout } from "./default_layout.ts";
 import { testFailingPods } from "./failing_pods.ts";
 import { testHighAvailability } from "./high_availability.ts";
@@ -22,6 +23,12 @@ const GROUPS: Scenarios[] = [
   },
 ];
 
+/** These need no image of Convoy, so the node of each group runs some during the build. */
+const EARLY: Scenarios[] = [
+  { "workloads and hooks with failing pods say why": testFailingPods },
+  { "a set with PostgreSQL recovers through the commands that its status suggests": testDatabaseIncidents },
+];
+
 async function buildImage(): Promise<string> {
   await run(Deno.execPath(), ["task", "--config", join(ROOT, "deno.json"), "image"]);
   return join(ROOT, "dist/convoy-image.tar");
@@ -31,12 +38,11 @@ async function runScenarios(
   t: Deno.TestContext,
   scenarios: Scenarios,
   archive: Promise<string> | string,
-  isFirst: boolean,
+  early: Scenarios,
 ): Promise<void> {
   await using cluster = await PodCluster.start();
   await using tools = await Tools.start(cluster);
-  // This scenario needs no image of Convoy, so one node runs it during the build.
-  if (isFirst) await t.step("workloads and hooks with failing pods say why", (t) => testFailingPods(t, tools));
+  for (const [name, scenario] of Object.entries(early)) await t.step(name, (t) => scenario(t, tools));
   await cluster.node.loadImage(await archive);
   for (const [name, scenario] of Object.entries(scenarios)) await t.step(name, (t) => scenario(t, tools));
 }
@@ -51,11 +57,13 @@ Deno.test({
   sanitizeExit: false,
   async fn(t) {
     const archive = Deno.env.get("CONVOY_IMAGE_ARCHIVE") || buildImage();
-    const groups: Scenarios[] = Deno.env.get("KUBECONFIG") ? [Object.assign({}, ...GROUPS)] : GROUPS;
+    const [groups, early] = [GROUPS, EARLY].map((all): Scenarios[] =>
+      Deno.env.get("KUBECONFIG") ? [Object.assign({}, ...all)] : all
+    );
     // Every group must finish, so that its node is removed.
     const results = await Promise.allSettled([
       archive,
-      ...groups.map((group, i) => runScenarios(t, group, archive, i === 0)),
+      ...groups!.map((group, i) => runScenarios(t, group, archive, early![i]!)),
     ]);
     for (const result of results) if (result.status === "rejected") throw result.reason;
   },

@@ -6,6 +6,7 @@ import { shuffle } from "../whole/pairs.ts";
 import { type Application, createApplication, FORMATS } from "./application.ts";
 import { type Change, type ChangeName, CHANGES } from "./changes.ts";
 import { Company, FETCH_SECONDS } from "./company.ts";
+import { runIncident } from "./incidents.ts";
 import { type Merge, type Outcome, type Output, OUTPUTS, ship } from "./ship.ts";
 import { type Trouble, type TroubleName, TROUBLES } from "./troubles.ts";
 
@@ -83,7 +84,15 @@ async function runShifts(random: Random): Promise<[Observation, Outcome][]> {
       return { change, before, after, isOvertaken, trouble };
     });
     const giver = teammate && { ...teammate, movable: [...teammate.movable, `moving-${shift}`] };
-    const outcomes = await runShift(company, TROUBLES[trouble], troubled, giver, merges);
+    const onCall = others.slice(MERGES_PER_SHIFT).find(({ clusters }) => clusters.includes("prod"))!;
+    const outcomes = await runShift(
+      company,
+      TROUBLES[trouble],
+      troubled,
+      giver,
+      merges,
+      () => runIncident(company, onCall, shift),
+    );
     results.push(...merges.map((merge, index): [Observation, Outcome] => [merge, outcomes[index]!]));
   }
   return results;
@@ -96,12 +105,14 @@ async function runShift(
   troubled: Application,
   giver: Application | undefined,
   merges: Merge[],
+  incident: () => Promise<void>,
 ): Promise<Outcome[]> {
   const { fleet } = company;
   await company.commit(...[giver, ...merges.map(({ before }) => before)].filter((app) => app !== undefined));
   await company.settle();
   const commit = await causeTrouble(company, trouble, troubled);
   const outcomes = await ship(company, merges);
+  await incident();
   if (trouble.isBroken) {
     assert.deepEqual(await company.listDifferences({ ...troubled, clusters: troubled.clusters.slice(1) }), []);
   }

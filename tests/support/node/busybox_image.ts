@@ -1,4 +1,5 @@
 /** Builds small container images from this machine's programs. @module */
+import { cp } from "node:fs/promises";
 import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { findProgram, run } from "./run.ts";
@@ -6,6 +7,8 @@ import { findProgram, run } from "./run.ts";
 interface ImageOptions {
   /** Additional programs to install in /bin with their libraries, as paths by name. */
   programs?: Record<string, string>;
+  /** Files and directories to copy to the same paths. */
+  files?: string[];
   /** Additional names of the image. */
   aliases?: string[];
   /** @default a command that sleeps */
@@ -24,7 +27,7 @@ export function requireImageTools(): void {
 
 /** Writes the archive of an image that contains BusyBox. */
 export async function buildBusyboxImage(image: string, archive: string, options: ImageOptions = {}): Promise<void> {
-  const { programs = {}, aliases = [], command = ["/bin/sleep", "999999999"] } = options;
+  const { programs = {}, files = [], aliases = [], command = ["/bin/sleep", "999999999"] } = options;
   requireImageTools();
   const work = await Deno.makeTempDir({ prefix: "convoy-image-" });
   const root = join(work, "root");
@@ -40,6 +43,7 @@ export async function buildBusyboxImage(image: string, archive: string, options:
       const libraries = spawnSync("ldd", [path], { encoding: "utf8" }).stdout.match(/\/\S+(?= \(0x)/g) ?? [];
       for (const library of libraries) await copy(library, library);
     }
+    for (const path of files) await cp(path, join(root, path), { recursive: true, dereference: true });
     for (const applet of (await run("busybox", ["--list"])).split("\n")) {
       if (applet !== "busybox") await Deno.symlink("busybox", join(root, "bin", applet));
     }

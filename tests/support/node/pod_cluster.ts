@@ -54,10 +54,10 @@ export class PodCluster implements AsyncDisposable {
     return run(await kubernetesProgram("helm"), [`--kubeconfig=${this.node.kubeconfig}`, ...args], input);
   }
 
-  /** Builds and loads an image with BusyBox and `programs`. */
-  async loadBusyboxImage(image: string, programs: Record<string, string> = {}): Promise<void> {
+  /** Builds and loads an image with BusyBox, `programs` and `files`. */
+  async loadBusyboxImage(image: string, programs: Record<string, string> = {}, files: string[] = []): Promise<void> {
     const archive = join(this.dir, `${crypto.randomUUID()}.tar`);
-    await buildBusyboxImage(image, archive, { programs });
+    await buildBusyboxImage(image, archive, { programs, files });
     await this.node.loadImage(archive);
   }
 
