@@ -15,7 +15,7 @@ import {
   usesObject,
 } from "../../../shared/relations/mod.ts";
 import type { DesiredState } from "../../../shared/release/desired/mod.ts";
-import { readBranchChanges } from "../../../shared/release/mod.ts";
+import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import {
   cleanPath,

@@ -1,1 +1,0 @@
-export { readBranchChanges } from "./peers/branch_changes.ts";
