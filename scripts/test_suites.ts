@@ -58,7 +58,7 @@ export function isSimulated(file: string): boolean {
   const source = readSource(file);
   if (/\b(startSystem|startVirtualSystem|eventually|Deno\.(Command|serve|listen))\b/.test(source)) return false;
   return inFolder("random/whole", "random/week", "random/sequences")(file) ||
-    /\b(testFleet|testCommitCases|SimulatedSet|Incident)\b/.test(source);
+    /\b(testFleet|testIncident|testCommitCases|SimulatedSet|Incident)\b/.test(source);
 }
 
 const RESTART_MODE = Deno.env.get("CONVOY_RESTART") ?? "";

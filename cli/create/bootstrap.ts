@@ -69,10 +69,11 @@ export async function buildRoot(root: Root, source: string, flags: BootstrapFlag
     cluster: parseReference(flags.cluster ?? HUB_CLUSTER),
     source: parseReference(source),
   });
-  if (flags.decryptionSecret) {
-    const decryption = { secretRef: { name: flags.decryptionSecret } };
-    release.spec["render"] = { ...release.spec["render"] as JsonObject, decryption };
-  }
+  // A root has no workloads.
+  const { restartOnConfigChange: _, ...render } = release.spec["render"] as JsonObject;
+  if (flags.decryptionSecret) render["decryption"] = { secretRef: { name: flags.decryptionSecret } };
+  if (Object.keys(render).length > 0) release.spec["render"] = render;
+  else delete release.spec["render"];
   release.spec["hub"] = { scope: "Fleet" };
   return markAdoptable(release, root);
 }

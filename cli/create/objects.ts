@@ -92,6 +92,7 @@ export async function buildRelease(
     ...(values && !chart && { type: "Helm" }),
     ...(targetNamespace && { targetNamespace }),
     ...(values && { helm: { values } }),
+    restartOnConfigChange: true,
   };
   const spec = {
     cluster: { ...refs.cluster },
@@ -101,7 +102,7 @@ export async function buildRelease(
         ? { chart: { registry: sourceName, name: splitChart(flags).name, ...(version && { version }) } }
         : { git: { repository: sourceName, ...(path && { path }) } }),
     },
-    ...(Object.keys(render).length > 0 && { render }),
+    render,
     ...(createNamespace && { createNamespace: {} }),
     ...(serviceAccount && { serviceAccountName: serviceAccount }),
   };

@@ -94,6 +94,7 @@ export async function buildTemplate(
     : { valuesRepository: sources.repository, valuesFiles: values.map((file) => `$values/${file}`) };
   const render = {
     targetNamespace,
+    restartOnConfigChange: true,
     ...isChart && { helm: { releaseName: name, ...values.length > 0 && references } },
     ...decryptionSecret && { decryption: { secretRef: { name: decryptionSecret } } },
   };

@@ -46,7 +46,9 @@ export async function waitForEnvironments(
 async function checkAll(client: KubeClient, set: ReleaseSet): Promise<Progress<never[]>> {
   const { status } = getRolloutCondition(set)!;
   if (status === "False") return { failed: `Rollout of ${formatSet(set)} failed: ${describeRollout(set)}` };
-  return status === "True" ? await checkSetHealth(client, set) ?? { done: [] } : { pending: describeRollout(set) };
+  return status === "True"
+    ? await checkSetHealth(client, set, undefined, undefined, false) ?? { done: [] }
+    : { pending: describeRollout(set) };
 }
 
 /** Returns the Releases of the commit's pull request, once the set has created all of them. */

@@ -32,6 +32,7 @@ export async function checkSetHealth(
   set: ReleaseSet,
   steps?: readonly number[],
   revision?: string,
+  isForRevision = true,
 ): Promise<Progress<never> | undefined> {
   // A step without clusters of its own is about those of the earlier steps.
   const isInScope = (step: number | undefined): boolean =>
@@ -46,7 +47,7 @@ export async function checkSetHealth(
   const members = await ignoreForbidden(listMembers(client, set));
   const problems = members?.flatMap((release) => {
     const given = parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT])?.revision;
-    return counts(findReleaseStep(set, release), given) && findProblem(set, release) || [];
+    return counts(findReleaseStep(set, release), given) && findProblem(set, release, isForRevision) || [];
   }) ?? (set.status?.problems ?? []).flatMap(({ cluster, reason, message }): Problem[] => {
     const step = findClusterStep(set, cluster);
     const isUnhealthy = reason === "Degraded" && counts(step, listSteps(set)[(step ?? 0) - 1]?.revision);
@@ -64,13 +65,14 @@ export async function checkSetHealth(
 }
 
 /** The set does not answer for a Release that a user holds, that only observes, or that it no longer selects. */
-function findProblem(set: ReleaseSet, release: Release): Problem | undefined {
+function findProblem(set: ReleaseSet, release: Release, isForRevision: boolean): Problem | undefined {
   const { name } = release.metadata;
   const state = readReleaseState(release);
   if (isHeldFromSet(state) || release.spec.observeOnly || set.status?.unmatched?.releases.includes(name)) {
     return undefined;
   }
-  if (!checkHealth(release)) return undefined;
-  const { status, message } = state.conditions.Healthy.stored!;
-  return { subject: `Release ${name}`, message, hasFailed: status === "False" };
+  const problem = checkHealth(release, isForRevision);
+  if (!problem) return undefined;
+  const { message } = state.conditions.Healthy.stored!;
+  return { subject: `Release ${name}`, message, hasFailed: problem.failsIfLasting !== undefined };
 }

@@ -157,7 +157,8 @@ function waitForPass(
     if (!("done" in progress)) return progress;
     // Releases that follow a source themselves may be about to get the commit that repairs them.
     const isFinal = hasCheckedMembers || set.status?.sources?.length;
-    const unhealthy = isFinal && await checkSetHealth(client, set, step ? [step] : undefined, progress.done);
+    const unhealthy = isFinal &&
+      await checkSetHealth(client, set, step ? [step] : undefined, progress.done, revision !== undefined);
     return unhealthy || { done: { set, expected: id, passed: progress.done, warnings } };
   };
   const observe = async (signal: AbortSignal): Promise<Observation<Pass>> => {

@@ -91,7 +91,7 @@ export async function waitForRollout(
     if (!("done" in result)) return result;
     const children = replaced || !release.spec.hub ? { done: [] } : await checkFamily();
     if (!("done" in children)) return children;
-    const unhealthy = release.spec.hub && standIn ? undefined : checkHealth(release);
+    const unhealthy = release.spec.hub && standIn ? undefined : checkHealth(release, revision !== undefined);
     rolledOutAt ??= options.clock.monotonic();
     if (undoesDrift && options.clock.monotonic() - rolledOutAt < (unhealthy ? RECOVER_MS : REASSESS_MS)) {
       return { pending: unhealthy?.pending ?? "the health of the corrected objects is being assessed" };

@@ -181,10 +181,13 @@ export class CommitTracker {
         update: { commit: { ...commit, failure: description, refreshes }, description, isRefresh: true },
       };
     }
-    if (state === before && hold === known.hold) return { commit };
-    const { hold: _hold, failure: _failure, watchedUntil: _until, ...rest } = commit;
+    // Approvals come at a person's pace, so the status can name each set and step in turn.
+    const approval = hold === "WaitingForApproval" ? description : undefined;
+    if (state === before && hold === known.hold && approval === (known.approval ?? approval)) return { commit };
+    const { hold: _hold, approval: _approval, failure: _failure, watchedUntil: _until, ...rest } = commit;
     const fields = {
       ...hold && { hold },
+      ...approval && { approval },
       ...state === "Failure" && { failure: description },
       ...state === "Success" && rows.length > 0 && { watchedUntil: rfc3339(now + WATCH_MS) },
     };

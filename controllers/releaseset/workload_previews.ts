@@ -1,6 +1,7 @@
 /** Predicts which workloads have Pods in a Release's next revision. The planner asks only if a canary ran none. @module */
 import type { ReleaseSet } from "../../shared/api/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
+import { isScaleTarget, scalesToZero } from "../../shared/cluster/apply/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { releaseName } from "../../shared/releaseset/names.ts";
 import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
@@ -10,6 +11,8 @@ import { createInstallRequest } from "./install_previews.ts";
 
 interface Manifest extends Pick<Workload, "kind" | "name"> {
   replicas: unknown;
+  /** Whether an autoscaler can keep the live count at zero. */
+  mayIdle: boolean;
 }
 
 export class WorkloadPreviews {
@@ -32,16 +35,18 @@ export class WorkloadPreviews {
       this.#results.set(id, undefined);
       const result = this.renderer.poll(id, content.digest, () => createInstallRequest(set, name, { item, content }));
       if (!result || "error" in result) return result && workloads;
-      this.#results.set(id, result.objects.flatMap(readManifest));
+      this.#results.set(id, result.objects.flatMap((object) => readManifest(object, result.objects)));
       this.renderer.remove(id);
     }
-    return this.#results.get(id)!.map(({ kind, name, replicas }) => {
+    return this.#results.get(id)!.map(({ kind, name, replicas, mayIdle }) => {
       const live = workloads.find((other) => other.kind === kind && other.name === name);
       // Only the cluster can tell whether a DaemonSet selects a node.
       return {
         kind,
         name,
-        hasPods: typeof replicas === "number" ? replicas > 0 : live?.hasPods ?? kind !== "DaemonSet",
+        hasPods: typeof replicas === "number" && !(mayIdle && live)
+          ? replicas > 0
+          : live?.hasPods ?? kind !== "DaemonSet",
       };
     });
   }
@@ -56,6 +61,9 @@ export class WorkloadPreviews {
   }
 }
 
-function readManifest({ kind = "", metadata: { name }, spec }: Unstructured): Manifest[] {
-  return isObject(spec) && spec["template"] ? [{ kind, name, replicas: spec["replicas"] }] : [];
+function readManifest(object: Unstructured, all: readonly Unstructured[]): Manifest[] {
+  const { kind = "", metadata: { name }, spec } = object;
+  if (!isObject(spec) || !spec["template"]) return [];
+  const mayIdle = all.some((other) => isScaleTarget(other, object) && scalesToZero(other));
+  return [{ kind, name, replicas: spec["replicas"], mayIdle }];
 }

@@ -1,17 +1,28 @@
 /** Adds what the Pods show to the health results of workloads. @module */
-import { durationMs, type InventoryEntry, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
+import { GROUP, type InventoryEntry, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
 import { isSound, keepsPodsRunning, omitBuiltInRule } from "../../shared/api/state/mod.ts";
+import { getNumber } from "../../shared/base/json_fields/mod.ts";
 import { type Clock, forEachLimit, rfc3339 } from "../../shared/base/runtime/mod.ts";
-import { assess, type CompiledHealthRules, isIgnored } from "../../shared/cluster/health/mod.ts";
+import {
+  assess,
+  type CompiledHealthRules,
+  isIgnored,
+  matchCondition,
+  usesGenericRules,
+} from "../../shared/cluster/health/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { type Informer, StatusError } from "../../shared/kube/client/mod.ts";
-import { entryId, isObserved } from "../../shared/status/inventory/mod.ts";
+import { entryId, type EntryKey, isObserved } from "../../shared/status/inventory/mod.ts";
 import type { EntryResult, InventoryHealth } from "./assess_entries.ts";
 import type { HealthCache } from "./cache.ts";
 import type { LiveObject } from "./causes/finder.ts";
-import { findSoakEnd, getSetKey } from "./pods/soaks.ts";
-import { type PodFacts, PodTracker, type WorkloadState } from "./pods/tracker.ts";
-import { listPods, readWantedPods, type WantedPods } from "../live/mod.ts";
+import { followCronJob, listJobs } from "./indirect/cron_jobs.ts";
+import { followCanary } from "./indirect/flagger.ts";
+import { findReferences, followHealth, resolveWorkloadRef } from "./indirect/other_controllers.ts";
+import { getSetKey } from "./pods/soaks.ts";
+import { readStanding, type Standing } from "./standing.ts";
+import { omitUnset, type PodFacts, PodTracker, type WorkloadState } from "./pods/tracker.ts";
+import { listPods, readWantedPods } from "../live/mod.ts";
 
 interface PodContext {
   release: Release;
@@ -19,27 +30,100 @@ interface PodContext {
   target: Target;
   rules: CompiledHealthRules;
   cache: HealthCache;
+  hasRunningHooks: boolean;
   clock: Clock;
   signal: AbortSignal;
 }
 
 /** Sets `pods` in the results. A workload is Degraded while Pods that a rollout has just started have a fault. */
 export async function addPodFacts(ctx: PodContext, results: InventoryHealth): Promise<void> {
-  await forEachLimit(results.entries.filter(({ entry }) => keepsPodsRunning(entry)), async (result) => {
-    const after = await trackWorkload(ctx, result);
+  const { release, cache } = ctx;
+  const set = ctx.sets.get(getSetKey(release) ?? "");
+  const references = findReferences(results.entries);
+  const delegated = new Set(references.values());
+  const starting = results.entries.filter((result) => isStarting(result, cache.entry(entryId(result.entry)).pods));
+  const followed = results.entries.filter((result) => references.has(result) || isFollowed(result, set !== undefined));
+  await forEachLimit(followed, async (result) => {
+    const standing = readStanding(release, set, result);
+    const target = references.get(result)?.object as LiveObject | undefined;
+    const own = result.object as LiveObject | undefined;
+    const object = own?.kind === "Rollout" && target ? resolveWorkloadRef(result, target) : own;
+    let after = Infinity;
+    if (delegated.has(result)) delete cache.entry(entryId(result.entry)).pods;
+    else if (keepsPodsRunning(result.entry) && (object?.kind !== "Rollout" || readWantedPods(object))) {
+      const isRestStarting = ctx.hasRunningHooks || starting.some((other) => other !== result);
+      after = await trackWorkload(ctx, result, object, { ...standing, isRestStarting });
+    } else after = await trackOther(ctx, result, standing, target, results);
+    // The drift loop compares a template in the object that has it.
+    result.pods &&= omitUnset({ ...result.pods, revision: standing.revision, ...target && { isEdited: undefined } });
     results.after = Math.min(results.after, after);
   });
 }
 
+function isFollowed({ entry, object, isUnverified }: EntryResult, isSetMember: boolean): boolean {
+  if (keepsPodsRunning(entry)) return true;
+  const live = object as LiveObject | undefined;
+  if (!isSetMember || !live || isIgnored(live) || isObserved(entry)) return false;
+  return isCronJob(entry) ||
+    (usesGenericRules(live) && entry.group !== GROUP && live.status !== undefined && !isUnverified);
+}
+
+function isCronJob({ group, kind }: EntryKey): boolean {
+  return group === "batch" && kind === "CronJob";
+}
+
+/** Whether the object may be what another one's Pods cannot reach yet, such as a database or its migration. */
+function isStarting({ entry, object, state }: EntryResult, tracker: PodTracker | undefined): boolean {
+  if (!object || (state !== "Progressing" && state !== "Degraded")) return false;
+  if (tracker && entry.assessedRenderRef === entry.renderRef) return tracker.isStarting;
+  return state === "Progressing" &&
+    (keepsPodsRunning(entry) || entry.kind === "Job" || usesGenericRules(object as LiveObject));
+}
+
+/** Follows an object whose Pods Convoy does not read. Returns the ms until it must be assessed again. */
+async function trackOther(
+  ctx: PodContext,
+  result: EntryResult,
+  standing: Standing,
+  target: LiveObject | undefined,
+  { entries }: InventoryHealth,
+): Promise<number> {
+  const { entry } = result;
+  const cached = ctx.cache.entry(entryId(entry));
+  const known = cached.facts ?? entry.pods;
+  const object = result.object as LiveObject;
+  const now = ctx.clock.now();
+  let after = Infinity;
+  if (target) {
+    result.pods = followCanary(result, target, known, entries.flatMap(({ object }) => object as LiveObject ?? []));
+  } else if (!result.current) result.pods = known;
+  else if (isCronJob(entry)) {
+    [result.pods, after] = await followCronJob(object, known, {
+      ...standing,
+      isNew: entry.assessedRenderRef === undefined,
+      now,
+      targetTime: readTargetTime(ctx),
+      listJobs: () => listJobs(ctx.target.client, entry.namespace, ctx.signal),
+    });
+  } else [result.pods, after] = followHealth(result, known, standing, cached, ctx.clock);
+  cached.facts = result.pods;
+  return after;
+}
+
 /** Returns the ms until the Pods must be read again. */
-async function trackWorkload(ctx: PodContext, result: EntryResult): Promise<number> {
+async function trackWorkload(
+  ctx: PodContext,
+  result: EntryResult,
+  object: LiveObject | undefined,
+  standing: Standing & Pick<WorkloadState, "isRestStarting">,
+): Promise<number> {
   const { entry, state, current } = result;
   const cached = ctx.cache.entry(entryId(entry));
   const known = cached.pods?.facts ?? entry.pods;
-  const object = result.object as LiveObject | undefined;
   if (!object) {
     // Nothing replaces a bare Pod after an eviction. The drift loop reports it as missing.
-    result.pods = known && markRoutine(known, entry.kind === "Pod" && state === "Missing");
+    result.pods = known &&
+      markRoutine({ ...known, isTolerated: undefined }, entry.kind === "Pod" && state === "Missing");
     return Infinity;
   }
   const wanted = readWantedPods(object);
@@ -61,17 +145,18 @@ async function trackWorkload(ctx: PodContext, result: EntryResult): Promise<numb
     if (!result.pods) result.lastHealthy = entry.lastHealthy;
     return Infinity;
   }
-  const workload = describeWorkload(ctx, result, object, wanted);
+  const workload = { ...standing, ...describeWorkload(ctx, result, object), wanted };
   const tracker = cached.pods ??= new PodTracker(ctx.clock, known ?? createFacts(ctx.release, result, workload));
   const after = await tracker.update(workload);
-  const { fault, startedBy, isRoutine } = tracker.facts;
+  const { fault, restart, startedBy, isRoutine } = tracker.facts;
   const staysDegraded = state === "Degraded" && entry.state === "Degraded" && !entry.pods?.isRoutine;
   // A custom rule, or the analysis of an Argo Rollout, can find a problem that no Pod shows.
   const hasOtherCause = builtIn === "Healthy" || (state === "Degraded" && entry.kind === "Rollout");
   result.pods = markRoutine(tracker.facts, isRoutine === true && !staysDegraded && !hasOtherCause);
-  if (fault && startedBy) {
-    result.state = "Degraded";
-    result.message = result.message ? `${result.message}; ${fault}` : fault;
+  const problem = fault ?? (state === "Degraded" && hasOtherCause ? undefined : restart);
+  if (problem && startedBy) {
+    result.state = fault ? "Degraded" : "Progressing";
+    result.message = result.message ? `${result.message}; ${problem}` : problem;
   }
   return after;
 }
@@ -90,23 +175,24 @@ function createFacts({ status }: Release, { entry, object }: EntryResult, worklo
   return { ...workload.wanted, phase: "Stable", ...workload.isHealthy && { readyAt: rfc3339(workload.targetTime) } };
 }
 
-function describeWorkload(ctx: PodContext, result: EntryResult, object: LiveObject, wanted: WantedPods): WorkloadState {
-  const { release, target, clock } = ctx;
-  const { entry, state, current } = result;
-  const isNewRender = current && entry.assessedRenderRef !== entry.renderRef;
-  const isRollingOut = release.status?.history?.at(-1)?.result === "Progressing" ||
-    release.spec.desiredState === "Suspended";
-  const setKey = getSetKey(release);
+function readTargetTime({ target, clock }: PodContext): number {
+  return unconfined(target).serverTime?.() ?? clock.now();
+}
+
+function describeWorkload(
+  ctx: PodContext,
+  result: EntryResult,
+  object: LiveObject,
+): Omit<WorkloadState, keyof Standing | "wanted"> {
+  const { target } = ctx;
+  const { state } = result;
   return {
-    wanted,
     resourceVersion: object.metadata.resourceVersion,
     isHealthy: (state === "Healthy" || state === "Suspended") && !result.hasOutdatedPods,
-    rollout: isNewRender || (current && isRollingOut) ? entry.renderRef : undefined,
-    isNewRender,
-    isSetMember: setKey !== undefined,
-    soakEndsAt: findSoakEnd(ctx.sets.get(setKey ?? ""), release),
-    timeoutMs: durationMs(release.spec.timeout),
-    targetTime: unconfined(target).serverTime?.() ?? clock.now(),
+    wasHealthy: state === "Degraded" &&
+      matchCondition(object, "Progressing", "True")?.reason === "NewReplicaSetAvailable",
+    hasReadyPod: ["readyReplicas", "numberReady"].some((field) => getNumber(object, "status", field)),
+    targetTime: readTargetTime(ctx),
     readPods: () =>
       listPods(target.client, object, ctx.signal).catch((error) => {
         if (!(error instanceof StatusError)) throw error;

@@ -4,7 +4,8 @@ import type { ObservedVersion } from "../../shared/cluster/health/mod.ts";
 import { isOlder, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { ReleaseCache } from "../live/mod.ts";
 import { HealthSpans } from "./health_spans.ts";
-import type { PodTracker } from "./pods/tracker.ts";
+import type { Period } from "./pods/verdict.ts";
+import type { PodFacts, PodTracker } from "./pods/tracker.ts";
 
 interface EntryCache {
   /** The latest Render for which the object is known to have been read after the apply. */
@@ -28,6 +29,9 @@ interface EntryCache {
    */
   version?: ObservedVersion | undefined;
   pods?: PodTracker;
+  /** What is known about an object without a tracker. */
+  facts?: PodFacts | undefined;
+  period?: Period | undefined;
 }
 
 export class HealthCache extends ReleaseCache {

@@ -15,7 +15,7 @@ import { formatEntry, omitBuiltInRule } from "../../shared/api/state/mod.ts";
 import type { Assessment } from "../../shared/cluster/health/mod.ts";
 
 /** An inventory entry and its health. `state` is undefined if the object has never been assessed. */
-export interface EntryHealth extends Pick<Assessment, "isPromoting" | "isUndeployed"> {
+export interface EntryHealth extends Pick<Assessment, "isPromoting" | "isUndeployed">, Pick<ManagedEntry, "pods"> {
   entry: ManagedEntry;
   state: HealthState | undefined;
   message: string;
@@ -30,17 +30,20 @@ export const BEING_APPLIED: ConditionResult = unknownCondition(
   "A new render is being applied and its health has not been assessed yet",
 );
 
-const OPTIONAL_COUNTS = [["unverified", "isUnverified"], ["promoting", "isPromoting"], [
-  "undeployed",
-  "isUndeployed",
-]] as const;
+const OPTIONAL_COUNTS: [keyof HealthSummary, (health: EntryHealth) => unknown][] = [
+  ["unverified", ({ isUnverified }) => isUnverified],
+  ["promoting", ({ isPromoting }) => isPromoting],
+  ["undeployed", ({ isUndeployed }) => isUndeployed],
+  ["tolerated", ({ state, pods }) => (state === "Degraded" || state === "Progressing") && pods?.isTolerated],
+  ["recovering", ({ state, pods }) => state === "Degraded" && (pods?.isRoutine || pods?.isTolerated)],
+];
 
 /** Counts the entries in each state. Entries that have never been assessed count as unknown. Unverified ones are also healthy. */
 export function summarizeHealth(entries: readonly EntryHealth[]): HealthSummary {
   const summary: HealthSummary = { healthy: 0, progressing: 0, degraded: 0, suspended: 0, missing: 0, unknown: 0 };
   for (const { state } of entries) summary[(state ?? "Unknown").toLowerCase() as Lowercase<HealthState>]++;
-  for (const [field, flag] of OPTIONAL_COUNTS) {
-    const count = entries.filter((health) => health[flag]).length;
+  for (const [field, isCounted] of OPTIONAL_COUNTS) {
+    const count = entries.filter(isCounted).length;
     if (count > 0) summary[field] = count;
   }
   return summary;

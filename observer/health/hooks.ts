@@ -1,6 +1,6 @@
 /** Assesses started hooks from their live objects. @module */
-import type { HookRecord, ReleaseInventory } from "../../shared/api/mod.ts";
-import { assess } from "../../shared/cluster/health/mod.ts";
+import { durationMs, type HookRecord, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
+import { assess, isLostPod } from "../../shared/cluster/health/mod.ts";
 import {
   type AssessedHook,
   entryId,
@@ -8,7 +8,7 @@ import {
   type ManagedEntry,
   recordedHooks,
 } from "../../shared/status/inventory/mod.ts";
-import { isObject } from "../../shared/base/json/mod.ts";
+import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { belongsToHookRun, runsToCompletion } from "../../shared/render/pipeline/mod.ts";
 import { type Clock, rfc3339 } from "../../shared/base/runtime/mod.ts";
@@ -36,6 +36,7 @@ export function hookEntry(hook: StartedHook): ManagedEntry {
 
 /** Assesses the hooks. Those without new information are omitted, so their records stay unchanged. */
 export async function assessHooks(
+  release: Release,
   hooks: readonly StartedHook[],
   view: ClusterView,
   cache: HealthCache,
@@ -50,10 +51,24 @@ export async function assessHooks(
     // The hook may have finished and been deleted before its result was recorded.
     const last = observed.kind === "absent" ? cache.finished.get(entryId(entry)) : undefined;
     if (last && belongsToHookRun(last, hook)) observed = { kind: "object", object: last };
-    const assessed = assessHook(hook, observed, clock.now());
+    const assessed = findLoss(release, hook, observed, clock.now()) ?? assessHook(hook, observed, clock.now());
     if (assessed) results.push({ ...assessed, object: observed.kind === "object" ? observed.object : undefined });
   }
   return results;
+}
+
+/** A test whose Pod the cluster has ended shows nothing, so it runs again. A migration may not be safe to repeat. */
+function findLoss({ spec }: Release, hook: StartedHook, observed: Observation, now: number): AssessedHook | undefined {
+  const { name, phase, kind, run, startedAt, timeoutSeconds } = hook;
+  if (phase !== "Test" || kind !== "Pod" || !run) return undefined;
+  const timeoutMs = timeoutSeconds === undefined ? durationMs(spec.timeout) : timeoutSeconds * 1000;
+  const isInTime = now < Math.min(Date.parse(startedAt), Date.parse(run) + durationMs(spec.timeout)) + timeoutMs;
+  const isLost = observed.kind === "absent" ||
+    (observed.kind === "object" && belongsToHookRun(observed.object, hook) && isLostPod(observed.object as JsonObject));
+  const message = "its Pod was evicted or deleted, so it runs again";
+  return isLost && isInTime
+    ? { name, phase, assessedRun: run, state: "Unknown", lostStart: startedAt, message }
+    : undefined;
 }
 
 /** Returns the state to record for a hook, or undefined if there is no new information. `now` is in milliseconds. */

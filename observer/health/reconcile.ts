@@ -180,12 +180,15 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     const rules = await loadRules(this.#deps.client, this.#deps.healthRules, release, managed, cache);
     const results = await assessEntries(release, managed, view, cache, classes, rules, clock, signal);
     results.after = Math.min(results.after, after);
+    const assessed = await assessHooks(release, hooks, view, cache, clock, signal);
     if (!results.pending) {
-      await addPodFacts({ release, sets: this.#deps.sets, target: view.target, rules, cache, clock, signal }, results);
+      const hasRunningHooks = assessed.some(({ state, phase }) => state === "Running" && phase !== "Test");
+      const { sets } = this.#deps;
+      await addPodFacts({ release, sets, target: view.target, rules, cache, hasRunningHooks, clock, signal }, results);
     }
     await markExcluded(this.#deps.writer.client, release, view, results);
     for (const entry of results.entries) this.#assessmentCounter.inc({ state: entry.state ?? "Unknown" });
-    return { ...results, target: view.target, hooks: await assessHooks(hooks, view, cache, clock, signal) };
+    return { ...results, target: view.target, hooks: assessed };
   }
 }
 

@@ -39,14 +39,17 @@ export async function redactResults(
   redact: RedactFor,
 ): Promise<void> {
   for (const result of entries) {
-    for (const field of ["fault", "unknown"] as const) {
+    const renderRef = result.assessedRenderRef ?? result.entry.renderRef;
+    for (const field of ["fault", "restart", "unknown"] as const) {
       const text = result.pods?.[field];
-      if (text) {
-        result.pods = {
-          ...result.pods!,
-          [field]: await redact(result.assessedRenderRef ?? result.entry.renderRef, text),
-        };
-      }
+      if (text) result.pods = { ...result.pods!, [field]: await redact(renderRef, text) };
+    }
+    const unchanged = result.pods?.unchanged;
+    if (unchanged?.problem) {
+      result.pods = {
+        ...result.pods!,
+        unchanged: { ...unchanged, problem: await redact(renderRef, unchanged.problem) },
+      };
     }
   }
   const hookRenders = new Map(recordedHooks(inventory).map((hook) => [hookId(hook), hook.renderRef]));

@@ -17,8 +17,20 @@ export interface PodSample {
   readyAt: number;
   /** How often its containers have exited. */
   exits: number;
-  /** The latest exit. `isLost` means that the node caused it. */
-  lastExit?: { message: string; startedAt: number; finishedAt: number; isLost: boolean } | undefined;
+  /** When it last lost its readiness, or was created. */
+  unreadyAt: number;
+  /** The resources of the containers that the kubelet restarts in order to resize them. */
+  size: string;
+  isResizing: boolean;
+  lastExit?: Exit | undefined;
+}
+
+export interface Exit {
+  message: string;
+  startedAt: number;
+  finishedAt: number;
+  /** `Lost` means that the node caused it. `Stopped` is the code 0 of a container that a liveness probe may have ended. */
+  cause: "Lost" | "Completed" | "Stopped" | "OutOfMemory" | "Error";
 }
 
 export function samplePod(pod: JsonObject): PodSample {
@@ -32,14 +44,20 @@ export function samplePod(pod: JsonObject): PodSample {
   ];
   const createdAt = getTime(pod, "metadata", "creationTimestamp");
   const starts = containers.map((container) => getTime(container, "state", "running", "startedAt"));
+  const resizable = containers.filter((container) =>
+    getItems(findSpec(pod, container), "resizePolicy").some(({ restartPolicy }) => restartPolicy === "RestartContainer")
+  );
   return {
     uid: getString(pod, "metadata", "uid"),
     name,
     state: readState(pod, containers),
     createdAt,
     readyAt: Math.max(createdAt, matchCondition(pod, "Ready", "True")?.since ?? 0, ...starts),
+    unreadyAt: matchCondition(pod, "Ready", "False")?.since ?? createdAt,
+    size: JSON.stringify(resizable.map(({ resources }) => resources)),
+    isResizing: resizable.length > 0 && matchCondition(pod, "PodResizeInProgress", "True") !== undefined,
     exits: containers.reduce((sum, container) => sum + countExits(container), 0),
-    lastExit: containers.filter(countExits).map((container) => readExit(container, name))
+    lastExit: containers.filter(countExits).map((container) => readExit(container, pod))
       .sort((a, b) => b.finishedAt - a.finishedAt)[0],
   };
 }
@@ -66,17 +84,29 @@ function countExits(container: JsonObject): number {
 }
 
 /** Omits the termination message, which is the container's own output and may contain secrets. */
-function readExit(container: JsonObject, pod: string): NonNullable<PodSample["lastExit"]> {
+function readExit(container: JsonObject, pod: JsonObject): Exit {
   const field = getField(container, "state", "terminated") ? "state" : "lastState";
   const code = getNumber(container, field, "terminated", "exitCode");
   const reason = getString(container, field, "terminated", "reason");
   const event = code === undefined ? "restarted" : `crashed with exit code ${code} (${reason || "Error"})`;
   return {
-    message: `container ${getString(container, "name")} of Pod ${pod} ${event}`,
+    message: `container ${getString(container, "name")} of Pod ${getString(pod, "metadata", "name")} ${event}`,
     startedAt: getTime(container, field, "terminated", "startedAt"),
     finishedAt: getTime(container, field, "terminated", "finishedAt"),
-    isLost: LOST_CONTAINER.includes(reason),
+    cause: findCause(reason, code, findSpec(pod, container)),
   };
+}
+
+function findCause(reason: string, code: number | undefined, spec: JsonObject | undefined): Exit["cause"] {
+  if (LOST_CONTAINER.includes(reason)) return "Lost";
+  if (reason === "OOMKilled") return "OutOfMemory";
+  return code !== 0 ? "Error" : spec?.livenessProbe ? "Stopped" : "Completed";
+}
+
+function findSpec(pod: JsonObject, status: JsonObject): JsonObject | undefined {
+  return ["containers", "initContainers"].flatMap((list) => getItems(pod, "spec", list)).find(({ name }) =>
+    name === status.name
+  );
 }
 
 function getTime(object: JsonObject, ...path: string[]): number {

@@ -24,7 +24,7 @@ export function readWantedPods(workload: LiveObject): WantedPods | undefined {
     if ((getString(workload, "spec", "restartPolicy") || "Always") !== "Always") return undefined;
     // The cluster adds to a Pod's spec. A change of anything but an image needs a new Pod.
     const images = getItems(workload, "spec", "containers").map((container) => getString(container, "image"));
-    return { template: digest(images), instance: digest(uid), replicas: 1 };
+    return { template: digestSpec(images), instance: digestSpec(uid), replicas: 1 };
   }
   const template = getField(workload, "spec", "template");
   if (!isObject(template)) return undefined;
@@ -33,12 +33,12 @@ export function readWantedPods(workload: LiveObject): WantedPods | undefined {
     !RESTART_ANNOTATIONS.includes(key)
   );
   return {
-    template: digest([
+    template: digestSpec([
       template.spec ?? {},
       getField(template, "metadata", "labels") ?? {},
       Object.fromEntries(annotations),
     ]),
-    instance: digest([uid, ...RESTART_ANNOTATIONS.map((key) => getString(found, key))]),
+    instance: digestSpec([uid, ...RESTART_ANNOTATIONS.map((key) => getString(found, key))]),
     replicas: countWanted(workload),
   };
 }
@@ -49,7 +49,7 @@ function countWanted(workload: LiveObject): number {
   return getNumber(workload, "spec", "replicas") ?? 1;
 }
 
-function digest(value: JsonValue): string {
+export function digestSpec(value: JsonValue): string {
   return hash("sha256", canonicalJson(value)).slice(0, 8);
 }
 

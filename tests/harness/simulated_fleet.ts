@@ -130,7 +130,12 @@ export class SimulatedFleet {
   }
 
   async cli(...args: string[]): Promise<void> {
-    const { code, err } = await this.runCommand(args);
+    let hasEnded = false;
+    const result = this.runCommand(args).finally(() => hasEnded = true);
+    await this.platform.settle();
+    // An approval waits for its preview.
+    while (!hasEnded) await this.run(1);
+    const { code, err } = await result;
     assert.equal(code, 0, err);
   }
 

@@ -62,7 +62,7 @@ type Settings = Required<Release["spec"]["render"]>;
 type Origin = keyof (Settings & NonNullable<Settings["helm"]> & NonNullable<Settings["substitute"]> & HelmOutput);
 // deno-fmt-ignore
 type PlainOrigin =
-  | "commonAnnotations" | "commonLabels" | "exclude" | "helm" | "ignoreMissingValuesFiles" | "include" | "includeCRDs"
+  | "commonAnnotations" | "commonLabels" | "restartOnConfigChange" | "exclude" | "helm" | "ignoreMissingValuesFiles" | "include" | "includeCRDs"
   | "jsonnet" | "kustomize" | "overrideNamespace" | "recurse" | "releaseName" | "strict" | "substitute" | "targetNamespace"
   | "type" | "upgradeCRDs" | "values" | "valuesRepository" | "variables" | "checksums" | "crds" | "random" | "snippets"
   | "warnings" | "runTests" | "hookSamples" | "notes" | "reads";

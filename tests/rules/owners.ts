@@ -78,7 +78,7 @@ export function inventoryOwners(path: string): string[] | undefined {
     if (/^\.(group|kind|namespace|renderRef|run|startedAt|waitingSince|timeoutSeconds)$/.test(field)) {
       return ["convoy-release-hooks"];
     }
-    if (/^\.(state|assessedRun|finishedAt|message|cause)$/.test(field)) return ["convoy-health"];
+    if (/^\.(state|assessedRun|lostStart|finishedAt|message|cause)$/.test(field)) return ["convoy-health"];
     return undefined;
   }
   if (/^\.metadata\.(ownerReferences|annotations)/.test(path)) return ["convoy-release-inventory"];

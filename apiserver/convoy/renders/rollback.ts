@@ -14,11 +14,13 @@ import {
 } from "../../../shared/api/mod.ts";
 import type { RollbackPreview } from "../../../shared/api/preview/mod.ts";
 import { findClusterStep, isNewerRevision, listSteps, planRollback } from "../../../shared/api/state/mod.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { listChangedSecrets } from "../../../shared/release/diff/mod.ts";
+import { explainUnreadConfig, listChangedSecrets } from "../../../shared/release/diff/mod.ts";
 import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
+import { tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { badRequest, type ReadContext, type ServerResponse } from "../../generic/mod.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
 
@@ -49,7 +51,22 @@ export async function previewReleaseRollback(
     );
     if (writes?.some(({ time = "" }) => Date.parse(time) > renderedAt)) secrets.push(name);
   }
-  return { name: metadata.name, renderRef: to, secrets: [...new Set(secrets)] };
+  return {
+    name: metadata.name,
+    renderRef: to,
+    secrets: [...new Set(secrets)],
+    ...await listUnrestarted(client, release, from, to),
+  };
+}
+
+async function listUnrestarted(
+  client: KubeClient,
+  release: Release,
+  ...refs: (string | undefined)[]
+): Promise<Pick<RollbackPreview, "unrestarted">> {
+  const [from, to] = await mapLimit(refs, async (ref) => ref && await tryGetRender(client, release.metadata, ref));
+  const notes = from && to ? explainUnreadConfig(from.objects, to.objects, release) : [];
+  return notes.length > 0 ? { unrestarted: notes.map(({ kind, name }) => `${kind}/${name}`) } : {};
 }
 
 /**
@@ -98,8 +115,14 @@ export async function previewSetRollback(
       if (!content || !("digest" in content) || content.digest === annotations?.[SET_REVISION]) continue;
       const renderRef = findRenderOf(release, content.digest, id);
       const referenced = await compare(spec.pinnedInputs?.references, content.spec.pinnedInputs?.references);
-      const rendered = previews.length < limit ? await compare(activeRender(status)?.renderRef, renderRef) : [];
-      previews.push({ name, renderRef, secrets: [...new Set([...referenced, ...rendered])] });
+      const from = previews.length < limit ? activeRender(status)?.renderRef : undefined;
+      const rendered = await compare(from, renderRef);
+      previews.push({
+        name,
+        renderRef,
+        secrets: [...new Set([...referenced, ...rendered])],
+        ...from && await listUnrestarted(client, release, from, renderRef),
+      });
     }
   }
   return previews;

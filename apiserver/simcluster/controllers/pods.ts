@@ -78,17 +78,18 @@ type Owner = ReturnType<typeof getControllerRef>;
 async function runCycle(
   pod: JsonObject,
   owner: Owner,
-  { upMs, downMs }: NonNullable<Behavior["cycle"]>,
+  { upMs, downMs, exitCode, reason, times }: NonNullable<Behavior["cycle"]>,
   readyAt: number,
   ctx: SimContext,
-): Promise<number> {
+): Promise<number | undefined> {
   const period = upMs + downMs;
-  const restartCount = Math.floor((ctx.now - readyAt) / period);
+  const restartCount = Math.min(times, Math.floor((ctx.now - readyAt) / period));
   const startedAt = readyAt + restartCount * period;
-  const isUp = ctx.now < startedAt + upMs;
+  const isUp = restartCount === times || ctx.now < startedAt + upMs;
   const lastStart = isUp ? startedAt - period : startedAt;
   const terminated = {
-    ...downMs > 0 ? { exitCode: 1, reason: "Error" } : { exitCode: 137, reason: "OOMKilled" },
+    exitCode,
+    reason,
     startedAt: rfc3339(lastStart),
     finishedAt: rfc3339(lastStart + upMs),
   };
@@ -99,7 +100,7 @@ async function runCycle(
   }
   await ctx.store.writeStatus(RESOURCES.Pod, pod, status);
   reportToWorkload(pod, owner, isUp ? "ready" : "crash", ctx);
-  return startedAt + (isUp ? upMs : period) - ctx.now;
+  return restartCount === times ? undefined : startedAt + (isUp ? upMs : period) - ctx.now;
 }
 
 /** Lets the status of a workload that has been rolled out show the exit or the replacement of one pod. */

@@ -113,6 +113,7 @@ async function createContext(
     missingDependencies: new MissingDependencyCache(artifacts),
     engines: own(createEngines({ workers: 1 })),
     pacer: own(new Pacer({ ...caches, clock })),
+    options: role.options,
     gate: new RenderGate(),
     loader: {
       capabilities(release, target) {

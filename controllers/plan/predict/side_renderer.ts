@@ -1,6 +1,6 @@
 /** Runs the steps of the render pipeline for one side of a change. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import { ArtifactError, ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
+import { ArtifactError, ArtifactPendingError, ensureDigestKey } from "../../../shared/render/artifact/mod.ts";
 import {
   MissingValuesError,
   type ReplaceData,
@@ -141,7 +141,15 @@ export class SideRenderer {
   ): Promise<ResolvedRender> {
     const engines = generated === "Real" ? this.#getEngines() : this.#protect(generated);
     const load = (renderRef: string) => tryGetRender(this.ctx.client, release.metadata, renderRef);
-    return renderRelease(release, this.source, { job, engines, reader: this.reader, load, ...options });
+    return renderRelease(release, this.source, {
+      job,
+      engines,
+      reader: this.reader,
+      load,
+      getDigestKey: () => ensureDigestKey(this.ctx),
+      hasPlaceholders: generated !== "Real",
+      ...options,
+    });
   }
 
   readonly #connect = () => getTarget({ ...this.ctx, release: this.side.release });

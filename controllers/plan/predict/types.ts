@@ -3,6 +3,7 @@ import type { Cluster, Release } from "../../../shared/api/mod.ts";
 import type { ChangedVersion, Consequence, Gap, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Informer, Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
+import type { RoleContext } from "../../../shared/role/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
 import type { Engines, RenderGate } from "../../../shared/render/pipeline/mod.ts";
 import type { SopsProgram } from "../../../shared/render/sops/mod.ts";
@@ -109,4 +110,5 @@ export interface PlanContext
   gate: RenderGate;
   loader: Pick<RenderInputLoader, "capabilities">;
   sops: SopsProgram;
+  options: Pick<RoleContext["options"], "systemNamespace">;
 }

@@ -146,6 +146,9 @@ function waitsForService({ object }: ApplyItem): ApplyResult {
 /** Distinguishes errors that resolve themselves from errors that the user must fix. */
 function classifyError(error: StatusError, item: ApplyItem, { target, mask }: ApplyContext): ApplyResult {
   if (error.code === 503) return waitsForService(item);
+  if (isKubeMessage(error.message, "WebhookUnreachable")) {
+    return { state: "waiting", detail: `waits for an admission webhook: ${mask(error.message)}` };
+  }
   if (error.code === 404 && error.status.details?.kind === "namespaces") {
     return { state: "waiting", detail: `waits for namespace ${item.namespace}, which does not exist` };
   }

@@ -1,6 +1,6 @@
 /** Handles the object that already exists under a hook's name: the BeforeHookCreation policy. @module */
 import { getRestoreState } from "../../../shared/api/mod.ts";
-import { isObject } from "../../../shared/base/json/mod.ts";
+import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import {
   checkOwnership,
@@ -11,7 +11,7 @@ import {
   resolveObjectNamespace,
 } from "../../../shared/cluster/apply/mod.ts";
 import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
-import { assess } from "../../../shared/cluster/health/mod.ts";
+import { assess, isLostPod } from "../../../shared/cluster/health/mod.ts";
 import { hasReason, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   belongsToHookRun,
@@ -50,7 +50,9 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
     return { cause: "Rejected", message: `${name} belongs to Release ${formatOwner(live)}: rename one of them` };
   }
   // An earlier process created the object for this run, but stopped before recording the start.
-  if (owner === "own" && belongsToHookRun(live, { phase, run: rfc3339(operation.attemptedAt) })) return undefined;
+  const isStarted = owner === "own" && belongsToHookRun(live, { phase, run: rfc3339(operation.attemptedAt) });
+  const isLost = phase === "Test" && live.kind === "Pod" && isLostPod(live as JsonObject);
+  if (isStarted && !isLost) return undefined;
   if (live.metadata.deletionTimestamp) return waitForDeletion(ctx, found);
   // After a restore, this object shows that the hook already ran for this Render, after the backup was taken. Keep it:
   // the apply changes only its annotations, so its result counts for this run.
@@ -63,7 +65,7 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
     const fix = `rename the hook, or delete that object${warning ? ` (${warning})` : ""}`;
     return { cause: "Rejected", message: `${name} already exists and was not created by a hook: ${fix}` };
   }
-  if (runsToCompletion && await isStillRunning(ctx, found)) {
+  if (runsToCompletion && !isLost && await isStillRunning(ctx, found)) {
     return { cause: "Queued", message: `waits for ${name} of an earlier run, which is still running` };
   }
   // As after a restore, the apply makes the result count for this run.

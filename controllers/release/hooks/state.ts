@@ -73,6 +73,11 @@ function startedState(hook: RenderHook, record: HookRecord | undefined, operatio
   if (record.startedAt === undefined) return undefined;
   const { state, message } = record.assessedRun === record.run ? record : {} as Partial<HookRecord>;
   if (!hook.runsToCompletion || state === "Succeeded") return { state: "succeeded" };
+  if (record.lostStart === record.startedAt) {
+    // The next start must have another time.
+    const requeueAfter = Date.parse(record.startedAt) + 1000 - operation.now;
+    return requeueAfter > 0 ? { state: "running", requeueAfter, message } : undefined;
+  }
   const timeout = hook.timeout ?? operation.timeout;
   const remainingMs = Date.parse(record.startedAt) + timeout - operation.now;
   if (state !== "Failed" && remainingMs > 0) return { state: "running", requeueAfter: remainingMs, message };

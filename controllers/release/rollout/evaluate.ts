@@ -33,6 +33,8 @@ export interface RolloutEntry extends EntryKey, Pick<InventoryEntry, "isPromotin
    * that problem, so the object fails it only at the timeout.
    */
   degradedBeforeRollout?: boolean;
+  /** Whether the workload counts as healthy only because it is unchanged and no worse than before. */
+  isTolerated?: boolean;
 }
 
 export function addHealthStates(
@@ -48,6 +50,7 @@ export function addHealthStates(
       ...(s?.state === undefined ? {} : { state: s.state }),
       // An eviction can leave a workload without a ready Pod, which fails a rollout only at its timeout.
       ...(s?.state === "Degraded" && s.pods?.isRoutine ? { state: "Progressing" as const } : {}),
+      ...(s?.pods?.isTolerated && s.state !== "Unknown" ? { state: "Healthy" as const, isTolerated: true } : {}),
       ...(s?.message === undefined ? {} : { message: s.message }),
       ...(s?.cause === undefined ? {} : { cause: s.cause }),
       ...(s?.hasOutdatedPods ? { hasOutdatedPods: true } : {}),
@@ -168,7 +171,9 @@ export function evaluateRollout(input: RolloutInput): RolloutVerdict {
   const outdated = input.entries.filter((entry) => entry.hasOutdatedPods);
   if (input.succeeded || (isHealthy && !input.hooks && pending.length === 0 && outdated.length === 0)) {
     const notPruned = held.length > 0 ? `; not pruned: ${formatList(held)}` : "";
-    return { status: "True", reason: "Succeeded", message: `${total} applied and healthy${notPruned}` };
+    const tolerated = input.entries.filter((entry) => entry.isTolerated).map(formatObjectRef);
+    const except = tolerated.length > 0 ? `, except for an earlier fault of ${formatList(tolerated)}` : "";
+    return { status: "True", reason: "Succeeded", message: `${total} applied and healthy${except}${notPruned}` };
   }
   if (input.hooks && "failed" in input.hooks) {
     return { status: "False", reason: "HookFailed", message: input.hooks.failed };

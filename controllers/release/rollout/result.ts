@@ -91,10 +91,11 @@ export function toRolloutResult(
   { hooks, pruning, isTransient, ...result }: Observations,
 ): RolloutResult {
   const { release: { spec }, status, now, applyCache: { results } } = ctx;
+  const isRunning = rolloutStatus(status) === "Unknown";
+  if (isTransient && isRunning) result.applied = { reason: "Progressing", message: result.applied.message };
   const { applied, entries } = result;
   const hasStarted = (wave: number) => entries.some((entry) => entry.wave === wave && results.has(entryId(entry)));
   const waves = computeWaves(entries, status.waves ?? [], now, hasStarted);
-  const isRunning = rolloutStatus(status) === "Unknown";
   // Timeouts start again after an outage of the health loop, and after a child's promotion, which has its own timeouts.
   const promotedAt = managedEntries(ctx.inventory()).filter(({ stale }) => !stale).reduce(
     (latest, entry) => Math.max(latest, entry.isPromoting ? now : Date.parse(entry.promotedAt ?? "") || 0),
@@ -102,7 +103,6 @@ export function toRolloutResult(
   );
   const recoveredAt = isRunning ? Math.max(ctx.healthRecoveredAt, promotedAt) : 0;
   const notBefore = Math.max(getHooksEndTime(ctx.inventory(), ctx), recoveredAt);
-  const isTolerated = isTransient && rolloutStatus(status) === "Unknown";
   const isBystander = findRolloutBystanders(ctx);
   // Until all is applied, a lower wave can be what the rollout waits for.
   const isIgnored = (entry: RolloutEntry): boolean =>
@@ -112,7 +112,7 @@ export function toRolloutResult(
     entries: entries.filter((entry) => !isIgnored(entry)),
     applied: {
       // PruneBlocked does not fail the rollout, because the Render itself is fully applied.
-      status: applied.reason === "PruneBlocked" ? "True" : isTolerated ? "Unknown" : appliedStatus(applied.reason),
+      status: applied.reason === "PruneBlocked" ? "True" : appliedStatus(applied.reason),
       message: applied.message,
     },
     succeeded: isRolloutSucceeded(status),

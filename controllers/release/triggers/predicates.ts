@@ -56,18 +56,19 @@ export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory
     const previous = before.get(entryId(entry));
     return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef ||
       previous.hasOutdatedPods !== entry.hasOutdatedPods || previous.isPromoting !== entry.isPromoting ||
-      describeRepair(previous) !== describeRepair(entry) ||
+      describeRepair(previous) !== describeRepair(entry) || previous.pods?.isTolerated !== entry.pods?.isTolerated ||
       (entry.state === "Degraded" &&
         (previous.pods?.fault !== entry.pods?.fault || previous.pods?.isRoutine !== entry.pods?.isRoutine));
   });
 }
 
-/** Whether a hook's `state` or `assessedRun` changed. */
+/** Whether the health loop has a new result for a hook. */
 export function hooksChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
   const before = new Map(old.hooks?.map((hook) => [hookId(hook), hook]));
   return (inventory.hooks ?? []).some((hook) => {
     const previous = before.get(hookId(hook));
-    return previous?.state !== hook.state || previous?.assessedRun !== hook.assessedRun;
+    return previous?.state !== hook.state || previous?.assessedRun !== hook.assessedRun ||
+      previous?.lostStart !== hook.lostStart;
   });
 }
 

@@ -39,6 +39,8 @@ export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[
       steadyCause: existing.toSorted((a, b) => (b.steadySince ?? 0) - (a.steadySince ?? 0))[0]?.steadyCause,
       settlesAt: latest(existing.flatMap((m) => m.settlesAt ?? [])),
       podsUnknown: existing.find((m) => m.podsUnknown)?.podsUnknown,
+      isDown: existing.some((m) => m.isDown),
+      tolerated: existing.find((m) => m.tolerated)?.tolerated,
       difference: (existing.find((m) => m.difference?.isInPods) ?? existing.find((m) => m.difference))?.difference,
       isUnconfirmed: existing.some((m) => m.isUnconfirmed),
       healthOutage: active.find((m) => m.healthOutage)?.healthOutage,

@@ -1,80 +1,85 @@
-/** Compares successive samples of a workload's Pods, to tell faults from routine activity. @module */
+/** Compares successive samples of a Pod, and classifies its exits. @module */
 import { POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
-import type { PodSample } from "../../live/mod.ts";
+import type { Exit, PodSample } from "../../live/mod.ts";
 
-interface KnownPod extends PodSample {
+/** A container that has run for this long was not in a crash loop. The kubelet resets its backoff after the same time. */
+export const CRASH_LOOP_MS = 600_000;
+/** A Service takes a moment to reach a Pod that has become ready. */
+const ENDPOINT_DELAY_MS = 10_000;
+
+/**
+ * - `Routine`: the cluster caused it, or the container ended itself after a stable run.
+ * - `Dependent`: the rest of the Release was starting.
+ * - `Early`, `Late`, `Isolated`: the container was up for under 30 seconds, for under ten minutes, or for longer.
+ */
+type ExitKind = "Routine" | "Dependent" | "Early" | "Late" | "Isolated";
+
+export interface KnownPod extends PodSample {
   /** The monotonic time since which the Pod has been seen in this state without a further exit, or has been starting. */
   since: number;
   wasReady: boolean;
-  crash: PodSample["lastExit"];
+  /** Set if the Pod had been ready, and `lastExit` is new or the Pod has not been ready since. */
+  exit: ExitKind | undefined;
+  /** The exits of these kinds since the last longer run. */
+  earlyExits: number;
+  lateExits: number;
 }
 
-interface Reading {
+/** One list of a workload's Pods. Times are in ms, and on the cluster's clock unless they are monotonic. */
+export interface Reading {
+  pods: readonly PodSample[];
   /** The monotonic time. */
   now: number;
-  /** The time on the cluster's clock when all Pods were ready. It replaces the samples that an earlier process took. */
+  /** When all Pods were ready. It replaces the samples that an earlier process took. */
   readyAt: number | undefined;
-  /** Whether the workload reports all its Pods as ready. */
-  isHealthy: boolean;
-  /** How long a new Pod may take to become ready, in ms. */
+  /** Whether the workload's status has just shown all Pods as ready. */
+  wasHealthy: boolean;
+  /** How long a Pod may take to become ready. */
   timeoutMs: number;
+  /** When the rest of the Release finished starting. It is Infinity while something starts. */
+  restReadyAt: number;
+  /** An exit before this time is history. */
+  ignoredUntil: number;
 }
 
-export interface PodFindings {
-  /** A new exit of a Pod that had been ready, or one after which it is not ready yet. */
-  crash: PodSample["lastExit"];
-  /** Describes a Pod that is not ready in time. */
-  overdue: string | undefined;
-  /** Describes a Pod that may still turn out to have a fault. */
-  awaited: string | undefined;
-  /** The monotonic time since which the longest-running Pod has been up, or Infinity if none is. */
-  upSince: number;
-  /** Whether a Pod has lost its readiness for a reason of its own. */
-  hasLapse: boolean;
-}
-
-export class PodHistory {
-  #pods = new Map<string, KnownPod>();
-
-  update(samples: readonly PodSample[], reading: Reading): PodFindings {
-    const before = this.#pods;
-    const pods = samples.map((sample) => followPod(sample, before.get(sample.uid), reading));
-    this.#pods = new Map(pods.map((pod) => [pod.uid, pod]));
-    const ready = pods.filter(({ state }) => state === "Ready");
-    const unready = pods.filter(({ state }) => state === "NotReady");
-    const limit = ({ wasReady }: KnownPod): number => wasReady ? POD_SETTLE_MS : reading.timeoutMs;
-    const overdue = unready.find((pod) => reading.now - pod.since >= limit(pod));
-    // Under constant scaling some Pod is always starting. It is not awaited while the ones before it keep becoming ready.
-    const provenUntil = ready.flatMap(({ uid }) => before.get(uid) ?? []).filter(({ state }) => state === "NotReady")
-      .reduce((latest, { since }) => Math.max(latest, since), -Infinity);
-    const awaited = pods.find(({ state }) => state === "Unscheduled") ??
-      unready.find((pod) => provenUntil === -Infinity || pod.since <= provenUntil || pod.wasReady || pod.exits > 0);
-    return {
-      crash: pods.find(({ crash }) => crash)?.crash,
-      overdue: overdue && `Pod ${overdue.name} has not been ready for ${Math.round(limit(overdue) / 1000)}s`,
-      awaited: awaited &&
-        `Pod ${awaited.name} ${awaited.state === "Unscheduled" ? "cannot be scheduled" : "is not ready yet"}`,
-      upSince: ready.reduce((earliest, { since }) => Math.min(earliest, since), Infinity),
-      hasLapse: unready.some(({ wasReady }) => wasReady),
-    };
-  }
-}
-
-function followPod(pod: PodSample, known: KnownPod | undefined, { now, readyAt, isHealthy }: Reading): KnownPod {
+export function followPod(pod: PodSample, known: KnownPod | undefined, reading: Reading): KnownPod {
+  const { now, readyAt, wasHealthy, restReadyAt } = reading;
   const isReady = pod.state === "Ready";
   // The workload's status can show a readiness that has ended before the Pod was first read.
-  const wasBrieflyReady = !known && isHealthy && !isReady && pod.exits > 0;
-  const hasExited = known
-    ? pod.exits > known.exits
-    : wasBrieflyReady || (pod.lastExit?.finishedAt ?? 0) > (readyAt ?? Infinity);
+  const wasBrieflyReady = !known && wasHealthy && !isReady && pod.exits > 0;
+  const exits = known
+    ? Math.max(0, pod.exits - known.exits)
+    : Number(wasBrieflyReady || (pod.lastExit?.finishedAt ?? 0) > (readyAt ?? Infinity));
   // After a disruption the Pod starts again, and may have to wait for its dependencies like a new one.
-  const isDisrupted = pod.state === "Disrupted" || (hasExited && pod.lastExit!.isLost);
+  const isDisrupted = pod.state === "Disrupted" || (exits > 0 && pod.lastExit!.cause === "Lost");
   const wasReady = !isDisrupted && (known?.wasReady ?? (wasBrieflyReady || pod.createdAt <= (readyAt ?? -Infinity)));
-  const isCrashed = wasReady && (hasExited || (!isReady && known?.crash !== undefined));
+  const kind = wasReady && exits > 0 ? classifyExit(pod, known, reading) : undefined;
+  const awaitsRest = wasReady && !isReady && restReadyAt === Infinity;
+  const { earlyExits = 0, lateExits = 0 } = known ?? {};
   return {
     ...pod,
-    since: known?.state === pod.state && !(isReady && hasExited) ? known.since : now,
+    since: known?.state === pod.state && !(isReady && exits > 0) && !awaitsRest ? known.since : now,
     wasReady: wasReady || isReady,
-    crash: isCrashed ? pod.lastExit : undefined,
+    exit: kind ?? (wasReady && !isReady ? known?.exit : undefined),
+    earlyExits: kind === "Early" ? earlyExits + exits : kind && kind !== "Dependent" ? 0 : earlyExits,
+    lateExits: kind === "Late" ? lateExits + exits : kind === "Isolated" ? 0 : lateExits,
   };
+}
+
+function classifyExit(pod: PodSample, known: KnownPod | undefined, { restReadyAt, ignoredUntil }: Reading): ExitKind {
+  const exit = pod.lastExit!;
+  const kind = classifyRun(exit, known?.state === "Ready" ? known.readyAt : 0);
+  if (kind === "Routine" || (exit.finishedAt || Infinity) < ignoredUntil) return "Routine";
+  if (exit.cause === "OutOfMemory") return kind;
+  if (pod.isResizing || (known && (known.isResizing || known.size !== pod.size))) return "Routine";
+  return exit.finishedAt <= restReadyAt + ENDPOINT_DELAY_MS ? "Dependent" : kind;
+}
+
+/** Classifies an exit by the container's own record. */
+export function classifyRun({ startedAt, finishedAt, cause }: Exit, readyAt = 0): ExitKind {
+  const upMs = finishedAt - Math.max(startedAt, readyAt);
+  if (cause === "Lost") return "Routine";
+  if (upMs < POD_SETTLE_MS) return "Early";
+  if (upMs < CRASH_LOOP_MS) return cause === "Completed" ? "Routine" : "Late";
+  return cause === "Completed" || cause === "Stopped" ? "Routine" : "Isolated";
 }

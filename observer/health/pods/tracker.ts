@@ -2,28 +2,36 @@
 import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
 import { type Clock, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { type PodFindings, PodHistory } from "./pod_history.ts";
+import type { Reading } from "./pod_history.ts";
+import { advancePeriod, judgePods, type Period, type Trial } from "./verdict.ts";
 import type { PodSample, WantedPods } from "../../live/mod.ts";
 
 export type PodFacts = NonNullable<InventoryEntry["pods"]>;
 
 /** The intervals between reads while a Pod is awaited or has just been started, and during a fault or a soak period. */
-const AWAIT_POLL_MS = 10_000;
-const POLL_MS = 30_000;
+export const AWAIT_POLL_MS = 10_000;
+export const POLL_MS = 30_000;
 /** How long before the end of a soak period the Pods are read for the last time. */
-const LAST_READ_MS = 1_000;
+export const LAST_READ_MS = 1_000;
 /** Each Pod delays the next read by this much, so that a large workload is not listed for every change of its status. */
 const MS_PER_POD = 10;
 /** An exit that nobody was watching for is history after this time, if the Pods are ready. */
 const OLD_EXIT_MS = 120_000;
-/** A container that has run for this long was not in a crash loop. The kubelet resets its backoff after the same time. */
-const CRASH_LOOP_MS = 600_000;
 
 export interface WorkloadState {
   wanted: WantedPods;
   resourceVersion: string | undefined;
   /** Whether its status says that its Pods are updated and ready. */
   isHealthy: boolean;
+  /** Whether its status says that its Pods have been ready, also if they no longer are. */
+  wasHealthy?: boolean;
+  hasReadyPod?: boolean;
+  /** Whether another object of the Release, which the Pods may need, is starting. */
+  isRestStarting?: boolean;
+  /** The start of a rollout that has not been assessed yet, if everything before it has passed. */
+  cleanStart?: string | undefined;
+  /** Whether a step of a ReleaseSet has yet to pass the Render. */
+  isUnproven?: boolean;
   /** The Render that is being rolled out, if any. */
   rollout: string | undefined;
   isNewRender: boolean;
@@ -39,18 +47,26 @@ export interface WorkloadState {
 
 /** Private times are monotonic. After a restart of the process, a workload that was settling starts its 30 seconds again. */
 export class PodTracker {
-  #history = new PodHistory();
+  #trial: Trial = { pods: [] };
   #lastRead: { at: number; resourceVersion: string | undefined; pods: number } | undefined;
-  /** Since when a settling workload has had no fault. */
-  #quietSince: number | undefined;
-  #settlesAt = Infinity;
-  /** The longest time for which a container of a crash loop ran during the current fault. */
-  #crashedRunMs = 0;
+  /** On the cluster's clock. */
+  #restReadyAt = -Infinity;
 
   constructor(private readonly clock: Clock, public facts: PodFacts) {}
 
+  /** Whether the workload does not serve yet, for another reason than a crash loop. */
+  get isStarting(): boolean {
+    const { phase, replicas, isDown, fault, isTolerated } = this.facts;
+    if (replicas === 0 || fault || isTolerated) return false;
+    return phase === "Untested" ||
+      (isDown === true &&
+        this.#trial.pods.every(({ wasReady, exit }) => !wasReady || exit === "Routine" || exit === "Isolated"));
+  }
+
   /** Updates `facts`. Returns the ms until the next update is needed. */
   async update(workload: WorkloadState): Promise<number> {
+    this.#restReadyAt = workload.isRestStarting ? Infinity : Math.min(this.#restReadyAt, workload.targetTime);
+    this.#markUnchanged(workload);
     this.#followSpec(workload);
     if (this.#untilRead(workload) <= 0) await this.#read(workload);
     else if (this.#lastRead?.resourceVersion !== workload.resourceVersion && !workload.isHealthy && !this.facts.fault) {
@@ -61,10 +77,24 @@ export class PodTracker {
       this.#set({ isRoutine: isScalingDown || undefined, unknown: undefined });
       this.#forgetPods();
     }
+    const { isHealthy, hasReadyPod } = workload;
+    const { phase, replicas, isTolerated } = this.facts;
+    const isDown = phase !== "Untested" && replicas > 0 && !isHealthy && !hasReadyPod;
+    this.#set({ isDown: isDown || undefined, isTolerated: isTolerated && !isHealthy || undefined });
     return Math.max(1, this.#untilRead(workload));
   }
 
-  #followSpec({ wanted, rollout, isHealthy, isNewRender, targetTime, resourceVersion }: WorkloadState): void {
+  /** A workload counts as unchanged from the start of a rollout until that starts Pods of it. */
+  #markUnchanged({ cleanStart: since }: WorkloadState): void {
+    const { template, instance, replicas, phase, startedBy, readyAt, unchanged } = this.facts;
+    if (!since || since === unchanged?.since || startedBy || phase === "Untested") return;
+    this.facts = { template, instance, replicas, phase: "Stable", ...readyAt && { readyAt }, unchanged: { since } };
+    this.#forgetPods();
+  }
+
+  #followSpec(
+    { wanted, rollout, isHealthy, wasHealthy, isNewRender, targetTime, resourceVersion }: WorkloadState,
+  ): void {
     const before = this.facts;
     const startsPods = wanted.template !== before.template ||
       (rollout && wanted.replicas > 0 &&
@@ -79,22 +109,28 @@ export class PodTracker {
     } else if (isNewRender && isHealthy && !before.startedBy && (before.phase === "Stable" || before.fault)) {
       // Earlier restarts are not the fault of this Render.
       this.facts = { ...wanted, phase: "Stable", readyAt: rfc3339(targetTime) };
+      this.#set({ unchanged: before.unchanged });
       this.#forgetPods();
-      this.#lastRead = { at: this.clock.monotonic(), resourceVersion, pods: 0 };
+      this.#lastRead = { at: -Infinity, resourceVersion, pods: 0 };
     } else this.#set({ ...wanted, ...isNewRender && !before.startedBy && { isEdited: undefined } });
+    if (wanted.instance !== before.instance) {
+      // A restart has not succeeded while Pods fail.
+      this.#set({ isTolerated: undefined, unchanged: this.facts.unchanged && { since: this.facts.unchanged.since } });
+    }
     if (this.facts.phase !== "Untested" || wanted.replicas === 0) return;
     this.#set({ startedBy: rollout ?? this.facts.startedBy });
-    if (!isHealthy) return;
+    if (!isHealthy && !wasHealthy) return;
     this.#set({ phase: "Settling" });
     this.#lastRead = undefined;
   }
 
   /** Until the Pods of a rollout are ready, the rollout's own timeout judges them. */
-  #needsPods({ isSetMember, rollout, isHealthy }: WorkloadState): boolean {
-    const { phase, replicas, startedBy } = this.facts;
+  #needsPods({ isSetMember, rollout, cleanStart, isHealthy }: WorkloadState): boolean {
+    const { phase, replicas, startedBy, unchanged } = this.facts;
     if (replicas === 0) return false;
     if (phase === "Untested") return isSetMember && !startedBy;
-    return phase === "Settling" || isSetMember || (rollout !== undefined && !isHealthy);
+    return phase === "Settling" || isSetMember ||
+      ((rollout ?? cleanStart ?? unchanged?.problem) !== undefined && !isHealthy);
   }
 
   #untilRead(workload: WorkloadState): number {
@@ -111,11 +147,14 @@ export class PodTracker {
     if (isIdle) return Infinity;
     const interval = Math.max(last.pods * MS_PER_POD, unknown || (startedBy && !fault) ? AWAIT_POLL_MS : POLL_MS);
     const beforeSoakEnd = now + (soakEndsAt ?? Infinity) - LAST_READ_MS - this.clock.now();
-    return Math.min(last.at + interval, ...[this.#settlesAt, beforeSoakEnd].filter((time) => time > last.at)) - now;
+    return Math.min(
+      last.at + interval,
+      ...[this.#trial.period?.endsAt ?? Infinity, beforeSoakEnd].filter((time) => time > last.at),
+    ) - now;
   }
 
   async #read(workload: WorkloadState): Promise<void> {
-    const { isHealthy, resourceVersion, timeoutMs, isSetMember } = workload;
+    const { isHealthy, resourceVersion, isSetMember } = workload;
     const now = this.clock.monotonic();
     const unwatchedMs = now - (this.#lastRead?.at ?? -Infinity);
     const pods = await workload.readPods();
@@ -129,76 +168,78 @@ export class PodTracker {
       (pods.length === 0 && (isHealthy || (readyAt === undefined && this.facts.phase !== "Untested")))
     ) {
       // Only the workload's status describes its Pods, and it does not show why one is not ready.
-      this.#set({ unknown: undefined, isRoutine: undefined });
-      if (!isHealthy) this.#quietSince = undefined;
-      return this.#settle(now, isHealthy ? -Infinity : Infinity);
+      this.#set({ unknown: undefined, isRoutine: undefined, isTolerated: undefined });
+      const period = this.#getPeriod();
+      if (period && !isHealthy) period.quietSince = undefined;
+      return this.#setPeriod(period && advancePeriod(period, now, isHealthy ? -Infinity : Infinity), now);
     }
-    const findings = this.#history.update(pods, { now, readyAt, isHealthy, timeoutMs });
-    this.#judge(findings, pods, workload, now, unwatchedMs);
+    this.#judge({ pods, now, readyAt }, workload, unwatchedMs);
     const running = pods.filter(({ state }) => state !== "Disrupted");
     if (running.length > 0 && running.every(({ state }) => state === "Ready")) {
       this.#set({ readyAt: rfc3339(running.reduce((latest, pod) => Math.max(latest, pod.readyAt), readyAt ?? 0)) });
     }
   }
 
-  #judge(
-    findings: PodFindings,
-    pods: readonly PodSample[],
-    { isHealthy, targetTime }: WorkloadState,
-    now: number,
-    unwatchedMs: number,
-  ): void {
-    const { crash, overdue, awaited, upSince, hasLapse } = findings;
-    const isOld = crash && isHealthy && this.facts.phase === "Stable" &&
-      Math.min(unwatchedMs, targetTime - (crash.finishedAt || targetTime)) > OLD_EXIT_MS;
-    const fault = (isOld ? undefined : crash?.message) ?? overdue;
-    if (fault) {
-      // The loop can be late, as after an outage. The container's own times then show whether it ran for long enough.
-      const isLate = crash && !this.facts.fault &&
-        now - (this.#quietSince ?? -Infinity) > POD_SETTLE_MS + AWAIT_POLL_MS &&
-        crash.finishedAt - (crash.startedAt || Infinity) > POD_SETTLE_MS && this.facts.readyAt !== undefined;
-      this.#set({ phase: "Settling", fault: this.facts.fault ?? fault, ...isLate && { startedBy: undefined } });
-      this.#quietSince = undefined;
-    }
-    this.#crashedRunMs = this.facts.fault ? Math.max(this.#crashedRunMs, ...pods.map(measureCrashedRun)) : 0;
-    // A Pod that replaces a crashed one must become ready before the fault can end.
-    const awaitsReplacement = this.facts.fault && awaited && this.#quietSince === undefined;
-    this.#settle(now, hasLapse || awaitsReplacement ? Infinity : upSince);
-    const unknown = awaited ?? (upSince === Infinity ? "no Pod is ready" : undefined);
-    this.#set(
-      this.facts.fault ? { unknown: undefined, isRoutine: undefined } : { unknown, isRoutine: !isHealthy || undefined },
-    );
+  #judge(reading: Pick<Reading, "pods" | "now" | "readyAt">, workload: WorkloadState, unwatchedMs: number): void {
+    const { isHealthy, targetTime, timeoutMs, isUnproven, soakEndsAt } = workload;
+    const { phase, unchanged, fault } = this.facts;
+    const { now, readyAt } = reading;
+    const isHistory = isHealthy && phase === "Stable" && unwatchedMs > OLD_EXIT_MS && !isUnproven &&
+      soakEndsAt === undefined;
+    const before = {
+      pods: this.#trial.pods,
+      period: this.#getPeriod(),
+      baseline: unchanged && { ...unchanged, since: Date.parse(unchanged.since) + targetTime - this.clock.now() },
+    };
+    const { pods, period, baseline, verdict, isTolerated } = judgePods(before, {
+      ...reading,
+      timeoutMs,
+      wasHealthy: isHealthy || (phase === "Settling" && readyAt === undefined),
+      restReadyAt: this.#restReadyAt,
+      ignoredUntil: isHistory ? targetTime - OLD_EXIT_MS : -Infinity,
+    });
+    // The loop can be late, as after an outage. The container's own times then show whether it ran for long enough.
+    const isLate = !fault && readyAt !== undefined && pods.some(({ exit }) => exit === "Late" || exit === "Isolated") &&
+      now - (before.period?.quietSince ?? -Infinity) > POD_SETTLE_MS + AWAIT_POLL_MS;
+    this.#trial.pods = pods;
+    this.#setPeriod(period, now);
+    this.#set({
+      ...isLate && { startedBy: undefined },
+      unchanged: unchanged && omitUnset({ ...baseline, since: unchanged.since }),
+      unknown: verdict.result === "NotYet" ? verdict.cause : undefined,
+      isRoutine: verdict.result !== "Failed" && !isHealthy || undefined,
+      isTolerated,
+    });
   }
 
-  /** Ends the phase Settling once a Pod has been up without any fault for 30 seconds, and twice as long as a crashed one. */
-  #settle(now: number, upSince: number): void {
-    if (this.facts.phase !== "Settling") return;
-    if (upSince !== Infinity) this.#quietSince ??= now;
-    const periodMs = Math.max(POD_SETTLE_MS, Math.min(2 * this.#crashedRunMs, CRASH_LOOP_MS));
-    const settlesAt = Math.max(upSince, this.#quietSince ?? now) + periodMs;
-    if (now >= settlesAt) this.#set({ phase: "Stable", settlesAt: undefined, startedBy: undefined, fault: undefined });
-    else if (settlesAt !== this.#settlesAt || !this.facts.settlesAt) {
-      this.#set({ settlesAt: rfc3339(this.clock.now() + Math.min(settlesAt - now, periodMs)) });
+  #getPeriod(): Period | undefined {
+    const { phase, fault, restart } = this.facts;
+    return phase === "Settling" ? { ...this.#trial.period, fault, restart } : undefined;
+  }
+
+  #setPeriod(period: Period | undefined, now: number): void {
+    const { fault, restart, endsAt = Infinity } = period ?? {};
+    if (period && (endsAt !== this.#trial.period?.endsAt || !this.facts.settlesAt)) {
+      const remainingMs = endsAt === Infinity ? POD_SETTLE_MS : endsAt - now;
+      this.#set({ phase: "Settling", settlesAt: rfc3339(this.clock.now() + remainingMs) });
+    } else if (!period && this.facts.phase === "Settling") {
+      this.#set({ phase: "Stable", settlesAt: undefined, startedBy: undefined });
     }
-    this.#settlesAt = settlesAt;
+    this.#set({ fault, restart: fault ? undefined : restart });
+    this.#trial.period = period;
   }
 
   #forgetPods(): void {
-    this.#history = new PodHistory();
+    this.#trial = { pods: [] };
     this.#lastRead = undefined;
-    this.#quietSince = undefined;
-    this.#settlesAt = Infinity;
-    this.#crashedRunMs = 0;
   }
 
   /** An undefined value removes its field. */
   #set(changes: Partial<PodFacts>): void {
-    const fields = Object.entries({ ...this.facts, ...changes }).filter(([, value]) => value !== undefined);
-    this.facts = Object.fromEntries(fields) as PodFacts;
+    this.facts = omitUnset({ ...this.facts, ...changes });
   }
 }
 
-function measureCrashedRun({ lastExit }: PodSample): number {
-  const ms = lastExit?.startedAt && !lastExit.isLost ? lastExit.finishedAt - lastExit.startedAt : 0;
-  return ms < CRASH_LOOP_MS ? ms : 0;
+export function omitUnset<T extends object>(fields: T): T {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as T;
 }

@@ -161,9 +161,9 @@ Deno.test("a crash while the loop is down fails the rollout only if it was early
   for (const [second, startedBy] of [[8, "r"], [500, undefined]] as const) {
     const fixture = await Fixture.start([0]);
     fixture.restart();
-    const facts = await fixture.at(600, [pod("a", restarted(second))]);
+    const facts = await fixture.at(600, [pod("a", restarted(second, "OOMKilled"))]);
     assert.deepEqual([facts.fault, facts.startedBy], [
-      "container app of Pod a crashed with exit code 1 (Error)",
+      "container app of Pod a crashed with exit code 1 (OOMKilled)",
       startedBy,
     ]);
   }
@@ -176,4 +176,17 @@ Deno.test("a Render that starts no Pods inherits no earlier restart, and one tha
   assert.equal((await fixture.at(60, pods)).phase, "Stable");
   const scaled = await fixture.at(70, pods, { isNewRender: true, rollout: "r3", wanted: { ...WANTED, replicas: 3 } });
   assert.deepEqual([scaled.phase, scaled.startedBy], ["Settling", "r3"]);
+});
+
+Deno.test("a restart for a resize is routine, and the same exit without one is a fault", async () => {
+  const sized = (memory: string, container: JsonObject = {}): JsonObject => ({
+    ...pod("a", { resources: { limits: { memory } }, ...container }),
+    spec: {
+      containers: [{ name: "app", resizePolicy: [{ resourceName: "memory", restartPolicy: "RestartContainer" }] }],
+    },
+  });
+  for (const [memory, phase] of [["2Gi", "Stable"], ["1Gi", "Settling"]] as const) {
+    const fixture = await Fixture.start([0, 30], [sized("1Gi")]);
+    assert.equal((await fixture.at(50, [sized(memory, restarted(50))])).phase, phase);
+  }
 });

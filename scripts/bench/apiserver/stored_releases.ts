@@ -48,7 +48,7 @@ export async function recordRelease(): Promise<StoredObject[]> {
   for (const resource of [RELEASES, RELEASE_INVENTORIES, RENDERS]) {
     // The GitRepository's list of commits is a Render too, which all Releases share.
     const { items } = await system.client.list(resource);
-    for (const object of items.filter(({ metadata }) => metadata.name.startsWith(NAME))) {
+    for (const object of items.filter(({ metadata }) => (metadata.ownerReferences?.[0] ?? metadata).name === NAME)) {
       const key = `/${GROUP}/${resource.plural}/default/${object.metadata.name}`;
       objects.push([key, toStored(object as unknown as JsonObject)]);
     }

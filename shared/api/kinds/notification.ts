@@ -107,6 +107,9 @@ const post = commit.extend({
 
 const branchCommit = commit.extend({
   hold: z.string().optional().describe("The reason of the hold that the status names, such as WaitingForApproval."),
+  approval: z.string().optional().describe(
+    "The description of a status that waits for an approval. It names the set and the step.",
+  ),
   failure: z.string().optional().describe("The description of a failed status."),
   refreshes: int(1).optional().describe("How often only that description was updated."),
   pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status."),

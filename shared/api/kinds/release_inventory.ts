@@ -25,6 +25,22 @@ const pods = z.object({
   fault: z.string().optional().describe(
     "A crash, a restart or a Pod that was not ready in time. It is removed once the Pods have stayed up again.",
   ),
+  restart: z.string().optional().describe("An exit that is no fault so far. The Pods must stay up again after it."),
+  isDown: z.boolean().optional().describe("Whether no Pod is ready. That time does not count toward a soak period."),
+  revision: z.string().optional().describe("The revision of the ReleaseSet that led to the assessed Render."),
+  unchanged: z.object({
+    since: time().describe("Start of the first rollout that has not changed the workload and has yet to pass."),
+    failingPods: int().optional().describe("Number of Pods that were down or in a crash loop before then."),
+    restarts: z.boolean().optional().describe("Whether its containers crashed every few minutes before then."),
+    problem: z.string().optional().describe("The last problem that was not counted against the revision."),
+  }).optional().describe("Set if the revision has not changed the workload, which then counts only if it gets worse."),
+  isTolerated: z.boolean().optional().describe("The workload is not healthy, but no worse than before the rollout."),
+  analysis: z.object({
+    spec: z.string().optional().describe("The Canary's status.lastAppliedSpec."),
+    result: z.string().describe("Its phase, and since when it has had that phase."),
+    promoted: z.string().optional().describe("Digest of the template that Flagger has promoted."),
+    isReturn: z.boolean().optional().describe("Whether the workload has returned to that template since the result."),
+  }).optional().describe("What a Flagger Canary last reported. In the phase Untested, that was before the change."),
   isRoutine: z.boolean().optional().describe(
     "The workload is not healthy, but no Pod has a fault, as during a scale-up.",
   ),
@@ -57,13 +73,17 @@ const entry = z.object({
   hasOutdatedPods: z.boolean().optional().describe(
     "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
   ),
-  isPromoting: z.boolean().optional().describe("Whether a child holds later waves while a ReleaseSet runs its steps."),
+  isPromoting: z.boolean().optional().describe(
+    "Whether the object holds later waves while a ReleaseSet or Flagger runs its steps.",
+  ),
   promotedAt: time().optional().describe("When isPromoting last ended. The rollout's timeouts count from then."),
   lastHealthy: z.object({
     uid: z.string().describe("UID of the object."),
     generation: z.number().describe("Generation of the object."),
   }).optional().describe("The version of the object that was last Healthy. It distinguishes an outage from an update."),
-  pods: pods.optional().describe("What the health loop knows about the Pods of a workload."),
+  pods: pods.optional().describe(
+    "What the health loop knows about the Pods of a workload. For a ReleaseSet, it also follows CronJobs and custom objects.",
+  ),
   recovery: z.object({
     time: time().describe("Time when the problem ended."),
     cause: z.string().describe("The problem."),
@@ -111,6 +131,9 @@ const hook = z.object({
   timeoutSeconds: z.number().optional().describe("Timeout of the hook. Omitted if the Release's spec.timeout applies."),
   state: z.enum(["Running", "Succeeded", "Failed", "Unknown"]).optional().describe("State of the hook."),
   assessedRun: time().optional().describe("The run that state refers to."),
+  lostStart: time().optional().describe(
+    "The startedAt of a test whose Pod was evicted or deleted. It is started again.",
+  ),
   finishedAt: time().optional().describe("Time when the hook finished."),
   message: z.string().optional().describe("Explanation of the state."),
   cause: z.string().optional().describe("Why the hook's Pods are failing. The message includes it."),

@@ -247,6 +247,9 @@ export const render = withRules(
     overrideNamespace: z.boolean().optional().describe(
       "Moves every namespaced object to targetNamespace, even if its manifest specifies another namespace.",
     ),
+    restartOnConfigChange: z.boolean().optional().describe(
+      "Restarts a workload when data that it reads from a ConfigMap or Secret of the same Render changes.",
+    ),
     commonLabels: z.record(z.string(), labelValue()).meta({ maxProperties: 100 }).optional().describe(
       "Labels added to every object.",
     ),

@@ -8,6 +8,8 @@ export interface RollbackPreview {
   renderRef?: string | undefined;
   /** The Secrets that go back to an earlier value: referenced ones, and objects of the Render. */
   secrets: string[];
+  /** The workloads whose configuration goes back without a restart, each as `Kind/name`. */
+  unrestarted?: string[];
 }
 
 /** @throws Error if the request fails */

@@ -30,6 +30,10 @@ export interface Evidence {
   settlesAt?: number | undefined;
   /** Why it is not known whether the Pods run and stay up. */
   podsUnknown?: string | undefined;
+  /** Whether a workload has no ready Pod, although it had one before the rollout or has had one since. */
+  isDown?: boolean | undefined;
+  /** A problem of an unchanged workload that does not count against the revision. */
+  tolerated?: string | undefined;
   difference?: { message: string; isInPods: boolean } | undefined;
   workloads?: { kind: string; name: string; hasPods: boolean; untestedTemplate?: string | undefined }[];
 }
@@ -46,14 +50,30 @@ export function isSound(
   if (pods?.fault || state === undefined || state === "Unknown") return false;
   // An autoscaler has no metrics for new Pods at first.
   const awaitsMetrics = state === "Progressing" && group === "autoscaling" && kind === "HorizontalPodAutoscaler";
-  return isHealthy({ state }) || pods?.isRoutine === true ||
+  return isHealthy({ state }) || pods?.isRoutine === true || pods?.isTolerated === true ||
     awaitsMetrics;
+}
+
+/** Whether `Healthy` is False only because of workloads that have no new fault so far. */
+export function mayRecover({ status }: Release): boolean {
+  const { degraded = 0, missing = 0, recovering } = status?.healthSummary ?? {};
+  return recovering === degraded + missing;
+}
+
+/** Whether objects are unhealthy, but all of them are unchanged and no worse than before the rollout. */
+export function hasOnlyOldFaults({ status }: Release): boolean {
+  const { degraded = 0, missing = 0, progressing = 0, unknown = 0, tolerated } = status?.healthSummary ?? {};
+  return tolerated === degraded + missing + progressing + unknown;
 }
 
 /** Says so if the workload's Pod template was repaired by hand. Its health then shows nothing about the Render. */
 export function describeRepair(
-  { kind, pods, drift, assessedRenderRef }: Pick<InventoryEntry, "kind" | "pods" | "drift" | "assessedRenderRef">,
+  { group, kind, pods, drift, assessedRenderRef }: Pick<
+    InventoryEntry,
+    "group" | "kind" | "pods" | "drift" | "assessedRenderRef"
+  >,
 ): string | undefined {
+  if (!keepsPodsRunning({ group, kind })) return undefined;
   if (pods?.isEdited && drift?.template !== pods.template) {
     return "has a Pod template that changed during the rollout, and that the drift loop has not compared yet";
   }
@@ -110,8 +130,10 @@ export function readEvidence(
     recovery: entries.flatMap(readRecovery).sort((a, b) => b.time - a.time)[0],
     settlesAt: settling.length > 0 ? Math.max(...settling) : undefined,
     podsUnknown: find(describeUnknown),
+    isDown: entries.some(({ pods }) => pods?.isDown && !pods.isTolerated),
+    tolerated: find(({ pods }) => pods?.fault ? undefined : pods?.unchanged?.problem),
     difference,
-    workloads: entries.flatMap(({ kind, name, pods }) =>
+    workloads: entries.filter(keepsPodsRunning).flatMap(({ kind, name, pods }) =>
       pods
         ? {
           kind,
@@ -141,7 +163,7 @@ function describeUnknown({ kind, pods, state, message, isPromoting }: InventoryE
   if (pods?.unknown) return pods.unknown;
   if (state === "Missing" || isPromoting || (kind === "ReleaseSet" && state === "Suspended")) return message ?? state;
   if (pods?.phase === "Untested" && pods.replicas > 0) return "the Pods of its template are not ready yet";
-  return isHealthy({ state }) || pods?.isRoutine ? undefined : message ?? state;
+  return isHealthy({ state }) || pods?.isRoutine || pods?.isTolerated ? undefined : message ?? state;
 }
 
 function describeDifference(entry: InventoryEntry): Evidence["difference"] {

@@ -247,7 +247,11 @@ function explainPendingRevision(state: ReleaseState): HoldExplanation {
   const subject = revision === release.status?.source?.revision ? "A new Render of" : "Revision";
   const { source, attemptedImages } = release.status ?? {};
   const images = describeImages(findChangedImages(source?.images, next ? next.images : attemptedImages));
-  const message = `${subject} ${revision}${images && ` with ${images}`} ${next ? "is pending" : "is not deployed"}`;
+  const last = release.status?.history?.at(-1);
+  const hasStarted = last?.revision === revision && last?.renderRef !== release.status?.renderRef &&
+    release.status?.waves?.some(({ applied }) => applied > 0);
+  const progress = next ? "is pending" : hasStarted ? "is partly applied" : "is not deployed";
+  const message = `${subject} ${revision}${images && ` with ${images}`} ${progress}`;
   const hold = holds.find((hold) => hold === "Paused" || hold === "Pinned");
   if (hold) return { hold: "Behind", message, end: explainHold(state, hold).end };
   // Other causes, such as a failure or a dependency, have no single command that ends them.

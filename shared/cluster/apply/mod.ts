@@ -22,7 +22,7 @@ export {
   wasLabeledManually,
 } from "./ownership/attribution.ts";
 export { resolveIgnoreRules } from "./preserve/policy.ts";
-export { dependsOnAutoscalers, isAutoscaler, isScaleTarget } from "./preserve/autoscaled.ts";
+export { dependsOnAutoscalers, isAutoscaler, isScaleTarget, scalesToZero } from "./preserve/autoscaled.ts";
 export { desiredObject, getDefaultNamespace, resolveObjectNamespace } from "./common/desired.ts";
 export { dryRunApply, isApplyNoOp, predictTakeover } from "./predict/dry_run.ts";
 export { type ApplyPreview, previewApply } from "./predict/preview.ts";

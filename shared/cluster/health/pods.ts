@@ -84,6 +84,14 @@ export function assessPod(object: JsonObject, ctx: HealthContext): Assessment {
   return progressing(ready ? formatCondition(ready) : "not ready yet");
 }
 
+/** Whether the cluster has ended a Pod that runs to completion, so that its failure is no result. */
+export function isLostPod(pod: JsonObject): boolean {
+  if (getString(pod, "status", "phase") === "Succeeded") return false;
+  return getString(pod, "metadata", "deletionTimestamp") !== "" ||
+    (getString(pod, "status", "phase") === "Failed" && matchCondition(pod, "DisruptionTarget", "True") !== undefined) ||
+    ["Evicted", "NodeLost", "NodeShutdown", "Terminated"].includes(getString(pod, "status", "reason"));
+}
+
 function describeFailedContainer(object: JsonObject): string {
   for (const list of ["initContainerStatuses", "containerStatuses"]) {
     for (const container of getItems(object, "status", list)) {

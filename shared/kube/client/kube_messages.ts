@@ -18,6 +18,7 @@ const PATTERNS = {
   FromWebhook: /^admission webhook /,
   FromPolicy: /AdmissionPolicy/,
   FromAdmission: /ValidatingAdmissionPolicy|admission webhook/,
+  WebhookUnreachable: /^(Internal error occurred: )?failed calling webhook /,
   WebhookDenied: /denied the request/,
   Denied: /denied (the )?request|is forbidden/,
   DryRunUnsupported: /does not support dry run/,

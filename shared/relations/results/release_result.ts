@@ -1,11 +1,19 @@
 /** Reads the result of a commit in a Release. @module */
 import { isFailedResult } from "../../api/history/mod.ts";
-import { getSourceRef, type GitRepository, listGenerators, matchesRevision, type Release } from "../../api/mod.ts";
+import {
+  getRestoreState,
+  getSourceRef,
+  type GitRepository,
+  listGenerators,
+  matchesRevision,
+  type Release,
+} from "../../api/mod.ts";
 import {
   activePin,
   DesignedWaits,
   findUnsuccessfulAttempt,
   followsSource,
+  hasOnlyOldFaults,
   hasSucceededOnce,
   type Input,
   isAtRest,
@@ -82,14 +90,18 @@ export function readRollout(
 ): CommitResult {
   const sources = readViewSources(view, release);
   const verdict = evaluateRolloutWait(release, sources, { revision });
-  const { Failed, Degraded } = readSignals(release, heartbeats);
+  const { Failed } = readSignals(release, heartbeats);
   const results = inputs.map((input) => readProgress(release, input, revision!));
   const { state, cause, rollout } = results.find((one) => one.state !== "Succeeded") ?? results[0] ??
     readSelectedProgress(release);
   if ("done" in verdict && state === "Succeeded") {
-    const message = checkHealth(release)?.pending ?? "";
-    if (Degraded.present) return { ...SUCCEEDED, state: "Degraded", message };
-    return Failed.absent ? SUCCEEDED : { ...SUCCEEDED, state: message ? "Waiting" : "Unverified", message };
+    const { pending: message = "", failsIfLasting } = checkHealth(release) ?? {};
+    if (failsIfLasting && !getRestoreState(release)) return { ...SUCCEEDED, state: "Degraded", message };
+    const isTolerated = hasOnlyOldFaults(release) && !getRestoreState(release) &&
+      !heartbeats?.describeStale("health", release);
+    return Failed.absent || isTolerated
+      ? SUCCEEDED
+      : { ...SUCCEEDED, state: message ? "Waiting" : "Unverified", message };
   }
   const error = "failed" in verdict ? verdict.failed : undefined;
   const message = error ??
@@ -191,7 +203,8 @@ export function describeHold(release: Release): CommitResult["hold"] {
   const reason = activePin(release) ? "Pinned" : readReleaseState(release).conditions.Applied.current?.reason;
   const isLasting = reason === "Pinned" || reasonHas(reason, "targetUnavailable") ||
     new DesignedWaits().find(release) === "Held";
-  return reason && isLasting ? { reason, description: `Release ${release.metadata.name} waits: ${reason}` } : undefined;
+  const cause = reason === "Applied" && release.spec.desiredState === "Suspended" ? "it is suspended" : reason;
+  return reason && isLasting ? { reason, description: `Release ${release.metadata.name} waits: ${cause}` } : undefined;
 }
 
 export function describeMissingSuccess(

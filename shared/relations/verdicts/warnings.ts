@@ -1,6 +1,6 @@
 /** Finds the problems that remain after a successful rollout. @module */
 import type { Release, ReleaseSet } from "../../api/mod.ts";
-import { listConditions } from "../../api/state/mod.ts";
+import { hasOnlyOldFaults, listConditions, mayRecover } from "../../api/state/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -46,10 +46,20 @@ export function describeDeletions(set: ReleaseSet): string[] {
   );
 }
 
-/** Returns undefined unless the Release is degraded or progressing. `Healthy` can be older than a repair, so a failure must last. */
-export function checkHealth({ metadata, status }: Release): Extract<Progress<never>, { pending: string }> | undefined {
+/**
+ * Returns undefined unless the Release is degraded or progressing. `Healthy` can be older than a repair, so a failure must last.
+ * @param isForRevision whether only that counts which the health loop holds against the deployed revision
+ */
+export function checkHealth(
+  release: Release,
+  isForRevision = true,
+): Extract<Progress<never>, { pending: string }> | undefined {
+  const { metadata, status } = release;
   const healthy = findCondition(status?.conditions, "Healthy");
   if (healthy?.status !== "False" && healthy?.reason !== "Progressing") return undefined;
+  if (isForRevision && hasOnlyOldFaults(release)) return undefined;
   const pending = `Release "${metadata.name}" is not healthy: ${healthy.reason}: ${healthy.message}`;
-  return healthy.status === "False" ? { pending, failsIfLasting: pending } : { pending };
+  return healthy.status === "False" && !(isForRevision && mayRecover(release))
+    ? { pending, failsIfLasting: pending }
+    : { pending };
 }

@@ -1,7 +1,7 @@
 /** Expected outcomes that keep a reconcile from going further. @module */
 import type { Release } from "../../api/mod.ts";
 import { TargetError } from "../../cluster/target/mod.ts";
-import { DiscoveryError, type StatusError, TransportError } from "../../kube/client/mod.ts";
+import { DiscoveryError, isKubeMessage, type StatusError, TransportError } from "../../kube/client/mod.ts";
 import type { AppliedReason } from "../../api/state/mod.ts";
 import { POLL_MS } from "./requeue.ts";
 
@@ -16,8 +16,8 @@ export class Rejected extends Blocked {
   /** Whether the server failed or is overloaded. */
   readonly isTransient: boolean;
 
-  constructor(message: string, { code }: StatusError) {
-    super("ApplyFailed", message, POLL_MS);
+  constructor(message: string, { code, message: cause }: StatusError) {
+    super(isKubeMessage(cause, "WebhookUnreachable") ? "Progressing" : "ApplyFailed", message, POLL_MS);
     this.isTransient = code >= 500 || code === 429;
   }
 }

@@ -1,5 +1,6 @@
 /** Finds the differences between two Renders that a rollout does not apply as they are. Reads no cluster. @module */
 import { activeRender, type Release } from "../../api/mod.ts";
+import { formatNames } from "../../base/format/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import {
   applyOverrides,
@@ -16,7 +17,7 @@ import { findKeepMarker, isContainerKind, isStorage } from "../../cluster/deleti
 import { changedFields, type ObjectNote } from "../../cluster/diff/mod.ts";
 import { diffPaths, type IgnoreRules } from "../../cluster/drift/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { getGroupVersionKind, isHook, isPrerequisite } from "../../render/pipeline/mod.ts";
+import { getGroupVersionKind, isHook, isPrerequisite, readConfigs } from "../../render/pipeline/mod.ts";
 import { entryId } from "../../status/inventory/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 
@@ -25,7 +26,7 @@ interface ChangeContext {
   /** The Cluster's `spec.drift.ignore`. */
   ignoreRules: IgnoreRules | undefined;
   now: number;
-  /** Omits the notes on skips, recreations and deletions, which a dry run determines exactly. */
+  /** Omits the notes on skips, recreations, deletions and restarts, which a dry run determines exactly. */
   hasDryRun?: boolean;
 }
 
@@ -53,7 +54,31 @@ export function explainChanges(
       return equalJson(old, object) ? [] : toNotes(object, explainChange(old, object, autoscalers, ctx));
     }),
     ...[...before].flatMap(([id, old]) => remaining.has(id) || ctx.hasDryRun ? [] : explainRemoval(old, ctx.release)),
+    ...ctx.hasDryRun ? [] : explainUnreadConfig(deployed, objects, ctx.release),
   ];
+}
+
+/** Names the workloads whose configuration changes without a restart. */
+export function explainUnreadConfig(
+  deployed: readonly Unstructured[],
+  objects: readonly Unstructured[],
+  { spec }: Release,
+): ObjectNote[] {
+  const { targetNamespace = "default" } = spec.render;
+  const earlier = readConfigs(deployed, targetNamespace);
+  return [...readConfigs(objects, targetNamespace)].flatMap(([id, { workload, config }]) => {
+    const old = earlier.get(id);
+    const isRestarted = !equalJson(getField(old?.workload, "spec", "template"), getField(workload, "spec", "template"));
+    if (!old || isRestarted || getField(workload, "spec", "replicas") === 0) return [];
+    const changed = Object.keys(config).filter((name) =>
+      name in old.config && !equalJson(config[name], old.config[name])
+    );
+    const message = `is not restarted, so its Pods may keep the old values of ${
+      formatNames(changed.map((name) => name.replace("/", " ")))
+    }; ` +
+      "to restart it, set spec.render.restartOnConfigChange";
+    return changed.length > 0 ? toNotes(workload, [message]) : [];
+  });
 }
 
 function toNotes(object: Unstructured, messages: Iterable<string>, effect?: ObjectNote["effect"]): ObjectNote[] {

@@ -1,7 +1,7 @@
 /** The decisions about a rollout that the Release controller shares with the previews of the API server and the CLI. @module */
 export { holdsWorkloads, type RenderHook, selectHooks } from "./select_hooks.ts";
 export * from "./rollout_hooks.ts";
-export { explainChanges, isDeployedRender } from "./explain_changes.ts";
+export { explainChanges, explainUnreadConfig, isDeployedRender } from "./explain_changes.ts";
 export * from "./find_render.ts";
 export { assessBase } from "./unknown_base.ts";
 export * from "./plan_report.ts";

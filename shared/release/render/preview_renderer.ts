@@ -54,7 +54,7 @@ export class PreviewRenderer {
     const { artifacts, client, clock, logger, options } = ctx;
     const sops = new SopsProgram({ allowlist: options.credentialPlugins, clock, logger });
     this.#deps = { ...ctx, ...getReleaseInformers(ctx), missingDependencies: new MissingDependencyCache(artifacts) };
-    this.#renderer = new Renderer({ artifacts, client, clock, sops });
+    this.#renderer = new Renderer({ artifacts, client, clock, options, sops });
     this.#cleanup.defer(() => sops.close());
     this.#cleanup.defer(this.#renderer.follow(this.#deps.releases, this.#deps.clusters));
   }

@@ -8,7 +8,7 @@ import { createRenderRedactor, isSecret, type Redact } from "../../masking/mod.t
 import type { Target } from "../../cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { NotReadyError } from "../../kube/controller/mod.ts";
-import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts";
+import { ArtifactError, type ArtifactStore, ensureDigestKey } from "../../render/artifact/mod.ts";
 import {
   computeRenderRef,
   createChartInfo,
@@ -95,6 +95,7 @@ export class Renderer {
   readonly #gate = new RenderGate();
   readonly #artifacts: ArtifactStore;
   readonly #client: KubeClient;
+  readonly #getDigestKey: () => Promise<string>;
   readonly #sops: SopsProgram | undefined;
   /** The latest result of each Release, by UID. Older results are dropped, because their lookups may be stale. */
   readonly #latest = new LRUCache<string, CachedRender>(limitEntries(50_000));
@@ -118,10 +119,12 @@ export class Renderer {
       /** Whether an engine stays running between renders. */
       keepsWorker?: boolean;
       metrics?: Metrics;
+      options?: { systemNamespace?: string | undefined };
       references?: ReferenceWatches;
       sops?: SopsProgram;
     },
   ) {
+    this.#getDigestKey = () => ensureDigestKey(deps);
     const runs = deps.metrics?.counter(
       "convoy_render_engine_runs_total",
       "Runs of Helm, Kustomize and Jsonnet. Renders with identical inputs share a run",
@@ -249,6 +252,7 @@ export class Renderer {
         engines: meter.engines(this.#engines),
         reader,
         load: (renderRef) => this.loadContent(release, renderRef),
+        getDigestKey: this.#getDigestKey,
         isClusterReplaced,
         isReapplied,
         // Earlier versions stored no values. Adding them only on request spares an upgrade one render for each Release.

@@ -17,6 +17,7 @@ import {
   hasSucceeded,
   isHeldFromSet,
   isRollbackReason,
+  mayRecover,
   parseStepRevision,
   readEvidence,
   readReleaseState,
@@ -37,6 +38,8 @@ type Rollout = Pick<
   | "steadyCause"
   | "settlesAt"
   | "podsUnknown"
+  | "isDown"
+  | "tolerated"
   | "difference"
   | "awaitsSync"
   | "stall"
@@ -110,7 +113,9 @@ function readRollout(state: ReleaseState, evidence: Evidence | undefined): Rollo
   const fault = evidence?.fault && !evidence.difference?.isInPods
     ? { status: "False", reason: "Degraded", message: evidence.fault }
     : undefined;
-  const healthy = isSound ? undefined : fault ?? reported;
+  const healthy = isSound
+    ? undefined
+    : fault ?? (reported && mayRecover(state.release) ? { ...reported, status: "Unknown" } : reported);
   const updatedAt = Date.parse(metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
   const hasFailedRevision = applied?.status === "False" && state.holds.includes("Behind");
   const rolledOutAt = rollout?.status === "True" && !hasFailedRevision
@@ -137,6 +142,8 @@ function readRollout(state: ReleaseState, evidence: Evidence | undefined): Rollo
     ...isSteady && readSteadyPeriod(state, rolledOutAt ?? 0, evidence),
     settlesAt: evidence?.settlesAt,
     podsUnknown: evidence?.podsUnknown ?? (isDisputed ? "its health is being reassessed" : undefined),
+    isDown: evidence?.isDown,
+    tolerated: evidence?.tolerated,
     stall: isRetrying ? "Retrying" : isHeldBack ? "HeldBack" : undefined,
     stallCause: isHeldBack ? applied?.message.slice(0, 300) : undefined,
     difference,
@@ -180,11 +187,13 @@ function isAboutRevision(applied: Cause, hasRolloutFailed: boolean): boolean {
 }
 
 /** Says why the Release may run something other than its spec. It reads the spec, so a request counts at once. */
-function describeDoubt({ release: { spec }, mode, holds }: ReleaseState): string | undefined {
+function describeDoubt({ release: { metadata, spec }, mode, holds }: ReleaseState): string | undefined {
   if (mode === "Delete") return "is being deleted";
   if (spec.pin) return "is pinned or rolled back";
   if (spec.suspend) return "is paused";
-  if ((spec.desiredState ?? "Running") !== "Running") return "is stopped or retired";
+  if ((spec.desiredState ?? "Running") !== "Running") {
+    return `is stopped or retired until convoy resume ${metadata.name}`;
+  }
   if (spec.observeOnly) return "only observes";
   return holds.includes("Mutated") ? "is mutated" : undefined;
 }

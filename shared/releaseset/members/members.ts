@@ -168,6 +168,8 @@ function createMember(
     steadyCause: undefined,
     settlesAt: undefined,
     podsUnknown: undefined,
+    isDown: undefined,
+    tolerated: undefined,
     stall: undefined,
     stallCause: undefined,
     difference: undefined,

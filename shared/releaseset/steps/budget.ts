@@ -95,7 +95,7 @@ function isUnavailable({ context, running }: StepResult, state: ClusterState): b
   if (state.unreachableSince !== undefined && input.now >= getTimeoutAt(input, state)) return false;
   if (state.health === "Failed" && revision && findSkip(input.spec, step, revision)) return false;
   if (!state.current) return state.rolledOutAt === undefined;
-  if (!hasClusterRolledOut(state, finishedAt)) return true;
+  if (!hasClusterRolledOut(state, finishedAt) || running?.settling?.includes(state)) return true;
   const isUpdating = !passed && (running?.wanted?.length ?? 0) > 0 && !finishedEarlier(state, finishedAt);
   return isUpdating && participates(context, state) &&
     (state.unreachableSince !== undefined || state.health !== "Succeeded");

@@ -52,19 +52,34 @@ export function checkPods(
 ): Verdict | undefined {
   const { input, step, record: { status } } = context;
   const states = isReliedOn(context, clusters) ? healthy : listChanged(context, healthy);
-  const unknown = states.filter(({ podsUnknown }) => podsUnknown !== undefined);
-  if (unknown.length > 0) {
-    const message = `Waiting for the Pods on ${formatClusters(unknown)}: ${unknown[0]!.podsUnknown}`;
-    return { reason: "Soaking", message, requeueAt: input.now + 1000 };
+  if (states.some(({ podsUnknown }) => podsUnknown !== undefined)) {
+    return { reason: "Soaking", message: describeSettling(states), requeueAt: input.now + 1000 };
   }
   const settling = states.filter(({ settlesAt }) => step.soak === undefined && settlesAt !== undefined);
   if (settling.length === 0) return undefined;
   const endsAt = Math.max(...settling.map(({ settlesAt }) => settlesAt!));
   status.soakEndsAt = rfc3339(endsAt);
-  const message = `Waiting until the new Pods on ${formatClusters(settling)} have stayed up for ${
-    POD_SETTLE_MS / 1000
-  }s`;
-  return { reason: "Soaking", message, requeueAt: Math.max(endsAt, input.now + 1000) };
+  return { reason: "Soaking", message: describeSettling(settling), requeueAt: Math.max(endsAt, input.now + 1000) };
+}
+
+/**
+ * Lists the updated clusters that use up `maxUnavailable` because their Pods have yet to stay up. That holds for the first
+ * batch of a change. An installation has nothing to make unavailable.
+ */
+export function listSettling(context: StepContext, active: readonly ClusterState[], budget: number): ClusterState[] {
+  const { step, record: { status } } = context;
+  if (status.passed || !status.passedRevision || (step.soak !== undefined && getSoakMs(step) < POD_SETTLE_MS)) {
+    return [];
+  }
+  const updated = listChanged(context, active.filter(({ current, health }) => current && health === "Succeeded"));
+  const settling = updated.filter(({ settlesAt, podsUnknown }) => settlesAt !== undefined || podsUnknown !== undefined);
+  return updated.length - settling.length < budget ? settling : [];
+}
+
+export function describeSettling(states: readonly ClusterState[]): string {
+  const unknown = states.filter(({ podsUnknown }) => podsUnknown !== undefined);
+  if (unknown.length > 0) return `Waiting for the Pods on ${formatClusters(unknown)}: ${unknown[0]!.podsUnknown}`;
+  return `Waiting until the new Pods on ${formatClusters(states)} have stayed up for ${POD_SETTLE_MS / 1000}s`;
 }
 
 /** Keeps a changed workload of which no Pod has run from the later clusters where it has Pods. */

@@ -27,7 +27,14 @@ import { findStoppingFailure, hasFailed } from "./failures.ts";
 import { checkLaterApproval, checkObserved, checkUpdate, isClusterOutdated } from "./gates.ts";
 import { isDelayed } from "./holds.ts";
 import { findOriginRevision, recordPasses, revokePasses } from "./passes.ts";
-import { checkIdleWorkloads, checkInSync, checkPods, describeDifference } from "./pods.ts";
+import {
+  checkIdleWorkloads,
+  checkInSync,
+  checkPods,
+  describeDifference,
+  describeSettling,
+  listSettling,
+} from "./pods.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -247,13 +254,17 @@ function update(
     active.filter((state) => hasFailed(state, finishedAt)).length >= budget;
   const drift = describeDifference(unfinished.filter(({ difference }) => difference?.isInPods));
   const heldBack = unfinished.filter(({ stall }) => stall === "HeldBack");
+  const settling = outdated.length > 0 ? listSettling(context, active, budget) : [];
+  // No watch reports that Pods have stayed up.
+  const rechecks = settling.map(({ settlesAt = 0 }) => Math.max(settlesAt, input.now + 1000));
   return {
     reason: "Progressing",
     message: heldBack.length > 0
       ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}`
-      : drift?.message ?? "",
+      : drift?.message ?? (settling.length > 0 ? describeSettling(settling) : ""),
+    settling,
     wanted: outdated.filter(({ isFrozen }) => !isFrozen),
-    requeueAt,
+    requeueAt: settling.length > 0 ? Math.min(...timeouts, ...rechecks) : requeueAt,
     isStuck: isStuck || isOutOfBudget,
   };
 }

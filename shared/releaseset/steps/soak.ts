@@ -1,7 +1,7 @@
 /** Measures the soak period of a step, and applies the checks that run during it. @module */
 import { rfc3339 } from "../../base/runtime/mod.ts";
 import { findFailedCheck, readOpenChecks, waitForChecks } from "./checks.ts";
-import { getSoakMs, type StepContext } from "./context.ts";
+import { formatClusters, getSoakMs, type StepContext } from "./context.ts";
 import type { ClusterState, Verdict } from "./types.ts";
 
 /** The status records the soak time at this interval, or ten times during a short period. */
@@ -27,7 +27,12 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
   const soak = isContinued
     ? { ...status.soak!, steadySince }
     : { startedAt: rfc3339(input.now), seconds: 0, steadySince, cause: isRestart && restart || undefined };
-  const soakedMs = input.soakTimer.read(`${status.step} ${soak.startedAt} ${steadySince}`, soak.seconds * 1000);
+  const isPaused = healthy.every(({ isDown }) => isDown);
+  const soakedMs = input.soakTimer.read(
+    `${status.step} ${soak.startedAt} ${steadySince}`,
+    soak.seconds * 1000,
+    isPaused,
+  );
   const isOver = soakedMs >= durationMs;
   const interval = Math.min(CHECKPOINT_MS, durationMs / 10);
   if (isOver) soak.seconds = Math.max(soak.seconds, Math.ceil(durationMs / 1000));
@@ -40,6 +45,10 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
   if (failure) return failure;
   if (isOver && open.length === 0) return undefined;
   if (isOver) return { ...waitForChecks(open), isStuck: open.some(({ state }) => state !== "Pending") };
+  if (isPaused) {
+    const message = `The soak period is paused while a workload on ${formatClusters(healthy)} has no ready Pod`;
+    return { reason: "Soaking", message, requeueAt: input.now + 1000 };
+  }
   const endsAt = input.now + durationMs - soakedMs;
   if (!(Math.abs(Date.parse(status.soakEndsAt ?? "") - endsAt) <= END_TOLERANCE_MS)) {
     status.soakEndsAt = rfc3339(endsAt);

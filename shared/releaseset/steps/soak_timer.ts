@@ -4,6 +4,7 @@ interface Entry {
   ms: number;
   /** The time of the last reading, from `Clock.monotonic()`. */
   at: number;
+  isPaused: boolean;
 }
 
 /** The soak periods of one set. Losing it loses only the time since the last checkpoint in the status. */
@@ -20,11 +21,11 @@ export class SoakTimer {
     return this;
   }
 
-  /** Returns how long the period has lasted, in ms. */
-  read(period: string, checkpointMs: number): number {
+  /** Returns how long the period has lasted, in ms. With `isPaused`, the time until the next reading does not count. */
+  read(period: string, checkpointMs: number, isPaused = false): number {
     const last = this.#previous.get(period);
-    const ms = Math.max(checkpointMs, last ? last.ms + this.#now - last.at : 0);
-    this.#current.set(period, { ms, at: this.#now });
+    const ms = Math.max(checkpointMs, last ? last.ms + (last.isPaused ? 0 : this.#now - last.at) : 0);
+    this.#current.set(period, { ms, at: this.#now, isPaused });
     return ms;
   }
 }

@@ -166,10 +166,12 @@ export function summarizeSteps(results: readonly StepResult[], updates: Updates)
     !chosen.has(cluster) && members.some(({ isMissing }) => isMissing)
   );
   const missing = empty.length > 0 ? `no Release yet on ${formatClusters(empty)}` : undefined;
+  const flawed = results.flatMap(({ clusters }) => clusters.own).find(({ tolerated }) => tolerated);
+  const tolerated = flawed && `not counted against the revision on ${flawed.cluster}: ${flawed.tolerated}`;
   const notes = results.flatMap((
     result,
   ) => [describeWithdrawn(result), result.starvation, describeWithheld(result.context)]);
-  return { reason, message: joinMessages(message, missing, ...notes) };
+  return { reason, message: joinMessages(message, missing, ...notes, tolerated) };
 }
 
 function selectHeadline(

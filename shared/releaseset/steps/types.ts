@@ -38,6 +38,10 @@ export interface RolloutState {
   settlesAt?: number | undefined;
   /** Why it is not known whether the Pods of the Render run and stay up. */
   podsUnknown?: string | undefined;
+  /** Whether a workload has no ready Pod. */
+  isDown?: boolean | undefined;
+  /** A problem of an unchanged workload that does not count against the revision. */
+  tolerated?: string | undefined;
   /** How the live objects differ from the Render. `isInPods` means that a workload runs another Pod template. */
   difference?: { message: string; isInPods: boolean } | undefined;
   unreachableSince?: number | undefined;
@@ -125,6 +129,10 @@ export interface Progress {
  */
 export type Differences = ReadonlySet<string> | "Loading" | "Unknown";
 
+/** Entries of {@link Differences} contain these if they are a line or setting of the base, or name an image or a version. */
+export const REMOVED_MARK = "\0removed";
+export const IMAGE_MARK = "\0image";
+
 export interface PlanInput {
   /** The name of the set, for the commands in messages. */
   name: string;
@@ -196,6 +204,8 @@ export interface Verdict {
   cause?: string;
   /** The clusters to update, as far as maxUnavailable allows. */
   wanted?: readonly ClusterState[];
+  /** The updated clusters that still use up `maxUnavailable`. */
+  settling?: readonly ClusterState[];
   /** The wait may never end. With `onChange: Queue`, the step then takes a newer revision without finishing this one. */
   isStuck?: boolean;
   /** The revision has failed for certain, so `onFailure: Rollback` applies. */

@@ -1,4 +1,4 @@
-/** The shared key that authenticates artifact downloads between Convoy processes. @module */
+/** The keys that Convoy's processes share: one authenticates artifact downloads, and one hides configuration in digests. @module */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { NAMESPACES, type Secret, SECRETS, SYSTEM_NAMESPACE } from "../../api/mod.ts";
@@ -11,15 +11,20 @@ const FIELD = "key";
 export async function readAccessKey(
   client: KubeClient,
   namespace: string = SYSTEM_NAMESPACE,
+  name: string = ACCESS_KEY_SECRET.name,
 ): Promise<string | undefined> {
-  const secret = await ignoreNotFound(client.get<Secret>(SECRETS, { ...ACCESS_KEY_SECRET, namespace }));
+  const secret = await ignoreNotFound(client.get<Secret>(SECRETS, { namespace, name }));
   const value = secret?.data?.[FIELD];
   return value ? Buffer.from(value, "base64").toString("utf8") : undefined;
 }
 
 /** Returns the access key, creating its Secret and namespace if needed. Concurrent callers get the same key. */
-export async function ensureAccessKey(client: KubeClient, namespace: string = SYSTEM_NAMESPACE): Promise<string> {
-  const existing = await readAccessKey(client, namespace);
+export async function ensureAccessKey(
+  client: KubeClient,
+  namespace: string = SYSTEM_NAMESPACE,
+  name: string = ACCESS_KEY_SECRET.name,
+): Promise<string> {
+  const existing = await readAccessKey(client, namespace, name);
   if (existing) return existing;
   const metadata = { name: namespace };
   const creation = client.create<KubeObject>(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata });
@@ -28,15 +33,15 @@ export async function ensureAccessKey(client: KubeClient, namespace: string = SY
   const secret: Secret = {
     apiVersion: "v1",
     kind: "Secret",
-    metadata: { ...ACCESS_KEY_SECRET, namespace },
+    metadata: { namespace, name },
     type: "Opaque",
     data: { [FIELD]: Buffer.from(randomBytes(32).toString("hex")).toString("base64") },
   };
   await ignoreReasons(client.create<Secret>(SECRETS, secret), "AlreadyExists");
-  const created = await readAccessKey(client, namespace);
+  const created = await readAccessKey(client, namespace, name);
   if (!created) {
     throw new Error(
-      `Cannot read the artifact key: Secret ${namespace}/${ACCESS_KEY_SECRET.name} has no "${FIELD}"; delete it so that Convoy recreates it`,
+      `Cannot read the key: Secret ${namespace}/${name} has no "${FIELD}"; delete it so that Convoy recreates it`,
     );
   }
   return created;
@@ -58,4 +63,11 @@ export function cacheAccessKey(
     reading.catch(() => key = undefined);
     return reading;
   };
+}
+
+/** Returns the key of `render.restartOnConfigChange`. It is a Secret of its own, because replacing it restarts workloads. */
+export function ensureDigestKey(
+  { client, options }: { client: KubeClient; options?: { systemNamespace?: string | undefined } },
+): Promise<string> {
+  return ensureAccessKey(client, options?.systemNamespace, "convoy-config-digests");
 }

@@ -1,6 +1,6 @@
 /** Stores the file trees fetched from sources by digest, and serves them to other processes. @module */
 export * from "./contract.ts";
-export { ACCESS_KEY_SECRET, cacheAccessKey, ensureAccessKey, readAccessKey } from "./access_key.ts";
+export { ACCESS_KEY_SECRET, cacheAccessKey, ensureAccessKey, ensureDigestKey, readAccessKey } from "./access_key.ts";
 export { packTarGz, unpackTar } from "./archive.ts";
 export { ArtifactError } from "./error.ts";
 export { isLfsPointer } from "./lfs.ts";

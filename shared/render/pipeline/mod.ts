@@ -100,3 +100,4 @@ export { isChartFile } from "./kustomize/kustomize_charts.ts";
 export { secretData } from "./secrets/secret_data.ts";
 export { removeEscapes } from "./common/set_value.ts";
 export { definesObject, type Definition, hasTemplates, listDefinitions } from "./files/manifest_files.ts";
+export { readConfigs } from "./manifests/config_digests.ts";

@@ -7,11 +7,18 @@
  *
  * @module
  */
-import { activeRender, getRestoreState, type Release, type ReleaseStatus, type RenderRow } from "../../api/mod.ts";
+import {
+  activeRender,
+  getRestoreState,
+  type Release,
+  type ReleaseStatus,
+  type RenderRow,
+  rendersSecrets,
+} from "../../api/mod.ts";
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
-import type { Unstructured } from "../../kube/client/mod.ts";
+import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import { EngineFailure, type Engines, type HelmOutput } from "./engine/mod.ts";
@@ -20,6 +27,7 @@ import { type InstallState, installState, newestRender, nextRevision } from "./h
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
 import { selectManagedObjects } from "./annotations/hooks.ts";
+import { addConfigDigests } from "./manifests/config_digests.ts";
 import { applyOrder } from "./manifests/order.ts";
 import { matchesReadInputs, recordReadInputs } from "./job/read_inputs.ts";
 import { type ChartPass, formatPass } from "./run_chart.ts";
@@ -66,6 +74,10 @@ export interface ResolveContext {
   needsChartOutput?(sourceDigest: string): Promise<boolean>;
   /** The objects of the active Render, if `load` withholds it. Only their namespaces affect the result. */
   deployed?: readonly Unstructured[] | undefined;
+  /** Returns the installation's key for `render.restartOnConfigChange`. Only a server has it. */
+  getDigestKey?: (() => Promise<string>) | undefined;
+  /** Whether the job and the engines have placeholders instead of Secret data. */
+  hasPlaceholders?: boolean;
   /** Loads a stored Render. Returns undefined if it no longer exists. */
   load(renderRef: string): Promise<RenderContent | undefined>;
 }
@@ -343,8 +355,25 @@ class Resolver {
     const { engines, reader } = this.context;
     return await this.#renders.getOrInsertComputed(
       this.#isPerRollout ? rollout : 1,
-      (revision) => renderJob(this.#atRevision(revision), { engines, reader, earlier: this.#selectEarlierSource() }),
+      (revision) =>
+        renderJob(this.#atRevision(revision), { engines, reader, earlier: this.#selectEarlierSource() }).then((
+          rendered,
+        ) => this.#addDigests(rendered)),
     );
+  }
+
+  async #addDigests(rendered: RenderedRelease): Promise<RenderedRelease> {
+    const { job: { settings, namespace }, context: { release, getDigestKey, hasPlaceholders } } = this;
+    if (!settings.restartOnConfigChange) return rendered;
+    // Neither another tenant nor the author of a plan may obtain the digest of a guessed value.
+    const isHidden = !hasPlaceholders && (rendersSecrets(release) || rendered.looksUpSecrets);
+    const getKey = getDigestKey && (async () => `${await getDigestKey()} ${keyOf(release)} ${isHidden}`);
+    const objects = await addConfigDigests(rendered.objects, {
+      namespace,
+      getKey,
+      deployed: this.active?.objects ?? [],
+    });
+    return { ...rendered, objects };
   }
 
   /** Finds a successful render that is also the one for this revision. */

@@ -31,7 +31,7 @@ const ENTRY_FIELDS = [
   "recovery",
   "assessedRenderRef",
 ] as const;
-const HOOK_FIELDS = ["state", "assessedRun", "finishedAt", "message", "cause"] as const;
+const HOOK_FIELDS = ["state", "assessedRun", "lostStart", "finishedAt", "message", "cause"] as const;
 
 export const OWNERSHIP: Ownership = {
   manager: MANAGER,
@@ -45,7 +45,7 @@ export interface AssessedEntry extends HealthFields {
   assessedRenderRef: string;
 }
 
-export interface AssessedHook extends HookKey, Pick<HookRecord, "cause"> {
+export interface AssessedHook extends HookKey, Pick<HookRecord, "cause" | "lostStart"> {
   state: NonNullable<HookRecord["state"]>;
   /** The hook run that `state` describes. */
   assessedRun?: string;

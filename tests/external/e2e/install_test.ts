@@ -8,6 +8,7 @@ import { testDefaultLayout } from "./default_layout.ts";
 import { testFailingPods } from "./failing_pods.ts";
 import { testHighAvailability } from "./high_availability.ts";
 import { testPlatformValues } from "./platform_values.ts";
+import { testRoughStarts } from "./rough_starts.ts";
 import { testStandalone } from "./standalone.ts";
 import { Tools } from "./tools.ts";
 
@@ -25,7 +26,10 @@ const GROUPS: Scenarios[] = [
 
 /** These need no image of Convoy, so the node of each group runs some during the build. */
 const EARLY: Scenarios[] = [
-  { "workloads and hooks with failing pods say why": testFailingPods },
+  {
+    "workloads and hooks with failing pods say why": testFailingPods,
+    "a rough start passes, and a bad setting does not": testRoughStarts,
+  },
   { "a set with PostgreSQL recovers through the commands that its status suggests": testDatabaseIncidents },
 ];
 

@@ -241,17 +241,17 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
   await checkAccessibility(page, "pipeline-pin");
   await confirm(page, "Pin");
   await untilImages(system, { c2: "shop:4", c3: "shop:4" });
-  await production.getByText(/Expires in (8h|7h).*goes back to .*Open the shop/).waitFor();
+  await production.getByText(/Expires in (8h|7h)/).waitFor();
   await checkAccessibility(page, "pipeline-pinned");
   await page.setViewportSize({ width: 390, height: 844 });
   assert.equal(
     await page.evaluate("(({ scrollWidth: a, clientWidth: b }) => a - b)(document.querySelector('main'))"),
     0,
   );
-  await preview(page, "Unpin", /Downgrade: step 2 \(production\) goes back to .*Open the shop/);
+  await preview(page, "Unpin", /the clusters keep what they run/);
   await checkAccessibility(page, "pipeline-unpin-narrow");
   await confirm(page, "Unpin");
-  await untilImages(system, { c2: "shop:1", c3: "shop:1" });
+  await untilImages(system, { c2: "shop:4", c3: "shop:4" });
 
   prometheus.respond = () => new Response(null, { status: 503 });
   await preview(page, "Sync", /step 1 \(staging\) deploys .*Cache the prices.* again/);
@@ -259,7 +259,7 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
   await untilState(staging, "WaitingForChecks");
   await perform(page, staging, "Waive", "Prometheus is down");
   await untilState(staging, "Done");
-  await untilImages(system, { c1: "shop:4", c2: "shop:1" });
+  await untilImages(system, { c1: "shop:4", c2: "shop:4" });
 
   await perform(page, page.getByRole("main"), "Roll back all", "Start again");
   await untilImages(system, { c1: "shop:3", c2: "shop:1", c3: "shop:1" });

@@ -216,7 +216,7 @@ Deno.test("transient target errors do not fail a rollout, but persistent errors 
   await simulation.push(shop("web:1"));
   await simulation.applyRelease(SPEC);
   await simulation.runUntilIdle(MINUTE);
-  const message = 'failed calling webhook "w.example": connection refused';
+  const message = "etcdserver: connection refused";
   const refuse = { verb: "patch", resource: "deployments", code: 500, message } as const;
   const failures = async () => {
     const { items } = await simulation.client.list<KubeObject & { reason: string }>(EVENTS);

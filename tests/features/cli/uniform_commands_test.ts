@@ -160,6 +160,8 @@ Deno.test("the commands for a ReleaseSet and its source have the same flags", as
   await system.run("unpause web-prod --wait");
   assert.equal(await system.readVersions(), "2 2");
   assert.match(await preview(system, "unpin releaseset/web"), /would be unpinned \(dry run\)\n +step 1 /);
+  await push(system, "fixed");
+  await system.run("sync gitrepo/apps --wait");
   await system.run("unpin releaseset/web --wait");
 
   await system.run("pause gitrepo/apps");

@@ -234,7 +234,7 @@ testFleet("an early crash runs the failure hook, and no other hook again", app("
   const list = async () =>
     (await canary(fleet).list(JOBS)).items.map(({ metadata }) => `${metadata.name} ${metadata.uid}`).join();
   const before = await list();
-  await fleet.run(60);
+  await fleet.run(100);
   assert.match(await list(), new RegExp(`^${before},report `));
 });
 

@@ -349,15 +349,15 @@ Deno.test("a rollback's preview lists the hooks that it then runs", async () => 
   const preview = await convoy("rollback", "web", "--dry-run");
   assert.deepEqual([preview.code, preview.err], [0, ""]);
   assert.match(preview.out, /^- +value: "2"\n\+ +value: "1"$/m);
-  assert.deepEqual(hooks(preview), ["# Hook Job/migrate will run (PreApply)", "# Hook Job/undo will run (PostApply)"]);
+  assert.deepEqual(hooks(preview), ["# Hook Job/undo will run (PostApply)"]);
   const path = `/apis/convoy.kumodo.io/v1alpha1/namespaces/${NS}/releases/web/diff?from=latest&to=previous&pin=true`;
   const report = await system.client.raw<ReleaseDiff>({ method: "GET", path });
-  assert.deepEqual(report.hooks!.map(({ name }) => name), ["migrate", "undo"]);
+  assert.deepEqual(report.hooks!.map(({ name }) => name), ["undo"]);
   assert.equal((await system.release("web")).spec.pin, undefined);
 
   assert.equal((await convoy("rollback", "web", "--wait")).code, 0);
   const ran = (await listObjects(system)).filter((o) => o.kind === "Job" && JSON.stringify(o.spec).includes("img:1"));
-  assert.deepEqual(ran.map(({ metadata }) => metadata.name).sort(), ["migrate", "undo"]);
+  assert.deepEqual(ran.map(({ metadata }) => metadata.name).sort(), ["undo"]);
 
   // The source's revision is pending, so an empty diff would hide it.
   await system.until("web", (r) => r.status?.next !== undefined, "the pending Render");

@@ -17,15 +17,12 @@ Deno.test("a ReleaseSet reports what the expiry of a pin does", async () => {
   const pin = `pin releaseset/web --step prod --revision ${await push("2")} --for 12s --wait`;
   assert.match(
     await system.run(pin),
-    /warning: step 2 \(prod\) goes back to the older revision .* when the pin expires/,
+    /step 2 \(prod\) gets revisions that pass its gates again when the pin expires/,
   );
   await system.advance(70);
-  assert.equal(await system.readVersions(), "2 1");
-  assert.match(await system.run("events releaseset/web"), /PinEnded .*step 2 \(prod\) by \S+ expired.* returns to/);
-
-  assert.doesNotMatch(await system.run(pin), /goes back/);
-  await system.advance(30);
   assert.equal(await system.readVersions(), "2 2");
+  assert.match(await system.run("events releaseset/web"), /PinEnded .*step 2 \(prod\) by \S+ expired/);
+
   assert.match(await system.run("history releaseset/web --step prod"), /Passed .* Pin +\S*admin .*The pin expired.*$/);
   assert.equal((await system.read()).status!.steps![1]!.approvedBy, undefined);
 
@@ -45,6 +42,6 @@ Deno.test("a ReleaseSet reports what the expiry of a pin does", async () => {
   assert.match(await system.run("render releaseset/web", 2), /name one of its Releases/);
 
   const all = await system.run(`-n default pin releaseset/web --revision ${first}`);
-  assert.match(all, /warning: there is no preview of revision .* for step 2 \(prod\)/);
+  assert.match(all, new RegExp(`prod\\) changes from .* to ${first}`));
   assert.match(await system.run("events releaseset/web"), /admin pinned all steps to revision/);
 });

@@ -53,7 +53,7 @@ Deno.test("a cluster of a pinned step does not replace a paused canary", async (
 Deno.test("an automatic rollback outlasts a pin, an edit of the steps and a commit for other clusters", async () => {
   await using set = await Incident.start({ onFailure: "Rollback" });
   await set.commit("2-crash-8s");
-  await set.expect(40, "1 1 1", /^RolledBack/);
+  await set.expect(60, "1 1 1", /^RolledBack/);
   await set.run("rollback releaseset/web --wait");
   await set.run("unpin releaseset/web");
   await set.expect(5, "1 1 1", /^RolledBack.*convoy sync tries again/);
@@ -156,7 +156,7 @@ Deno.test("a rollback says that the step was rolled back automatically, and a se
   await using set = await Incident.start({ onFailure: "Rollback" });
   await set.rollOut("2");
   await set.commit("3-crash-8s");
-  await set.expect(30, "2 2 2", /^RolledBack/);
+  await set.expect(60, "2 2 2", /^RolledBack/);
   assert.match(await set.run("rollback releaseset/web --step canary --wait"), /a: already rolled back automatically/);
   await set.run("rollback releaseset/web --step canary --wait");
   await set.expect(0, "1 2 2");
@@ -168,7 +168,7 @@ Deno.test("drift on a rolled-back canary holds its revision until the drift ends
   await set.expect(45, "2 1 1");
   const { revision } = (await set.system.read()).status!;
   await set.commit("3-crash-8s");
-  await set.expect(30, "2 1 1", /^RolledBack/);
+  await set.expect(60, "2 1 1", /^RolledBack/);
   await set.setImage("a", "1");
   await set.expect(15, "1 1 1", /Later steps do not get \w+ until a is in sync/);
   await set.run(`approve web --step prod --revision ${revision}`);

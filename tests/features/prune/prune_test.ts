@@ -105,7 +105,7 @@ Deno.test("a rollout that completes while the next commit fails to render prunes
   const { fixture, target } = t;
   fixture.sim().faults.set({ refuse: [{ verb: "patch", name: "new" }] });
   await fixture.push(files("a", "new"));
-  await fixture.untilApplied("web", "ApplyFailed");
+  await fixture.untilApplied("web", "Progressing", /new failed/);
   await fixture.push({ "web/broken.yaml": "kind: {" });
   await fixture.untilApplied("web", "RenderFailed");
   fixture.sim().faults.set({});

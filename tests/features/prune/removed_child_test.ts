@@ -454,7 +454,8 @@ for (const restores of [true, false]) {
     await fleet.commit(version("3"));
     await fleet.run(10);
     await fleet.commit({
-      ...restores && { "a/store.yaml": FILES["a/store.yaml"] },
+      // In the same file, it would be a revert, and the step would skip the queued revision.
+      ...restores && { "a/restored.yaml": FILES["a/store.yaml"] },
       "b/store.yaml": undefined,
       ...version("4"),
     });

@@ -239,3 +239,17 @@ for (
     },
   );
 }
+
+testShop("a commit to two applications names each approval in turn", {
+  ...pipeline("cart", APPROVAL),
+  ...pipeline("pay", APPROVAL),
+}, async (shop, fleet) => {
+  for (const name of ["cart", "pay"]) await fleet.approve(name);
+  await fleet.run(20);
+  const [commit] = await shop.push({ ...cart("2"), ...folder("pay", "2") });
+  await shop.expectStatus(commit, "pending: ReleaseSet (cart|pay) waits at step 2");
+  await fleet.approve("pay");
+  await shop.expectStatus(commit, "pending: ReleaseSet cart waits at step 2");
+  await fleet.approve("cart");
+  await shop.expectStatus(commit, "success");
+});

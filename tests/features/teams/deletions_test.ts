@@ -131,7 +131,10 @@ testShop(
     await shop.push({ ...DELETE, ...folder("pay", "2", received("old", "cart")["mail/templates/moved.yaml"]) });
     await fleet.until(() => fleet.output("status cart-c2"), /paused: run "convoy unpause releaseset\/pay -n default"/);
     await shop.run("unpause releaseset/pay");
-    await fleet.until(() => fleet.output("status cart-c2"), /needs an approval: run "convoy approve pay -n default"/);
+    await fleet.until(
+      () => fleet.output("status cart-c2"),
+      /needs an approval: run "convoy approve pay --step 2 --revision \w+ -n default"/,
+    );
   },
 );
 

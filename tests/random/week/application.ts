@@ -21,6 +21,8 @@ export interface Application {
   workload: string;
   image: string;
   setting: string;
+  /** The tag of a second Deployment that no commit changes. */
+  worker?: string;
   cronJobs: string[];
   /** ConfigMaps in the namespace `default`, which can move between applications. */
   movable: string[];
@@ -39,8 +41,12 @@ export function createApplication(name: string, team: string, format: Applicatio
 export async function listFiles(app: Application): Promise<Record<string, string | undefined>> {
   const { name, format, setting, mistake } = app;
   const objects = [
-    deployment(app.workload, { image: `img:${app.image}`, namespace: name }),
+    deployment(app.workload, { image: `img:${app.image}`, namespace: name }).replace(
+      "name: c,",
+      "name: c, envFrom: [{configMapRef: {name: settings}}],",
+    ),
     ...format === "kustomization" ? [] : [configMap("settings", { setting }, name)],
+    ...app.worker ? [deployment("worker", { image: `img:${app.worker}`, namespace: name })] : [],
     ...app.cronJobs.map(formatCronJob),
     ...app.movable.map((name) => configMap(name, {}, "default")),
     ...mistake === "files" ? ["kind: ["] : [],
@@ -92,7 +98,9 @@ export async function readObjects(client: KubeClient, namespace: string): Promis
   const maps = await client.list<ConfigMap>(CONFIG_MAPS, { namespace });
   const cronJobs = await client.list(CRON_JOBS, { namespace });
   return [
-    ...workloads.items.map((one) => `${one.metadata.name} ${/img:[\w-]+/.exec(JSON.stringify(one))}`),
+    ...workloads.items.filter(({ metadata }) => metadata.name !== "worker").map((one) =>
+      `${one.metadata.name} ${/img:[\w-]+/.exec(JSON.stringify(one))}`
+    ),
     ...maps.items.flatMap(({ data }) => data?.["setting"] ? `setting ${data["setting"]}` : []),
     ...cronJobs.items.map(({ metadata }) => metadata.name),
   ].sort().join(", ");

@@ -21,11 +21,17 @@ const PIPELINE: Omit<Change, "edit"> = {
 };
 const CONFIRMATION = { isInHub: true, approve: () => `sync ${ROOT} --confirm-prune --wait` };
 
-const copy = (app: Application, id: string): Application => ({ ...app, name: `${app.name}-${id}`, movable: [] });
+const copy = (app: Application, id: string): Application => ({
+  ...app,
+  name: `${app.name}-${id}`,
+  movable: [],
+  worker: "",
+});
 const remove = (app: Application): [Application, Application] => [app, { ...app, isRemoved: true }];
 
 export const CHANGES = {
   "a new image": { ...PIPELINE, edit: (app, image) => [app, { ...app, image }] },
+  "an image with a rough start": { ...PIPELINE, edit: (app, id) => [app, { ...app, image: `${id}-crash-2s-1x` }] },
   "a new setting": { ...PIPELINE, edit: (app, setting) => [app, { ...app, setting }] },
   "a deleted CronJob": { ...PIPELINE, edit: (app, id) => [{ ...app, cronJobs: [`job-${id}`] }, app] },
   "a renamed Deployment": { ...PIPELINE, edit: (app, id) => [app, { ...app, workload: `web-${id}` }] },

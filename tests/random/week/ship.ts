@@ -4,6 +4,7 @@ import type { RunningCommand } from "../../harness/simulated_fleet.ts";
 import { type Application, listFiles } from "./application.ts";
 import { type Change, type ChangeName, CHANGES } from "./changes.ts";
 import { type Company, FETCH_SECONDS } from "./company.ts";
+import type { Disturbance } from "./disturbances.ts";
 
 const APPROVAL_DELAY_MS = 3 * 3_600_000;
 
@@ -21,7 +22,7 @@ export type Output = typeof OUTPUTS[number];
 export type Outcome = Record<Output, { result: string; detail: string }> & { commit: string };
 
 /** Returns the outcome of each merge. Each must change another application. */
-export async function ship(company: Company, merges: readonly Merge[]): Promise<Outcome[]> {
+export async function ship(company: Company, merges: readonly Merge[], disturbance?: Disturbance): Promise<Outcome[]> {
   const { fleet } = company;
   const plans: Outcome["plan"][] = [];
   for (const { after } of merges) plans.push(await plan(company, after));
@@ -30,14 +31,17 @@ export async function ship(company: Company, merges: readonly Merge[]): Promise<
   const begin = (step: "wait" | "approve", index: number): RunningCommand | undefined => {
     const { change, after } = merges[index]!;
     const line = (CHANGES[change] as Change)[step]?.(after, commits[index]!);
-    return line === undefined ? undefined : fleet.begin(`${line} --timeout 200`);
+    return line === undefined ? undefined : fleet.begin(`${line} --timeout ${disturbance ? 400 : 240}`);
   };
+  let finishDisturbance: ReturnType<Disturbance> | undefined;
   for (const { after, isOvertaken } of merges) {
+    if (commits.length === merges.length - 1) finishDisturbance = disturbance?.(fleet);
     commits.push(await company.commit(after));
     if (isOvertaken) continue;
     while (waits.length < commits.length) waits.push(begin("wait", waits.length));
     await fleet.run(FETCH_SECONDS);
   }
+  await finishDisturbance?.();
   await company.finish(...waits);
   // Simulating each second of these hours would cost more than the rest of the run.
   const { clock } = fleet.platform.time;

@@ -6,6 +6,7 @@ import { shuffle } from "../whole/pairs.ts";
 import { type Application, createApplication, FORMATS } from "./application.ts";
 import { type Change, type ChangeName, CHANGES } from "./changes.ts";
 import { Company, FETCH_SECONDS } from "./company.ts";
+import { type Disturbance, drainNodes, stopWebhook } from "./disturbances.ts";
 import { runIncident } from "./incidents.ts";
 import { type Merge, type Outcome, type Output, OUTPUTS, ship } from "./ship.ts";
 import { type Trouble, type TroubleName, TROUBLES } from "./troubles.ts";
@@ -66,6 +67,9 @@ async function runShifts(random: Random): Promise<[Observation, Outcome][]> {
     names.map((name, index) => createApplication(name, team, FORMATS[index % FORMATS.length]!))
   );
   apps.find(({ name }) => name === "kiosk")!.clusters = ["staging", "edge"];
+  // These exit regularly, or once in a while, from before any change on.
+  apps.find(({ name }) => name === "cart")!.worker = "recycle-200s";
+  apps.find(({ name }) => name === "pay")!.worker = "restart-660s";
   await using stack = new AsyncDisposableStack();
   const company = await Company.start(stack, apps);
   const results: [Observation, Outcome][] = [];
@@ -92,6 +96,7 @@ async function runShifts(random: Random): Promise<[Observation, Outcome][]> {
       giver,
       merges,
       () => runIncident(company, onCall, shift),
+      [drainNodes, stopWebhook][shift - 2],
     );
     results.push(...merges.map((merge, index): [Observation, Outcome] => [merge, outcomes[index]!]));
   }
@@ -106,12 +111,13 @@ async function runShift(
   giver: Application | undefined,
   merges: Merge[],
   incident: () => Promise<void>,
+  disturbance: Disturbance | undefined,
 ): Promise<Outcome[]> {
   const { fleet } = company;
   await company.commit(...[giver, ...merges.map(({ before }) => before)].filter((app) => app !== undefined));
   await company.settle();
   const commit = await causeTrouble(company, trouble, troubled);
-  const outcomes = await ship(company, merges);
+  const outcomes = await ship(company, merges, disturbance);
   await incident();
   if (trouble.isBroken) {
     assert.deepEqual(await company.listDifferences({ ...troubled, clusters: troubled.clusters.slice(1) }), []);

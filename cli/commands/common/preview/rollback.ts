@@ -31,6 +31,14 @@ async function warnAboutSecrets(
     const previews = await readRollbackPreviews(createDiffReader(api, owner), request);
     const warning = describeReturningSecrets(previews);
     if (warning) report(`warning: ${warning}`);
+    const unread = previews.filter(({ unrestarted }) => unrestarted);
+    if (unread.length > 0) {
+      const workloads = formatNames([...new Set(unread.flatMap(({ unrestarted }) => unrestarted!))]);
+      report(
+        `warning: the configuration of these workloads goes back, but their Pods are not restarted: ${workloads}. ` +
+          `To load it, run convoy restart for ${formatNames(unread.map(({ name }) => name))}`,
+      );
+    }
     return previews;
   } catch (error) {
     // A kube-apiserver does not serve the subresource.

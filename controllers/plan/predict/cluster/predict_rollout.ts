@@ -16,6 +16,7 @@ import {
 } from "../../../../shared/render/pipeline/mod.ts";
 import {
   explainChanges,
+  explainUnreadConfig,
   predictRestart,
   type RenderHook,
   selectRolloutHooks,
@@ -120,6 +121,14 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
       hasDryRun: true,
     })
     : [];
+  // A cluster that is behind the base can restart a workload that the change itself does not.
+  const restarted = new Set(
+    findings.prediction.consequences.flatMap(({ type, object }) =>
+      type === "Restart" && object ? `${object.kind}/${object.name}` : []
+    ),
+  );
+  const unread = base && deployed ? explainUnreadConfig(base.shown, merged.shown, release) : [];
+  notes.push(...unread.filter(({ kind, name }) => !restarted.has(`${kind}/${name}`)));
   for (const note of notes) findings.add("Note", note, note.message);
 }
 

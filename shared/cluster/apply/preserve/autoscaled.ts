@@ -139,7 +139,7 @@ export function isScaleTarget({ spec }: Unstructured, live: Unstructured): boole
 }
 
 /** An ordinary HorizontalPodAutoscaler never scales to 0, and is inactive while its target has 0 replicas. */
-function scalesToZero(autoscaler: Unstructured): boolean {
+export function scalesToZero(autoscaler: Unstructured): boolean {
   return isKeda(autoscaler) || getField(autoscaler.spec, "minReplicas") === 0;
 }
 

@@ -1,8 +1,7 @@
 /** Reads the subresource `diff` of Releases and ReleaseSets. @module */
-import { RELEASE_SETS, RELEASES } from "../../../../../shared/api/mod.ts";
 import type { DiffReader, DiffRequest } from "../../../../../shared/api/preview/mod.ts";
 import { request, requestJson } from "../../api/client.ts";
-import { apiPath } from "../../api/resources.ts";
+import { apiPath, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 
 /** The server masks Secret data, so it never reaches the browser. */
 export function createReader(namespace: string | undefined, signal: AbortSignal): DiffReader {
