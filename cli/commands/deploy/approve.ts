@@ -160,6 +160,13 @@ async function approveStep(
   if (options.revision && !named) throw unknownRevision(before, options.revision);
   const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, context.api.clock.now());
   if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
+  const { revision: running, state } = listSteps(before)[target.step - 1] ?? {};
+  if (isApproval && running === target.revision && state === "WaitingForApproval") {
+    context.report(
+      "warning: the step already has this revision, so nothing new is deployed. A later commit, image or Secret waits: " +
+        `review it with ${formatApproveCommand(before, target.step)} --dry-run`,
+    );
+  }
   const waiting = isApproval && !named && !dryRun ? countWaitingContents(before, target.step) : 0;
   const confirm = waiting > 1 ? io.confirm : undefined;
   // The previews end when the step starts.

@@ -60,6 +60,8 @@ export function evaluateAction(
   const degraded = pending.filter((e) => e.state === "Degraded" && !e.degradedBeforeRollout);
   if (degraded.length > 0) return { failed: `degraded: ${formatList(degraded.map(formatObjectRef))}` };
   if (pending.length > 0) return waitingFor(`waiting for ${formatList(pending.map(formatObjectRef))}`);
+  // A resume includes the upgrade that has waited for it.
+  if (!isSuspend && blocked?.reason === "WaitingForResume") return waitingFor(blocked.message);
   return { done: `${formatCount(workloads.length, "workload")} ${isSuspend ? "stopped" : "healthy"}` };
 }
 

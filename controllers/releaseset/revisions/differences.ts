@@ -10,7 +10,7 @@ import { canonicalJson, isObject } from "../../../shared/base/json/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import type { Differences } from "../../../shared/releaseset/steps/mod.ts";
+import { type Differences, IMAGE_MARK, REMOVED_MARK } from "../../../shared/releaseset/steps/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import {
   listArtifact,
@@ -80,7 +80,7 @@ export class InputDifferences {
       );
       if (!lines) return "Unknown";
       const [before, after] = specs.map((spec) => new Set(spec && listSettings(spec, "")));
-      for (const entry of [...lines, ...before!.symmetricDifference(after!)]) {
+      for (const entry of [...lines, ...listChanged(before!, after!, (setting) => setting)]) {
         differences.add(item ? `${item} ${entry}` : entry);
       }
     }
@@ -95,7 +95,9 @@ export class InputDifferences {
       const files = [before.get(path), after.get(path)];
       if (files[0]?.digest !== undefined && files[0].digest === files[1]?.digest) continue;
       const [old, current] = await mapLimit(files, readLines);
-      for (const line of old!.symmetricDifference(current!)) differences.push(sha256(`${path}\n${line}`).slice(0, 12));
+      for (const entry of listChanged(old!, current!, (line) => sha256(`${path}\n${line}`).slice(0, 12))) {
+        differences.push(entry);
+      }
     }
     return differences;
   }
@@ -119,6 +121,13 @@ export class InputDifferences {
     }
     return files;
   }
+}
+
+function listChanged(before: Set<string>, after: Set<string>, identify: (text: string) => string): string[] {
+  return [...before.symmetricDifference(after)].map((text) =>
+    identify(text) + (before.has(text) && /[:=]\s*\S/.test(text) ? REMOVED_MARK : "") +
+    (/\b(image|(new|image)?tag|digest|chart\.version)"?\s*[:=]\s*\S/i.test(text) ? IMAGE_MARK : "")
+  );
 }
 
 /** These name snapshots, whose files are compared instead. */

@@ -1,7 +1,7 @@
 /** Holds an upgrade whose hooks may need the workloads, such as a migration of their database, until those run again. @module */
 import { activeRender, appliedRender, type Release } from "../../api/mod.ts";
 import { installState } from "../../render/pipeline/mod.ts";
-import { Blocked, FAST_POLL_MS } from "../common/mod.ts";
+import { Blocked, FAST_POLL_MS, isActionRunning } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import { overridesDigest, type PendingRollout, settingsDigest } from "../desired/mod.ts";
 import { holdsWorkloads, selectRolloutHooks } from "../diff/mod.ts";
@@ -20,8 +20,11 @@ export function checkResumed(
   const isStopped = status.appliedSettings === settingsDigest(stopped) ||
     status.appliedOverrides === overridesDigest(stopped, wallTime);
   const last = status.history?.at(-1);
+  // Without a record of the request, the history names only a change of the spec.
+  const isResume = last?.trigger === "Resume" ||
+    (last?.trigger === "SpecChange" && status.lifecycle?.action === "Resume" && isActionRunning(status));
   // A resume that fails or times out lets the upgrade start, because that may be the fix.
-  if (!isStopped && !(last?.trigger === "Resume" && last.result === "Progressing")) return undefined;
+  if (!isStopped && !(isResume && last?.result === "Progressing")) return undefined;
   const target = { renderRef: rendered.renderRef, isPinned: false };
   const hook = selectRolloutHooks({ ...release, status }, undefined, objects, target, wallTime).find(holdsWorkloads);
   if (!hook) return undefined;

@@ -208,7 +208,7 @@ function describeQueue({ context, running }: StepResult, next: SetRevisionStatus
   const until = isSoakedLater ? "a later step has soaked it on these clusters" : "it has passed";
   const target = `releaseset/${input.name} --step ${index + 1}`;
   return `Revision ${next.revision} is queued behind ${revision}, which step ${index + 1} keeps until ${until} ` +
-    `(onChange: Queue). To deploy it now, run convoy pin ${target} --revision ${next.revision}, ` +
+    `(onChange: Queue). To deploy it now without the step's gates, run convoy pin ${target} --revision ${next.revision}, ` +
     `and then convoy unpin ${target}`;
 }
 

@@ -3,7 +3,7 @@ import type { StepStatus } from "../../api/mod.ts";
 import { formatStepFlags } from "../../api/state/mod.ts";
 import type { StepContext } from "./context.ts";
 import { isClusterOutdated } from "./gates.ts";
-import type { ClusterState } from "./types.ts";
+import { type ClusterState, IMAGE_MARK, REMOVED_MARK } from "./types.ts";
 
 const MAX_ROLLED_BACK = 5;
 
@@ -60,7 +60,7 @@ export function findObjection(
       records.get(cluster).rolledBack?.map((undone) => {
         if (records.isSame(cluster, undone, id) || record.isNewer(undone, id)) return true;
         const [bad, changes] = [undone, id].map((one) => listChanges(cluster, one));
-        return !bad || !changes || (bad.size > 0 && bad.isSubsetOf(changes));
+        return !bad || !changes || (bad.size > 0 && selectSuspects(bad).isSubsetOf(changes));
       })
     ).includes(true);
 
@@ -72,7 +72,9 @@ export function findObjection(
     const [changes, latest] = [revision, newest].map((id) => listChanges(cluster, id));
     const dropped = latest && changes?.difference(latest);
     return {
-      isReverted: dropped !== undefined && dropped.size > 0 && dropped.size === changes!.size,
+      isReverted: dropped !== undefined && dropped.size > 0 &&
+        (dropped.size === changes!.size ||
+          (!isRequested && dropped.values().some((entry) => entry.includes(REMOVED_MARK)))),
       predatesFix: dropped !== undefined && undone.some((bad) => bad && !bad.isDisjointFrom(dropped)),
     };
   });
@@ -85,11 +87,17 @@ export function findObjection(
   return isRolledBack ? { reason: "RolledBack", isFixComing } : undefined;
 }
 
+/** If an image was rolled back together with other changes, an edit of those is no fix. */
+function selectSuspects(changes: ReadonlySet<string>): ReadonlySet<string> {
+  const images = new Set(changes.values().filter((entry) => entry.includes(IMAGE_MARK)));
+  return images.size > 0 ? images : changes;
+}
+
 export function describeWithheld({ input, record: { status: { step, withheld } } }: StepContext): string | undefined {
   if (!withheld) return undefined;
   const { revision, reason } = withheld;
   if (reason === "Reverted") {
-    return `Revision ${revision} is not deployed, because the newest revision reverts its changes`;
+    return `Revision ${revision} is not deployed, because the newest revision reverts changes of it`;
   }
   return `Revision ${revision} still has changes that were rolled back, so the step waits for a fix. ` +
     `To deploy it anyway, run convoy approve ${input.name}${formatStepFlags(input, step, revision)}`;

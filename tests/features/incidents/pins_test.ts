@@ -113,6 +113,27 @@ for (const [title, commits] of Object.entries(REVERTS)) {
   );
 }
 
+testIncident(
+  "a reverted change skips production, although it was fetched with a colleague's",
+  {},
+  async (team, fleet) => {
+    await team.push({ ...version("bad"), ...colleague("1") });
+    await team.push(version("1"));
+    assert.equal(await team.watchProd(90), "1");
+    await fleet.expect({ extra: "1 1" });
+  },
+);
+
+testIncident("a colleague's edit is no fix for an image that was rolled back with it", {}, async (team) => {
+  await team.ship({ ...version("2"), ...colleague("1") });
+  await team.run(ROLLBACK);
+  await team.stage(colleague("2"));
+  await team.run(UNPIN);
+  assert.equal(await team.watchProd(15), "1");
+  await team.push(version("3"));
+  await team.expect("3 3");
+});
+
 testIncident("a queued change that a later commit only edits is deployed", {}, async (team, fleet) => {
   await team.push(colleague("1"));
   await team.push(colleague("2"));
