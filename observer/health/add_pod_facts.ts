@@ -102,6 +102,7 @@ async function trackOther(
       ...standing,
       isNew: entry.assessedRenderRef === undefined,
       now,
+      cached,
       targetTime: readTargetTime(ctx),
       listJobs: () => listJobs(ctx.target.client, entry.namespace, ctx.signal),
     });

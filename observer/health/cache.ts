@@ -7,7 +7,7 @@ import { HealthSpans } from "./health_spans.ts";
 import type { Period } from "./pods/verdict.ts";
 import type { PodFacts, PodTracker } from "./pods/tracker.ts";
 
-interface EntryCache {
+export interface EntryCache {
   /** The latest Render for which the object is known to have been read after the apply. */
   confirmedRenderRef?: string;
   /** The monotonic time at which the loop began to wait for the object's watch event in a first rollout. */
@@ -32,6 +32,8 @@ interface EntryCache {
   /** What is known about an object without a tracker. */
   facts?: PodFacts | undefined;
   period?: Period | undefined;
+  /** Since when each Job of a CronJob has been seen without a running Pod, in ms on the cluster's clock. */
+  idleJobs?: Map<string, number>;
 }
 
 export class HealthCache extends ReleaseCache {

@@ -4,6 +4,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
 import { type KubeClient, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
 import { digestSpec } from "../../live/mod.ts";
+import type { EntryCache } from "../cache.ts";
 import type { LiveObject } from "../causes/finder.ts";
 import type { Standing } from "../standing.ts";
 import { AWAIT_POLL_MS, LAST_READ_MS, type PodFacts, POLL_MS } from "../pods/tracker.ts";
@@ -15,6 +16,7 @@ interface CronJobState extends Standing {
   isNew: boolean;
   now: number;
   targetTime: number;
+  cached: Pick<EntryCache, "idleJobs">;
   listJobs(): Promise<LiveObject[]>;
 }
 
@@ -41,7 +43,10 @@ export async function followCronJob(
     Object.assign(facts, judgeJobs(jobs, state, isChanged ? undefined : known?.fault));
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
-    facts.unknown = `its Jobs cannot be read; listing jobs in its namespace failed with ${error.code}`;
+    const advice = error.code === 403
+      ? "allow Convoy's identity on the cluster to list jobs in its namespace"
+      : `listing jobs failed with ${error.code}`;
+    facts.unknown = `its Jobs cannot be read; ${advice}`;
   }
   // A Job that starts or ends changes the CronJob's status. Its failing Pods do not.
   const untilLastRead = state.soakEndsAt === undefined ? Infinity : state.soakEndsAt - LAST_READ_MS - state.now;
@@ -52,9 +57,11 @@ export async function followCronJob(
 /** The newest result decides. A failure outlasts its Job, which the history limit may delete. */
 function judgeJobs(
   jobs: readonly LiveObject[],
-  { targetTime, timeoutMs }: CronJobState,
+  { targetTime, timeoutMs, cached }: CronJobState,
   fault: string | undefined,
 ): Pick<PodFacts, "fault" | "unknown"> {
+  const before = cached.idleJobs;
+  cached.idleJobs = new Map();
   let unknown: string | undefined;
   for (const job of jobs.toSorted((a, b) => readCreation(a.metadata) - readCreation(b.metadata))) {
     const { state } = assess(job);
@@ -63,8 +70,8 @@ function judgeJobs(
     if (state === "Healthy") [fault, unknown] = [undefined, undefined];
     else if (state === "Degraded") fault = `${name} has failed`;
     else if (state === "Progressing" && count("ready") + count("succeeded") === 0) {
-      // A Job whose image cannot be pulled never fails.
-      const isOverdue = targetTime - readCreation(job.metadata) >= timeoutMs;
+      // A Job whose image cannot be pulled never fails. One that is ending or was evicted has no ready Pod either.
+      const isOverdue = targetTime - cached.idleJobs.getOrInsert(name, before?.get(name) ?? targetTime) >= timeoutMs;
       unknown = `${name} has no running Pod`;
       if (isOverdue && count("active") > 0) fault = unknown;
     }
