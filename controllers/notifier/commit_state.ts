@@ -167,7 +167,8 @@ export class CommitTracker {
     const unfinished = rows.filter((row) => EFFECTS[row.state].status !== "Success");
     const applications = unfinished.map(({ application }) => application);
     const isSettled = scope.age !== 0 && (!missing || missing.sets?.every((set) => applications.includes(set))) &&
-      unfinished.every((row) => !row.isParent && row.relation !== "Supplier" && row.hold);
+      unfinished.every((row) => !row.isParent && row.relation !== "Supplier" && row.hold) &&
+      !this.#listManagers().some(mayAddChildren);
 
     const commit = isSettled && applications.length > 0 && applications.length <= MAX_APPLICATIONS
       ? { ...known, applications, releases }
@@ -277,6 +278,11 @@ export function recordCommit(status: NotificationStatus, { commit, isNew }: Comm
       : earlier.map((one) => one.sha === commit.sha ? commit : one);
   }
   if (isNew || last?.sha === commit.sha) status.commit = commit;
+}
+
+/** A later wave can create an application that reads the files of an earlier commit. */
+function mayAddChildren({ status }: Release): boolean {
+  return !status?.history?.at(-1)?.rejected && (status?.waves ?? []).some(({ applied, objects }) => applied < objects);
 }
 
 function isFinal({ state, watchedUntil = "" }: Commit, now: number): boolean {

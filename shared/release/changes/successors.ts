@@ -65,7 +65,9 @@ export async function findSuccessorWait(
   // Only a commit can both move objects and cause an uninstall.
   const own = peers.sets?.findSet(release);
   const parent = await peers.readRelease(getOwner(own ?? release)?.release);
-  const isFromCommit = !getPullRequestRef(release) && Boolean(parent || own?.spec.items?.git);
+  const isRecreated = own && !own.metadata.deletionTimestamp && release.metadata.deletionTimestamp &&
+    await peers.sets!.findNewestSpec(release);
+  const isFromCommit = !isRecreated && !getPullRequestRef(release) && Boolean(parent || own?.spec.items?.git);
   const receivers = [
     ...await listSetReceivers(ctx, parent),
     ...isFromCommit ? await listUnrendered(ctx, entries, removed) : [],
