@@ -168,6 +168,14 @@ const SCRIPTS = {
     "app a set; pinstep a 2 2 60; commit a:own; layout a same",
   "a set succeeds once it no longer selects the cluster that waited for a window":
     "app a implicit window zoned; sleep 30; narrow a",
+  "the status of a commit covers a set that a later wave of the root creates":
+    "app a helm configmap secret orphan traced set approval implicit upto queue tolerant guarded late settling child; app b oci kustomize configmap secret manual wave traced set approval soak checked prometheus proxied delayed labeled mapped child; drift a-c1; sleep 18; commit a:own b:own; sleep 3; wait a-c1; lift a; sleep 3; lift a; configmap a; sleep 1; drift a-c2; sleep 40",
+  "a Release that a user deletes from its set does not wait for a set in a later wave":
+    "app a kustomize sibling depends wave twin set upto soak prometheus proxied delayed zoned retain child; app b jsonnet generated secret manual correct wave traced neighbor set serial half where retain settling child; sleep 70; backup; sleep 3; option a; sleep 1; kill observer 1; sleep 3; pause a-c1; sleep 8; commit a:own a:option a:setting b:own; sync a-c2; sleep 8; commit b:extra b:option; sleep 40; clock 3600; sleep 3; option a; sleep 3; commit a:image b:own polled; review b-c1 dry; sleep 18; drop a-c2; sleep 1; rollback a-c1; commit a:own a:setting b:revert b:option; sleep 1",
+  "only the second step waits for its window": "app a stepwindow; sleep 75; commit a:own; sleep 30",
+  "Pods restart with their configuration, as planned": "app a reloads; sleep 18; plan a:lib; sleep 18",
+  "the digest of a configuration survives a restore":
+    "app a reloads; sleep 18; backup; restore; sleep 40; commit a:extra; sleep 18",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -46,6 +46,13 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   ) {
     return `its objects are ${JSON.stringify(live)}`;
   }
+  if (app.has("reloads") && live.objects["web"]) {
+    const first = release.snapshots.find(({ configDigest, objects }) => configDigest && objects["config"]);
+    const isSame = first?.objects["config"] === live.objects["config"];
+    if (!first || isSame !== (first.configDigest === live.configDigest)) {
+      return "its Pods do not follow its configuration";
+    }
+  }
   if (stored?.spec.timeout !== "20s") return "the Release is missing, or has a timeout that a user has set";
   const current = listTrueConditions(stored);
   const missing = ["Applied", "InSync", "Healthy", "RolloutSucceeded"].filter((type) => !current.includes(type));

@@ -135,9 +135,12 @@ function lacksGeneratedInput(world: World, app: App): boolean {
     changes.findLast(({ suffix }) => suffix === applied.suffix) !== applied;
 }
 
-function listDifferences({ name }: App, before: Objects, after: Objects): string[] {
-  return Object.keys({ ...before, ...after }).filter((suffix) => before[suffix] !== after[suffix])
-    .map((suffix) => `${!before[suffix] ? "Added" : !after[suffix] ? "Removed" : "Changed"} ${name}-${suffix}`);
+function listDifferences(app: App, before: Objects, after: Objects): string[] {
+  const restarts = app.has("reloads") && before["config"] !== after["config"];
+  return Object.keys({ ...before, ...after }).filter((suffix) =>
+    before[suffix] !== after[suffix] || suffix === "web" && restarts
+  )
+    .map((suffix) => `${!before[suffix] ? "Added" : !after[suffix] ? "Removed" : "Changed"} ${app.name}-${suffix}`);
 }
 
 function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {

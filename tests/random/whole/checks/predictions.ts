@@ -122,7 +122,9 @@ function listObserved(world: World, { name, start }: Prediction): string[] {
     const { app, suffix, fields } = change;
     const before = last.get(suffix);
     last.set(suffix, change);
-    if (index < start || fields === before?.fields) continue;
+    if (index < start || fields === before?.fields && change.details.configDigest === before?.details.configDigest) {
+      continue;
+    }
     const object = `${app}-${suffix}`;
     if (suffix === "migrate") {
       if (fields) observed.add(`Hook ${object}`);

@@ -69,8 +69,8 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
       "the check before its step has not passed";
   },
 
-  window({ world, set, release, version }) {
-    if (!isWindowClosed(world, release)) return false;
+  window({ world, set, release, version, step }) {
+    if (!isWindowClosed(world, release, step.number)) return false;
     // The return to a revision that the step has had needs no window.
     const mayReturn = release.app.has("rollback") || set.pins.size > 0;
     const isKnown = world.listReleases(release.app).some((other) => other.promoted.has(other.describeContent(version)));
@@ -82,7 +82,8 @@ function isRejected(world: World, release: ReleaseModel, version: Version): bool
   return release.rejected?.content === release.describeContent(version) && world.isKnown(release.rejected.step);
 }
 
-function isWindowClosed(world: World, { app }: ReleaseModel): boolean {
+function isWindowClosed(world: World, { app }: ReleaseModel, step: number): boolean {
+  if (app.has("stepwindow") && step === 1) return false;
   const elapsed = (world.platform.clock.now() + (app.has("zoned") ? ZONE.offsetMs : 0)) % WINDOW.periodMs;
   return app.has("window") && elapsed > WINDOW.openMs + WRITE_DELAY_MS && world.isKnown(world.step);
 }
@@ -98,8 +99,8 @@ export function isHeldBySet(world: World, release: ReleaseModel, version: Versio
   // A window does not govern the rollback of one Release, or the end of that rollback.
   const hasStarted = release.snapshots.some(({ objects }) => objects.config === release.render(version).config);
   const isUnpinned = hasStarted && release.lastHeldStep > lastUpdate.step;
-  if (isWindowClosed(world, release) && !isUnpinned && set.pins.size === 0 && !app.has("rollback")) return true;
   const own = Math.min(...findSteps(world, release, lastUpdate.step).map(({ number }) => number));
+  if (isWindowClosed(world, release, own) && !isUnpinned && set.pins.size === 0 && !app.has("rollback")) return true;
   return listSteps(app).slice(0, own - 1).some((step) => {
     const { state, failedRevision } = world.readSet(app)?.status?.steps?.[step.number - 1] ?? {};
     const pin = set.findStoredPin(step.number);

@@ -22,6 +22,7 @@ export const TRAITS = {
   manual: "starts with manual sync",
   observe: "starts as observe-only",
   scaled: "leaves the number of replicas to an autoscaler",
+  reloads: "restarts its Pods when their configuration changes",
   correct: "corrects drift",
   remediate: "retries a failed rollout and then rolls it back",
   depends: "depends on the previous application",
@@ -50,6 +51,7 @@ export const TRAITS = {
   nodata: "is a ReleaseSet whose Prometheus checks accept missing data",
   delayed: "is a ReleaseSet whose check ignores the errors with which each new version starts",
   tolerant: "is a ReleaseSet whose check accepts one failing sample",
+  stepwindow: "is a ReleaseSet that has its window only in the steps after the first",
   zoned: "is a ReleaseSet whose window is in a time zone with an odd number of minutes",
   labeled: "is a ReleaseSet that selects by label, names its steps and labels its Releases",
   where: "is a ReleaseSet that filters its clusters with an expression",
@@ -100,6 +102,7 @@ export const SET_TRAITS = [
   "nodata",
   "delayed",
   "tolerant",
+  "stepwindow",
   "zoned",
   "labeled",
   "where",
@@ -236,6 +239,9 @@ export class App {
     if (traits.has("staged")) traits.add("three");
     if (traits.has("checked")) traits.add("soak");
     if (traits.has("proxied")) traits.add("prometheus");
+    if (traits.has("stepwindow")) traits.add("window");
+    exclude("parallel", "stepwindow");
+    exclude("implicit", "stepwindow");
     exclude("serial", "half");
     exclude("listed", "filed");
     if (traits.has("listed") || traits.has("filed")) traits.add("item");

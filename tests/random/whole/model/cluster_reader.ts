@@ -22,7 +22,7 @@ interface LiveObject extends KubeObject {
   spec: {
     replicas: number;
     template: {
-      metadata: { annotations: { own: string } };
+      metadata: { annotations: { own: string; "convoy.kumodo.io/config-digest"?: string } };
       spec: { containers: { image: string; env?: { value: string }[] }[] };
     };
     url: string;
@@ -121,6 +121,7 @@ function describe(
   const details = {
     isDrifted: main!.image === `web:${DRIFTED}`,
     replicas: spec.replicas,
+    configDigest: annotations["convoy.kumodo.io/config-digest"],
     podAnnotations: JSON.stringify(annotations),
     imagePatch: side?.image === "side:v0" ? undefined : String(side?.image).replace("side:", ""),
     envPatch: side?.env?.[0]?.value,

@@ -84,8 +84,9 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
   const { own, defect } = getFolder(content, cluster);
   const isChart = app.has("helm");
   const input = (name: string): string => isChart ? `{{ .Values.${name} }}` : `\${${name}}`;
+  const prefix = app.has("item") ? "{{ .Release.Name }}" : app.name;
   const object = (apiVersion: string, kind: string, suffix: string, fields: object, metadata: object = {}) => {
-    const name = `${app.has("item") ? "{{ .Release.Name }}" : app.name}-${suffix}`;
+    const name = `${prefix}-${suffix}`;
     return { apiVersion, kind, metadata: { name, ...metadata }, ...fields };
   };
   const data = {
@@ -101,6 +102,7 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
     own,
     DEFECT_TAGS[defect ?? ""] ?? own,
     labels,
+    app.has("reloads") ? { volumes: [{ name: "config", configMap: { name: `${prefix}-config` } }] } : {},
   );
   const replicas = !app.has("scaled") && { replicas: 1 };
   const manifests = [
@@ -245,6 +247,7 @@ function buildRender(app: App, settings: Settings): object {
   };
   return {
     targetNamespace: TARGET_NAMESPACE,
+    ...app.has("reloads") && { restartOnConfigChange: true },
     ...app.has("helm") ? { helm } : { substitute: { variables: { option }, variablesFrom: references } },
     ...app.has("jsonnet") && { jsonnet: { libraries: [shared, `${shared}-override`] } },
     ...imageTag && { kustomize: { images: [{ name: "web", newTag: imageTag }] } },

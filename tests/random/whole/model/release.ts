@@ -50,6 +50,7 @@ export interface Snapshot extends Partial<Record<Patch, string | undefined>> {
   replicas: number | undefined;
   /** The annotations of the pod template, which a restart changes. */
   podAnnotations: string | undefined;
+  configDigest?: string | undefined;
 }
 
 /** A write with which a set gives a Release one of its revisions. */

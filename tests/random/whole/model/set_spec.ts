@@ -52,18 +52,19 @@ function buildSelection(app: App, { isReordered, isRespelled }: Settings, { numb
 }
 
 function buildStrategy(app: App, settings: Settings, names: Names): object {
-  const steps = listSteps(app).filter(({ stage }) => stage || !app.has("implicit")).map((step) => ({
-    ...app.has("labeled") && { name: step.stage ?? "rest" },
-    ...buildSelection(app, settings, step),
-    ...!step.awaitsPods && { soak: `${step.hasSoak ? SOAK_MS / 1000 : 1}s` },
-    ...step.needsApproval && { approval: "Required" },
-    ...step.check && { checks: [buildCheck(app, step.check, names)] },
-  }));
   const window = {
     schedule: `*/${WINDOW.periodMs / 60_000} * * * *`,
     duration: `${WINDOW.openMs / 1000}s`,
     ...app.has("zoned") && { timeZone: ZONE.name },
   };
+  const steps = listSteps(app).filter(({ stage }) => stage || !app.has("implicit")).map((step) => ({
+    ...app.has("labeled") && { name: step.stage ?? "rest" },
+    ...buildSelection(app, settings, step),
+    ...!step.awaitsPods && { soak: `${step.hasSoak ? SOAK_MS / 1000 : 1}s` },
+    ...step.needsApproval && { approval: "Required" },
+    ...app.has("stepwindow") && step.number > 1 && { windows: [window] },
+    ...step.check && { checks: [buildCheck(app, step.check, names)] },
+  }));
   return {
     ...!app.has("parallel") && { steps },
     ...app.has("serial")
@@ -73,7 +74,7 @@ function buildStrategy(app: App, settings: Settings, names: Names): object {
     ...app.has("rollback") && { onFailure: "Rollback" },
     ...app.has("continue") && { onFailure: "Continue" },
     ...app.has("follow") && { commits: "Follow" },
-    ...app.has("window") && { windows: [window] },
+    ...app.has("window") && !app.has("stepwindow") && { windows: [window] },
   };
 }
 
