@@ -47,13 +47,16 @@ export async function runCommands(
     print: (text) => output.print(escapeControls(text)),
     printError: (text) => output.printError(escapeControls(text)),
   };
+  const program = buildProgram(addCommands, io);
   try {
-    const program = buildProgram(addCommands, io);
-    await program.parseAsync(moveLeadingFlags(program, args), { from: "user" });
+    args = moveLeadingFlags(program, args);
+    await program.parseAsync(args, { from: "user" });
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    // It imports the Kubernetes client, which not every command needs.
+    // These import the Kubernetes client, which not every command needs.
+    const replaced = (await import("./common/application_name.ts")).replaceSetName(program, args, error, io.printError);
+    if (replaced) return await runCommands(addCommands, replaced, output);
     const { formatError } = await import("./common/format_error.ts");
     if (error instanceof ExitCodeError) {
       if (error.cause !== undefined) io.printError(`error: ${formatError(error.cause)}`);

@@ -3,7 +3,8 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import {
   type Application,
   type CommitRow,
-  isSet,
+  readCommitRange,
+  readCommitReport,
   readFamily,
   readStandIn,
   readSupplyLags,
@@ -20,9 +21,11 @@ import {
   GRANTS,
   GROUP,
   type HelmRegistry,
+  isHash,
   listImageUses,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
+  RELEASE_SETS,
   RELEASES,
   type ReleaseSet,
   requestedArtifact,
@@ -59,6 +62,8 @@ const ALL_SOURCES = {
  * Release that follow from commits that do not affect it, because the paths that a commit changes are not shown.
  * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
  * `part=commit` responds with the commit that stands for `revision`, and `part=family` with its result below a parent.
+ * `part=changes` lists the commits between `from` and `revision`. `part=report` responds with where `revision` is in all
+ * applications that the user may read.
  */
 export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer, clock: Clock): ReadHandler {
   const connect = connectLazily(api);
@@ -69,7 +74,25 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
       const own = object as unknown as Release;
       const part = query.get("part");
       const asked = { revision: query.get("revision") ?? undefined, clock, signal };
-      if (part === "commit") return await respondWithStandIn(client, own, asked);
+      if (part === "commit" || part === "changes") return await respondAboutCommits(client, own, query, asked);
+      if (part === "report") {
+        const { revision = "" } = asked;
+        const mayRead = (namespace: string): Promise<unknown> =>
+          ignoreForbidden(
+            mapLimit([RELEASES, RELEASE_SETS], ({ plural }) =>
+              authorize(authorizer, user, {
+                ...ALL_SOURCES,
+                verb: "list",
+                resource: plural,
+                subresource: "",
+                namespace,
+                name: "",
+              })),
+          );
+        const report = isHash(revision) &&
+          await readCommitReport(client, { ...asked, revision, namespace: "", mayRead });
+        return respond({ report: report || null });
+      }
       if (part === "family") {
         const mayRead = (namespace: string): Promise<unknown> =>
           ignoreForbidden(authorize(authorizer, user, { ...ALL_SOURCES, namespace, name: "" }).then(() => true));
@@ -143,13 +166,13 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
   };
 }
 
-/** The `releasesets/source` subresource has only `part=commit`. */
+/** The `releasesets/source` subresource has only `part=commit` and `part=changes`. */
 export function setSourceRead(api: () => ApiHandler, clock: Clock): ReadHandler {
   const connect = connectLazily(api);
   return {
     kind: { group: GROUP, version: VERSION, kind: KIND },
     run: ({ object, query, signal = new AbortController().signal }) =>
-      respondWithStandIn(connect(), object as unknown as ReleaseSet, {
+      respondAboutCommits(connect(), object as unknown as ReleaseSet, query, {
         revision: query.get("revision") ?? undefined,
         clock,
         signal,
@@ -157,17 +180,20 @@ export function setSourceRead(api: () => ApiHandler, clock: Clock): ReadHandler 
   };
 }
 
-async function respondWithStandIn(
+async function respondAboutCommits(
   client: KubeClient,
   application: Application,
-  query: RevisionQuery,
+  query: URLSearchParams,
+  asked: RevisionQuery,
 ): Promise<ServerResponse> {
   // The controller reads no source without a Grant, and neither may the user.
-  const isGranted = isSet(application) ||
-    findCondition(application.status?.conditions, "Applied")?.reason !== "NotGranted";
-  return respond({
-    standIn: (isGranted && application.status && await readStandIn(client, application, query)) || null,
-  });
+  const isAllowed = application.status &&
+    findCondition(application.status.conditions, "Applied")?.reason !== "NotGranted";
+  if (query.get("part") !== "changes") {
+    return respond({ standIn: (isAllowed && await readStandIn(client, application, asked)) || null });
+  }
+  const range = { from: query.get("from") ?? "", to: asked.revision ?? "" };
+  return respond({ changes: (isAllowed && await readCommitRange(client, application, range, asked.signal)) || null });
 }
 
 /** Keeps only the state of a row from a namespace that the user may not read. */

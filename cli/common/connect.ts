@@ -1,10 +1,11 @@
 /** Finds the kubeconfig and connects client commands to Convoy's API server. @module */
 import { join } from "node:path";
-import { GROUP, RELEASES, requireConvoyApi } from "../../shared/api/mod.ts";
+import { GROUP, type Release, RELEASE_SETS, RELEASES, requireConvoyApi } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
   createKubeClient,
   hasReason,
+  ignoreForbidden,
   isKubeMessage,
   type KubeClient,
   kubeconfigTransport,
@@ -16,7 +17,7 @@ import {
 import { kubectlKubeconfigFiles, type LoadedKubeconfig, loadKubeconfig } from "./kubeconfig.ts";
 import { UsageError } from "./output.ts";
 import { startTimeout } from "./timeout.ts";
-import { parseWarnings } from "../../shared/base/format/mod.ts";
+import { formatNames, parseWarnings } from "../../shared/base/format/mod.ts";
 import { formatMemberSelector } from "../../shared/hub/mod.ts";
 
 export interface ConnectOptions {
@@ -58,7 +59,7 @@ export async function withConnection<T>(
   }
 }
 
-/** Adds the namespace to the error for a missing object of Convoy, and the Releases of a set that has the name. */
+/** Adds the namespace to the error for a missing object of Convoy. Returns a SetNameError if a set has the name. */
 export async function explainNotFound(
   { client, namespace }: Pick<ApiConnection, "client" | "namespace">,
   error: unknown,
@@ -66,13 +67,14 @@ export async function explainNotFound(
   if (!hasReason(error, "NotFound") || !isKubeMessage(error.message, "NotFound")) return error;
   const { group, kind, name } = error.status.details ?? {};
   if (group !== GROUP) return error;
-  let message = `${error.message} in namespace "${namespace}"`;
-  if (kind === RELEASES.plural && name) {
-    const options = { namespace, labelSelector: formatMemberSelector(name), limit: 1 };
-    const member = (await client.list(RELEASES, options).catch(() => undefined))?.items[0];
-    if (member) message += `. That is a ReleaseSet: name one of its Releases, such as ${member.metadata.name}`;
+  if (kind === RELEASES.plural && name && await client.get(RELEASE_SETS, { namespace, name }).catch(() => undefined)) {
+    const members = await ignoreForbidden(
+      client.list<Release>(RELEASES, { namespace, labelSelector: formatMemberSelector(name) }),
+    );
+    // A Release with the name of its set may have just been deleted.
+    return new SetNameError(name, members?.items.filter(({ metadata }) => metadata.name !== name) ?? []);
   }
-  return new StatusError({ ...error.status, message });
+  return new StatusError({ ...error.status, message: `${error.message} in namespace "${namespace}"` });
 }
 
 /** @throws UsageError if no kubeconfig can be found or read */
@@ -138,4 +140,15 @@ export async function findKubeconfigFiles(explicit: string | undefined): Promise
 async function isOtherConvoyKubeconfig(file: string, local: string): Promise<boolean> {
   const [text, localText] = await Promise.all([file, local].map((path) => Deno.readTextFile(path).catch(() => "")));
   return text !== localText && /^current-context: convoy$/m.test(text!);
+}
+
+/** No Release has the name, but a set does. */
+export class SetNameError extends Error {
+  constructor(readonly setName: string, readonly members: readonly Release[]) {
+    const choices = members.map(({ metadata, spec }) => `${metadata.name} (on ${spec.cluster.name})`);
+    super(
+      `"${setName}" is a ReleaseSet, and this needs one cluster. ` +
+        (members.length > 0 ? `Name one of its Releases: ${formatNames(choices, 10)}` : "It has no Release yet"),
+    );
+  }
 }

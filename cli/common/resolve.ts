@@ -62,7 +62,9 @@ export async function resolveResource(client: KubeClient, input: string): Promis
   }
   const listed = all.filter((r) => r.listed && r.group === GROUP).map((r) => r.plural);
   throw new UsageError(
-    `Cannot find the resource "${input}": in addition to Kubernetes' types, the server has ${listed.join(", ")}`,
+    `Cannot find the resource "${input}": in addition to Kubernetes' types, the server has ${
+      listed.join(", ")
+    }. For an application, run "convoy status ${input}"`,
   );
 }
 

@@ -5,8 +5,8 @@
  */
 import { listAll } from "./list_all.ts";
 import type { Command } from "commander";
-import { CONVOY_RESOURCES, GROUP, RELEASES, SHORT_NAMES, VERSION } from "../../shared/api/mod.ts";
-import { ignoreForbidden, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
+import { CONVOY_RESOURCES, GROUP, RELEASE_SETS, RELEASES, SHORT_NAMES, VERSION } from "../../shared/api/mod.ts";
+import { hasReason, ignoreForbidden, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "./connect.ts";
 import { UsageError } from "./output.ts";
 
@@ -93,11 +93,13 @@ export function checkSelector(selector: string | undefined): void {
  */
 export function parseSelection(
   args: readonly string[],
-  { selector, allNamespaces = false }: SelectOptions,
+  { selector, allNamespaces = false, step }: SelectOptions & { step?: string },
   kinds: readonly Resource[] = [RELEASES],
   { allowAll = false } = {},
 ): Selection {
   checkSelector(selector);
+  // Only a set has steps.
+  if (step !== undefined && selector === undefined) kinds = [...new Set([RELEASE_SETS, ...kinds])];
   // A single word is a name, because a Release may be called "cluster".
   const leadingKind = args.length > 1 || selector !== undefined ? findKind(args[0] ?? "") : undefined;
   const resource = leadingKind ? kinds.find((k) => k.kind === leadingKind.kind) : kinds[0];
@@ -152,4 +154,14 @@ export async function selectTargets(api: ApiConnection, selection: Selection): P
     await ignoreForbidden(api.client.get(target.resource, target));
   }
   return targets;
+}
+
+/** Whether a ReleaseSet has this name and no Release has. */
+export async function isOnlySet(
+  { client, namespace }: Pick<ApiConnection, "client" | "namespace">,
+  name: string,
+): Promise<boolean> {
+  const key = { namespace, name };
+  return await client.get(RELEASES, key).then(() => false, (error) => hasReason(error, "NotFound")) &&
+    await client.get(RELEASE_SETS, key).then(() => true, () => false);
 }

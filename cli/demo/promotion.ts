@@ -1,7 +1,7 @@
 /** Gives the demo a new version that has passed staging and waits for the user's approval in production. @module */
 import { join } from "node:path";
 import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
-import { describeRevision } from "../../shared/api/state/mod.ts";
+import { describeRevision, summarizeRevision } from "../../shared/api/state/mod.ts";
 import { collectionPath, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { applyDemoObjects, commitFile, hasCommit, PROMOTED_PATH, readManifests } from "./objects.ts";
@@ -93,7 +93,14 @@ Promotion: ${SET.name} is in the state ${getRollout(set).reason}. Show it, then 
   Commit another tag in ${join(repository, MANIFEST)}
   ${page}`;
   }
+  const commit = summarizeRevision(set, revision).version;
+  const commitPage = new URL(uiUrl);
+  commitPage.pathname += `commits/${commit}`;
   return `
+Where is your commit? Ask for it, or open its page:
+  ${convoy} status --revision ${commit}
+  ${commitPage}
+
 Promotion: revision ${describeRevision(set, revision)}
 has passed staging and waits for your approval in production. Review it, then approve it:
   ${convoy} status ${target}

@@ -21,16 +21,24 @@ import {
 import {
   explainHolds,
   type Flag,
+  formatSetVersions,
+  formatShortHeadline,
+  formatVersionChange,
   isCurrent,
+  isExplainedBySet,
   listStateWords,
   type OverallState,
   type Overview,
   parseStaleWarnings,
+  readApplicationState,
   readReleaseState,
   type ReleaseState,
+  shortenCause,
   type Staleness,
   type StateWord,
+  suggestSetCommands,
   summarizeRelease,
+  summarizeVersion,
 } from "../../shared/api/state/mod.ts";
 import {
   collectionPath,
@@ -44,10 +52,9 @@ import {
   type Resource,
 } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { getMemberSetKey, getSetKey } from "../../shared/relations/mod.ts";
+import { type Application, getMemberSetKey, getSetKey, isSet } from "../../shared/relations/mod.ts";
 import { listAll } from "../common/list_all.ts";
 import type { Table } from "../common/output.ts";
-import { suggestSetCommands } from "./set_next_steps.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { entryId, managedEntries } from "../../shared/status/inventory/mod.ts";
@@ -58,6 +65,10 @@ interface Finding {
   state: OverallState;
   reason: string;
   message: string;
+  /** The message as one sentence with its root cause, if that differs. */
+  summary?: string | undefined;
+  /** Whether another problem has the same cause. */
+  isEffect?: boolean | undefined;
   /** The command to run. */
   next?: string;
   /** The namespace to run it in. The default is that of the object. */
@@ -73,7 +84,18 @@ export interface Problem extends Finding {
   next: string;
 }
 
+export interface FleetApplication {
+  kind: string;
+  namespace: string;
+  name: string;
+  state: OverallState;
+  /** For a set, that of each step. */
+  version: string;
+}
+
 export interface Fleet {
+  /** The ReleaseSets, and the Releases that have no set and are no parents. */
+  applications: FleetApplication[];
   /** The number of Releases in each state. */
   releases: Partial<Record<OverallState, number>>;
   /** The number of Releases with each flag. */
@@ -100,7 +122,7 @@ export interface FleetScope {
 
 export async function findProblems(api: WarnedConnection, scope: FleetScope, flag: NamespaceFlag): Promise<Fleet> {
   const { namespace, selector, releaseSet, cluster, states } = scope;
-  const fleet: Fleet = { releases: {}, flags: {}, problems: [], holds: [], unchecked: [] };
+  const fleet: Fleet = { applications: [], releases: {}, flags: {}, problems: [], holds: [], unchecked: [] };
   const query = { ...(namespace && { namespace }), labelSelector: selector ?? "" };
   const add = (
     { kind, metadata: { namespace = "", name } }: KubeObject,
@@ -131,26 +153,36 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     }
   }
 
-  const releaseQuery = releaseSet ? { ...query, labelSelector: formatMemberSelector(releaseSet) } : query;
+  const sets = new Map<string, ReleaseSet>();
+  if (releaseSet) {
+    const set = await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
+    sets.set(getSetKey(set), set);
+  } else if (!cluster) {
+    await check<ReleaseSet>(RELEASE_SETS, (set) => {
+      sets.set(getSetKey(set), set);
+      return [];
+    });
+  }
   const parents: Problem[] = [];
-  /** The Releases of each set that is not found yet. */
-  const members = new Map<string, Release[]>();
-  let stale: Map<string, Staleness> | undefined;
-  for await (const release of listAll<Release>(api.client, RELEASES, releaseQuery)) {
-    if (!stale && api.getWarnings().length > 0) stale = await findStaleReleases(api, releaseQuery);
+  const orphans: Release[] = [];
+  const memberStates = new Map<ReleaseSet, OverallState[]>();
+  const releaseQuery = releaseSet ? { ...query, labelSelector: formatMemberSelector(releaseSet) } : query;
+  for await (const state of listStates(api, releaseQuery, selector ? sets : new Map())) {
+    const { release } = state;
     const target = getClusterRef(release);
     if (cluster && (target.name !== cluster || target.namespace !== namespace)) continue;
-    const state = readReleaseState(release, stale?.get(keyOf(release)));
     const overview = summarizeRelease(state);
     if (states && !listStateWords(overview).some((word) => states.includes(word))) continue;
     fleet.releases[overview.overall] = (fleet.releases[overview.overall] ?? 0) + 1;
     for (const name of overview.flags) fleet.flags[name] = (fleet.flags[name] ?? 0) + 1;
-    if (release.metadata.labels?.[RELEASE_SET]) {
-      members.getOrInsert(getMemberSetKey(release), []).push({ ...release, status: {} });
-    }
+    const set = sets.get(getMemberSetKey(release));
+    if (set) memberStates.getOrInsert(set, []).push(overview.overall);
+    else if (release.metadata.labels?.[RELEASE_SET]) orphans.push({ ...release, status: {} });
+    else if (!release.spec.hub) fleet.applications.push(toApplication(release, overview.overall));
+    const isEffect = !states && isExplainedBySet(set, release.spec.cluster.name, overview.overall) || undefined;
     const { problems, holds } = inspectRelease(state, overview);
-    for (const finding of problems) add(release, finding, release.spec.cluster.name);
-    const isUnhealthy = overview.overall === "Failing" &&
+    for (const finding of problems) add(release, { ...finding, isEffect }, release.spec.cluster.name);
+    const isUnhealthy = ["Failing", "Waiting"].includes(overview.overall) &&
       ["Healthy", "RolloutSucceeded"].includes(overview.cause!.type);
     if (release.spec.hub && isUnhealthy && overview.cause!.reason !== "HookFailed") {
       parents.push(fleet.problems.at(-1)!);
@@ -163,17 +195,12 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     inspectCluster(object).forEach((finding) => add(object, finding));
     return fleet;
   }
-  if (releaseSet) {
-    const set = await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
+  for (const set of sets.values()) {
     inspectReleaseSet(set, api.clock.now()).forEach((finding) => add(set, finding));
-  } else {
-    await check<ReleaseSet>(RELEASE_SETS, (set) => {
-      members.delete(getSetKey(set));
-      return inspectReleaseSet(set, api.clock.now());
-    });
+    fleet.applications.push(toApplication(set, readApplicationState(set, memberStates.get(set) ?? [])));
   }
   if (releaseSet || selector) return fleet;
-  for (const release of fleet.unchecked.length > 0 ? [] : [...members.values()].flat()) {
+  for (const release of fleet.unchecked.length > 0 ? [] : orphans) {
     const set = release.metadata.labels![RELEASE_SET];
     const message = `ReleaseSet ${set} no longer exists. Its Releases keep running, and get no updates from it`;
     add(release, {
@@ -190,13 +217,42 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   return fleet;
 }
 
-/** Replaces the message of a parent if it only repeats the failures of children that are listed too. */
+/** Yields the Releases that match the query, and those of these sets, which need not have the labels of their set. */
+async function* listStates(
+  api: WarnedConnection,
+  query: ListOptions,
+  sets: ReadonlyMap<string, ReleaseSet>,
+): AsyncGenerator<ReleaseState> {
+  for (const options of [query, ...sets.size > 0 ? [{ ...query, labelSelector: RELEASE_SET }] : []]) {
+    let stale: Map<string, Staleness> | undefined;
+    for await (const release of listAll<Release>(api.client, RELEASES, options)) {
+      if (!stale && api.getWarnings().length > 0) stale = await findStaleReleases(api, options);
+      if (sets.has(getMemberSetKey(release)) === (options !== query)) {
+        yield readReleaseState(release, stale?.get(keyOf(release)));
+      }
+    }
+  }
+}
+
+function toApplication(application: Application, state: OverallState): FleetApplication {
+  const { kind, metadata: { namespace = "", name } } = application;
+  const version = isSet(application)
+    ? formatSetVersions(application)
+    : formatVersionChange(summarizeVersion(application), ", ");
+  return { kind, namespace, name, state, version };
+}
+
+/** Marks the problem of a parent if it only repeats those of children that are listed too. */
 async function referToChildren({ client }: WarnedConnection, parent: Problem, all: readonly Problem[]): Promise<void> {
   const inventory = await ignoreForbidden(ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, parent)));
-  const failed = managedEntries(inventory).filter(({ state }) => state === "Degraded" || state === "Missing");
+  const causes = parent.state === "Failing" ? ["Degraded", "Missing"] : ["Progressing"];
+  const failed = managedEntries(inventory).filter(({ state = "" }) => causes.includes(state));
   const listed = new Set(all.map((problem) => entryId({ ...problem, group: GROUP })));
   if (failed.length === 0 || !failed.every((entry) => listed.has(entryId(entry)))) return;
-  parent.message = `It manages ${formatCount(failed.length, "failing object")} of this list`;
+  parent.isEffect = true;
+  if (parent.state === "Failing") {
+    parent.message = `It manages ${formatCount(failed.length, "failing object")} of this list`;
+  }
 }
 
 /** The reasons whose problem already reports a hold. */
@@ -220,7 +276,13 @@ function inspectRelease(state: ReleaseState, { overall, cause }: Overview): { pr
   const hold = holds.find((finding) => finding.reason === HOLD_REASONS[reason]);
   const message = hold && reason === "ObserveOnly" ? hold.message : cause.message;
   return {
-    problems: [{ state: overall, reason, message, next: hold?.next ?? `convoy status ${name}` }],
+    problems: [{
+      state: overall,
+      reason,
+      message,
+      summary: overall === "Failing" ? shortenCause(message) : undefined,
+      next: hold?.next ?? `convoy status ${name}`,
+    }],
     holds: holds.filter((finding) => finding !== hold),
   };
 }
@@ -278,6 +340,7 @@ function inspectReleaseSet(set: ReleaseSet, now: number): Finding[] {
   return [
     ...requireTrue(set, "RolloutSucceeded").map((finding) => ({
       ...finding,
+      summary: finding.state === "Stale" ? undefined : formatShortHeadline(set),
       next,
       nextNamespace: suggested?.namespace,
     })),

@@ -1,9 +1,10 @@
 /** The result of `convoy status` without a name, in which objects with the same problem form one group. @module */
 import { OVERALL_STATES, type OverallState } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
-import type { Fleet, Problem } from "./fleet_problems.ts";
+import { formatRows } from "../common/output.ts";
+import type { Fleet, FleetApplication, Problem } from "./fleet_problems.ts";
 
-interface ProblemGroup {
+interface ProblemGroup extends Pick<Problem, "summary" | "isEffect"> {
   state: OverallState;
   kind: string;
   reason: string;
@@ -21,6 +22,7 @@ export interface FleetReport extends Omit<Fleet, "problems" | "holds"> {
 
 /** Causes come before their effects. */
 const KINDS = ["Cluster", "GitRepository", "HelmRegistry", "OCIRegistry", "Release", "ReleaseSet", "Notification"];
+const MAX_APPLICATIONS = 20;
 const MAX_NAMES = 5;
 const MAX_GROUPS_PER_REASON = 10;
 /** Addresses, times and counts, which differ between clusters that have the same problem. */
@@ -32,9 +34,19 @@ export function buildFleetReport({ problems, holds, ...rest }: Fleet): FleetRepo
 
 function groupProblems(problems: readonly Problem[]): ProblemGroup[] {
   const groups = [...Map.groupBy(problems, getGroupKey).values()].map((members): ProblemGroup => {
-    const { state, kind, reason, message, next } = members[0]!;
+    const { state, kind, reason, message, summary, next } = members[0]!;
     const objects = members.map(({ namespace, name, cluster }) => ({ namespace, name, ...(cluster && { cluster }) }));
-    return { state, kind, reason, message, objects, next };
+    const isEffect = members.every((one) => one.isEffect);
+    return {
+      state,
+      kind,
+      reason,
+      message,
+      ...summary && summary !== message && { summary },
+      ...isEffect && { isEffect },
+      objects,
+      next,
+    };
   });
   return groups.sort((a, b) =>
     OVERALL_STATES.indexOf(a.state) - OVERALL_STATES.indexOf(b.state) ||
@@ -43,7 +55,9 @@ function groupProblems(problems: readonly Problem[]): ProblemGroup[] {
   );
 }
 
-function getGroupKey({ state, kind, reason, message, name, cluster = name }: Problem): string {
+function getGroupKey({ state, kind, reason, message, summary, name, cluster = name }: Problem): string {
+  // Each set waits for a revision of its own.
+  if (kind === "ReleaseSet" && summary) return [state, kind, reason, name, summary].join();
   // The Cluster's own problem has the details of an outage.
   if (reason === "ClusterUnreachable") return [state, kind, reason].join();
   const names = new RegExp(`(?<![a-z0-9])(${RegExp.escape(name)}|${RegExp.escape(cluster)})(?![a-z0-9])`, "g");
@@ -83,17 +97,45 @@ export function formatFleetReport(
         ...(omitted.length > 0 ? [`${rest}; -o wide lists all`] : []),
       ];
     });
+  const problems = wide ? report.problems : report.problems.filter(({ isEffect }) => !isEffect).map((one) => ({
+    ...one,
+    message: one.summary ?? one.message,
+  }));
   const sections = [
-    ...formatSections(report.problems, ({ state, reason }) => [state, reason]),
+    ...formatApplications(report.applications, wide, namespace === undefined),
+    ...formatSections(problems, ({ state, reason }) => [state, reason]),
     ...formatSections(report.holds, ({ state, reason }) => [reason, state]),
   ];
   return [
     ...sections,
     [
+      ...report.applications.some(({ kind }) => kind !== "Release")
+        ? [formatApplicationCounts(report.applications)]
+        : [],
       total === 0 ? `No Releases ${scope}.` : `${formatCount(total, "Release")} ${scope}: ${counts.join(", ")}.`,
       ...(unchecked.length > 0 ? [`Not checked, because you may not list them: ${unchecked.join(", ")}.`] : []),
     ].join("\n"),
   ].join("\n\n");
+}
+
+function formatApplicationCounts(all: readonly FleetApplication[]): string {
+  const groups = Object.groupBy(all, ({ state }) => state);
+  const counts = OVERALL_STATES.flatMap((state) =>
+    groups[state] ? `${groups[state].length} ${state.toLowerCase()}` : []
+  );
+  return `${formatCount(all.length, "application")}: ${counts.join(", ")}.`;
+}
+
+/** Without a set, the counts of the Releases are those of the applications. */
+function formatApplications(all: readonly FleetApplication[], wide: boolean, withNamespaces: boolean): string[] {
+  if (all.every(({ kind }) => kind === "Release")) return [];
+  const rows = all.toSorted((a, b) => OVERALL_STATES.indexOf(a.state) - OVERALL_STATES.indexOf(b.state)).slice(
+    0,
+    wide ? Infinity : MAX_APPLICATIONS,
+  )
+    .map(({ namespace, name, state, version }) => [withNamespaces ? `${namespace}/${name}` : name, state, version]);
+  const rest = all.length > rows.length ? `\nand ${all.length - rows.length} more; -o wide lists all` : "";
+  return [formatRows([["APPLICATION", "STATE", "VERSION"], ...rows]) + rest];
 }
 
 function formatGroup(

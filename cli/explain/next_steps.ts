@@ -10,17 +10,13 @@ import {
 import {
   describeTakeover,
   isMissingPath,
+  type NextStep,
   parsePodDeletions,
   parseStepRevision,
   type ShownCondition,
 } from "../../shared/api/state/mod.ts";
 import { hasContainerLog } from "../../shared/cluster/health/mod.ts";
 import { HOOKS_ANNOTATION } from "../../shared/release/diff/mod.ts";
-
-export interface NextStep {
-  command: string;
-  purpose: string;
-}
 
 /** Returns the `-n` flag, with a leading space, that a command needs for an object in this namespace. */
 export type NamespaceFlag = (namespace: string) => string;
@@ -150,7 +146,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "Failed":
     case "TimedOut": {
       return [
-        hasContainerLog(condition.message)
+        hasContainerLog(condition.message) && !release.spec.hub
           ? step("logs", "read the failing containers' logs")
           : step("tree", "show each object and its Pods"),
         ...condition.status === "False" ? suggestRollback(release, flag) : [],

@@ -6,6 +6,7 @@ import {
   formatVersionChange,
   listStateWords,
   listWarnings,
+  type NextStep,
   type OverallState,
   readChart,
   readImages,
@@ -15,7 +16,7 @@ import {
 import type { Sources } from "../../shared/relations/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
-import { type NamespaceFlag, type NextStep, suggestManualSteps, suggestNextSteps } from "./next_steps.ts";
+import { type NamespaceFlag, suggestManualSteps, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
 
 export interface ReleaseReport {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { ReleaseSet } from "../../shared/api/mod.ts";
-import { suggestSetCommands } from "./set_next_steps.ts";
+import { suggestSetCommands } from "../../shared/api/state/mod.ts";
 import { buildPipeline } from "./set_pipeline.ts";
 
 Deno.test("a frozen set suggests a pin only if it accepts pins", () => {

@@ -1,25 +1,32 @@
 /** The pipeline that `convoy status` shows for a ReleaseSet: each step's version, state, checks and pin. @module */
 import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
-import { formatCount } from "../../shared/base/format/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import {
   describeRevision,
   describeStep,
   FINAL_STEP_NAME,
+  formatShortHeadline,
   formatStepState,
+  formatStepVersions,
   getFinalStep,
   getRolloutCondition,
   isCurrent,
   listActivePins,
   listShownSteps,
+  type NextStep,
+  type OverallState,
+  readSetHeadline,
   type RevisionSummary,
   type StepPin,
+  suggestSetCommands,
   summarizeRevision,
 } from "../../shared/api/state/mod.ts";
-import { type NamespaceFlag, type NextStep, suggestManualSteps } from "./next_steps.ts";
+import { type NamespaceFlag, suggestManualSteps } from "./next_steps.ts";
 import { formatRows } from "../common/output.ts";
-import { suggestSetCommands } from "./set_next_steps.ts";
 
 interface PipelineStep extends StepStatus, RevisionSummary {
+  /** The images and the chart. */
+  versions: string;
   pin?: StepPin | undefined;
 }
 
@@ -54,6 +61,7 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
     steps: listShownSteps(set).map((status) => ({
       ...status,
       ...summarizeRevision(set, status.revision),
+      versions: formatStepVersions(set, status.step, status.revision),
       pin: pins.find(({ step }) => step === status.step),
     })),
     next: [
@@ -67,22 +75,32 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
 export function formatPipeline(
   set: ReleaseSet,
   { namespace, name, state, message, revision, steps, next }: Pipeline,
+  overall: OverallState | undefined,
 ): string {
+  const hasVersions = steps.some(({ versions }) => versions);
+  // The details of a step follow below.
+  const headline = state !== "Outdated" && readSetHeadline(set).step ? formatShortHeadline(set) : message;
   const rows = steps.map((step) => [
     formatStepName(set, step),
     formatStepState(step),
     `${step.ownClusters ?? step.clusters}`,
+    ...hasVersions ? [step.versions] : [],
     step.revision ?? "<none>",
     step.version,
     step.subject,
   ]);
   return [
     formatRows([
-      ["ReleaseSet:", `${namespace}/${name}`],
-      ["State:", `${state}: ${message}`],
+      ["ReleaseSet:", `${namespace}/${name}${overall ? ` (${overall})` : ""}`],
+      ["State:", `${state}: ${headline}`],
       ["Newest:", revision ? describeRevision(set, revision) : "<none>"],
     ]),
-    rows.length > 0 ? formatRows([["STEP", "STATE", "CLUSTERS", "REVISION", "SOURCE", "SUBJECT"], ...rows]) : "",
+    rows.length > 0
+      ? formatRows([
+        ["STEP", "STATE", "CLUSTERS", ...hasVersions ? ["VERSION"] : [], "REVISION", "SOURCE", "SUBJECT"],
+        ...rows,
+      ])
+      : "",
     ...steps.map((step) => formatDetails(set, step)),
     next.length > 0 ? `Next:\n${formatRows(next.map((step) => [`  ${step.command}`, `# ${step.purpose}`]))}` : "",
   ].filter(Boolean).join("\n\n");
@@ -95,6 +113,11 @@ function formatDetails(set: ReleaseSet, status: PipelineStep): string {
     [
       "Status:",
       message ?? (state === "Progressing" ? `${updated} of ${formatCount(clusters, "cluster")} updated` : ""),
+    ],
+    [
+      "Behind:",
+      state !== "Progressing" && status.outdated &&
+      `not updated to this revision: ${formatNames(status.outdated.releases, 5, status.outdated.count)}`,
     ],
     ["Next:", nextRevision && describeRevision(set, nextRevision)],
     ["Approved:", state !== "Done" && approvedBy && `by ${approvedBy}`],

@@ -17,6 +17,7 @@ function format(count: number, getMessage: (i: number) => string): string {
     next: `convoy status web-c${i}`,
   }));
   const report = buildFleetReport({
+    applications: [],
     releases: { Failing: count },
     flags: {},
     problems,

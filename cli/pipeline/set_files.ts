@@ -74,12 +74,17 @@ export async function locateFiles(
   return { path, values, isChart };
 }
 
-/** Returns the spec of the set's Releases. @throws UsageError */
+/**
+ * Returns the spec of the set's Releases.
+ * @param isShared whether two of the Clusters are one cluster
+ * @throws UsageError
+ */
 export async function buildTemplate(
   name: string,
   flags: SetFlags,
   { path, values, isChart }: ApplicationFiles,
   sources: { repository: string; registry: string | undefined },
+  isShared = false,
 ): Promise<JsonObject> {
   const { targetNamespace = name, decryptionSecret } = flags;
   const origin = path ? { path } : { chartVersion: flags.chartVersion ?? "*" };
@@ -92,10 +97,15 @@ export async function buildTemplate(
   const references = path
     ? { valuesFiles: values.map((file) => relative(path, file)) }
     : { valuesRepository: sources.repository, valuesFiles: values.map((file) => `$values/${file}`) };
+  // Most charts name their cluster-scoped objects after the Helm release.
+  const suffix = flags.cluster.some((one) => one.includes("."))
+    ? "-${{ cluster.name.split('.').join('-') }}"
+    : "-${{ cluster.name }}";
+  const separate = (text: string): string => isShared && !text.includes("${{") ? text + suffix : text;
   const render = {
-    targetNamespace,
+    targetNamespace: separate(targetNamespace),
     restartOnConfigChange: true,
-    ...isChart && { helm: { releaseName: name, ...values.length > 0 && references } },
+    ...isChart && { helm: { releaseName: separate(name), ...values.length > 0 && references } },
     ...decryptionSecret && { decryption: { secretRef: { name: decryptionSecret } } },
   };
   return { ...spec, render };

@@ -48,6 +48,7 @@ export interface RunFlags extends AccessFlags, EtcdFlags, KeyFlags {
   allowExecPlugins?: boolean;
   allowFileRepositories?: boolean;
   notificationHosts?: string;
+  uiUrl?: string;
   logFormat: string;
   logLevel: string;
 }
@@ -182,6 +183,7 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
       : {}),
     allowExecPlugins: flags.allowExecPlugins === true,
     allowFileProtocol: flags.allowFileRepositories === true,
+    ...(flags.uiUrl && { uiUrl: parseUiUrl(flags.uiUrl) }),
     ...(flags.notificationHosts === undefined ? {} : { notificationHosts: parseHosts(flags.notificationHosts) }),
     healthWriteMs: 1000,
     driftSweepMs: 600_000,
@@ -198,6 +200,11 @@ function parseFile<T>(file: string, flag: string, parser: { parse(text: string):
   } catch (error) {
     throw new UsageError(`Cannot use "${file}" (${flag}): ${describeReadError(error)}`);
   }
+}
+
+function parseUiUrl(text: string): string {
+  if (/^https?:\/\/[^\s?#@|<>]+$/.test(text) && URL.canParse(text)) return text;
+  throw new UsageError("--ui-url takes an address without credentials or a query, such as https://convoy.example.com");
 }
 
 function parseHosts(text: string): HostAllowlist {

@@ -37,15 +37,15 @@ import { poll, type PollOptions } from "./poll.ts";
 /** A wait uses at most a fifth of the API server's time, however large the fleet is. */
 const PAUSE_FACTOR = 4;
 
-async function askServer<T>(
+export async function askServer<T>(
   client: KubeClient,
   application: Application,
   part: string,
-  { revision, signal }: Omit<RevisionQuery, "clock">,
+  { revision, from, signal }: Omit<RevisionQuery, "clock"> & { from?: string },
 ): Promise<T | undefined> {
   const { namespace, name } = application.metadata;
   const { plural } = isSet(application) ? RELEASE_SETS : RELEASES;
-  const parameters = new URLSearchParams({ part, ...revision && { revision } });
+  const parameters = new URLSearchParams({ part, ...revision && { revision }, ...from && { from } });
   const path = `/apis/${API_VERSION}/namespaces/${namespace}/${plural}/${name}/source?${parameters}`;
   return await ifReadable(client.raw<T>({ method: "GET", path, signal }));
 }
@@ -99,8 +99,10 @@ export async function awaitCreation<T extends Application>(
     );
     const fetched = parents.filter(({ standIn }) => standIn);
     const behind = (fetched.length > 0 ? fetched : parents).find(({ standIn }) => !standIn?.isApplied);
+    // The name of a set is not awaited as that of a Release.
+    const isAwaited = behind && !(resource === RELEASES && await ifReadable(client.get(RELEASE_SETS, key, { signal })));
     const reading = client.get<T>(resource, key, { signal });
-    const found = await (behind ? ignoreNotFound(reading) : reading);
+    const found = await (isAwaited ? ignoreNotFound(reading) : reading);
     if (found) return { done: found };
     const { reason, message } = findCondition(behind!.parent.status?.conditions, "Applied") ?? {};
     return {

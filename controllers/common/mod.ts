@@ -5,3 +5,4 @@ export { describeRequestError, getAllowedHosts } from "./outgoing.ts";
 export { haveRelisted, RELIST_POLL_MS } from "./relisted.ts";
 export { updateStatus } from "./requests.ts";
 export { type RoleControllerOptions, runRoleController } from "./role_controller.ts";
+export { parseSecretHeaders, readServiceHeaders } from "./headers.ts";

@@ -1,12 +1,16 @@
-/** Builds the payloads for Slack and Microsoft Teams. Both use only elements that render no Markdown. @module */
+/** Builds the payloads for Slack and Microsoft Teams. Free text goes only into elements that render no Markdown. @module */
 import type { NotificationMessage } from "../../shared/api/mod.ts";
+import { parseRootCause } from "../../shared/api/state/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import { neutralize, truncate } from "./text.ts";
 
 type Group = NotificationMessage["groups"][number];
 
-/** Slack allows 3,000 characters in a section. Teams allows 28 kB in a message, which has up to nine groups. */
+/** Slack allows 3,000 characters in a section. Teams allows 28 kB in a message, which has up to ten groups. */
 const MAX_GROUP_BYTES = 1_800;
+const MAX_LINKS = 5;
+/** Discord allows 2,000 characters, including a title and a link. */
+const MAX_PLAIN_BYTES = 1_400;
 
 /** The wording for a transition and for its recovery. */
 const TITLES: Record<Group["event"], readonly [string, string?]> = {
@@ -15,6 +19,7 @@ const TITLES: Record<Group["event"], readonly [string, string?]> = {
   Unreachable: ["became unreachable", "became reachable again"],
   Drifted: ["drifted", "returned to the desired state"],
   Succeeded: ["rolled out"],
+  ApprovalNeeded: ["awaiting approval"],
 };
 
 export function buildSlackPayload(namespace: string, { groups, time }: NotificationMessage): object {
@@ -29,6 +34,16 @@ export function buildSlackPayload(namespace: string, { groups, time }: Notificat
       ...groups.flatMap((group) => [
         { type: "header", text: plain(formatTitle(group)) },
         { type: "section", text: plain(formatLines(group).join("\n")) },
+        ...listLinks(group).length > 0
+          ? [{
+            type: "context",
+            elements: listLinks(group).map(({ title, url }) => ({
+              type: "mrkdwn",
+              text: `<${url}|${title}>`,
+              verbatim: true,
+            })),
+          }]
+          : [],
       ]),
       { type: "context", elements: [plain(formatFooter(namespace, time))] },
     ],
@@ -47,7 +62,10 @@ export function buildTeamsPayload(namespace: string, { groups, time }: Notificat
       size: "Medium",
       color: group.recovered || group.event === "Succeeded" ? "Good" : "Attention",
     }),
-    ...formatLines(group).map((line) => plain(line)),
+    ...formatLines(group).flatMap((lines) => lines.split("\n")).map((line) => plain(line)),
+    ...listLinks(group).length > 0
+      ? [{ type: "ActionSet", actions: listLinks(group).map((link) => ({ type: "Action.OpenUrl", ...link })) }]
+      : [],
   ]);
   return {
     type: "message",
@@ -65,8 +83,27 @@ export function buildTeamsPayload(namespace: string, { groups, time }: Notificat
   };
 }
 
-function formatTitle({ event, recovered, count }: Group): string {
-  return `${formatCount(count, "Release")} ${TITLES[event][Number(recovered)]}`;
+/** Returns the title and the text for another chat. The text can neither end a Markdown code block nor mention anyone. */
+export function formatPlainMessage(groups: readonly Group[]): { title: string; text: string } {
+  const text = groups.flatMap((group) => [...groups.length > 1 ? [formatTitle(group)] : [], ...formatLines(group)])
+    .join("\n");
+  return {
+    title: groups.map(formatTitle).join(", "),
+    text: truncate(text.replaceAll("`", "'").replace(/@(?=everyone|here|all|channel)/g, "@ "), MAX_PLAIN_BYTES),
+  };
+}
+
+/** The names of objects have no markup. */
+function listLinks({ event, releases }: Group): { title: string; url: string }[] {
+  return releases.slice(0, MAX_LINKS).flatMap(({ name, releaseSet = name, url }) =>
+    url ? { title: `${event === "ApprovalNeeded" ? "Review" : "Open"} ${releaseSet}`, url } : []
+  );
+}
+
+function formatTitle({ event, recovered, count, releases }: Group): string {
+  return `${formatCount(count, releases.every(({ releaseSet }) => releaseSet) ? "step" : "Release")} ${
+    TITLES[event][Number(recovered)]
+  }`;
 }
 
 function formatFooter(namespace: string, time: string): string {
@@ -76,9 +113,13 @@ function formatFooter(namespace: string, time: string): string {
 /** Returns a line for each Release that fits, and the number of the others. */
 function formatLines({ releases, count }: Group): string[] {
   const lines: string[] = [];
-  for (const { name, cluster, revision, reason, message } of releases) {
-    const at = revision && ` at ${revision.replace(/(sha\d+:[0-9a-f]{12})[0-9a-f]+$/, "$1")}`;
-    const line = truncate(neutralize(`${name} on ${cluster}${at}: ${reason}: ${message}`), MAX_GROUP_BYTES);
+  for (const { name, cluster, revision, reason, message, releaseSet, versions, commits = [], command } of releases) {
+    const at = commits.length > 0 ? "" : revision && ` at ${revision.replace(/(sha\d+:[0-9a-f]{12})[0-9a-f]+$/, "$1")}`;
+    const first = releaseSet
+      ? `${releaseSet}: ${message}`
+      : `${name} on ${cluster}${at}: ${reason}: ${parseRootCause(message)}`;
+    const details = [versions, ...commits, command].flatMap((text) => text ? `  ${text}` : []);
+    const line = truncate([first, ...details].map(neutralize).join("\n"), MAX_GROUP_BYTES);
     const all = [...lines, line].join("\n");
     if (lines.length > 0 && truncate(all, MAX_GROUP_BYTES) !== all) break;
     lines.push(line);

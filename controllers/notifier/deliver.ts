@@ -26,7 +26,7 @@ import { NotificationFailure } from "./failure.ts";
 import { WritePacer } from "./pacing.ts";
 import { sendPost } from "./pull_request_posts.ts";
 import type { PostUpdate } from "./pull_request_state.ts";
-import { buildCommitStatus, buildMessageRequest } from "./requests.ts";
+import { buildCommitStatus, buildMessageRequests, findUiLink, type OutgoingRequest } from "./requests.ts";
 
 const TIMEOUT_MS = 15_000;
 /** Responses that refer to the content, so that sending it again cannot help. */
@@ -37,12 +37,16 @@ export interface DeliveryContext extends Pick<RoleContext, "client" | "clock" | 
   /** Each kind of post has its own token, so that an app without access to pull requests still sets statuses. */
   apps: Record<"statuses" | "comments", GitHubApps>;
   pacer: WritePacer;
+  uiUrl: string | undefined;
 }
 
-export function createDeliveryContext({ client, clock, signal }: RoleContext, hosts: HostAllowlist): DeliveryContext {
+export function createDeliveryContext(
+  { client, clock, signal, options: { uiUrl } }: RoleContext,
+  hosts: HostAllowlist,
+): DeliveryContext {
   const statuses = new GitHubApps(clock, { statuses: "write" });
   const comments = new GitHubApps(clock, { pull_requests: "write" });
-  return { client, clock, signal, hosts, apps: { statuses, comments }, pacer: new WritePacer(clock, signal) };
+  return { client, clock, signal, hosts, uiUrl, apps: { statuses, comments }, pacer: new WritePacer(clock, signal) };
 }
 
 /** At most one field is set. With none, only the Secret and the host are checked. */
@@ -67,7 +71,13 @@ export async function deliver(
   try {
     const destination = readDestination(notification, secret, hosts);
     if (commitStatus) return await sendToGitHost(ctx, notification, { apiURL: destination.url.href, secret }, delivery);
-    if (delivery.message) await sendMessage(ctx, notification, destination, delivery.message);
+    for (
+      const request of delivery.message
+        ? buildMessageRequests(notification, destination, delivery.message, ctx.clock.now())
+        : []
+    ) {
+      await sendMessage(ctx, notification, destination, request);
+    }
     return delivery;
   } catch (error) {
     if (!(error instanceof SourceFailure)) throw error;
@@ -81,10 +91,9 @@ async function sendMessage(
   { clock, signal }: DeliveryContext,
   notification: Notification,
   destination: Destination,
-  message: NotificationMessage,
+  request: OutgoingRequest,
 ): Promise<void> {
   const { type } = notification.spec;
-  const request = buildMessageRequest(notification, destination, message, clock.now());
   const response = await sendRequest(request.url, {
     method: "POST",
     headers: { "content-type": "application/json", ...request.headers },
@@ -109,7 +118,7 @@ async function sendMessage(
 }
 
 async function sendToGitHost(
-  { client, clock, signal, apps, pacer }: DeliveryContext,
+  { client, clock, signal, apps, pacer, uiUrl }: DeliveryContext,
   notification: Notification,
   access: { apiURL: string; secret: Secret | undefined },
   { update, pullRequest }: Delivery,
@@ -128,11 +137,12 @@ async function sendToGitHost(
   };
   async function send(host: GitHostClient): Promise<Delivery> {
     if (pullRequest) {
-      return { pullRequest: { ...pullRequest, post: await sendPost(client, host, notification, pullRequest) } };
+      return { pullRequest: { ...pullRequest, post: await sendPost(client, host, notification, pullRequest, uiUrl) } };
     }
     if (!update) return {};
     const { commit, description } = update;
-    const pipeline = await setCommitStatus(host, buildCommitStatus(notification, { ...commit, description }));
+    const url = findUiLink(notification, uiUrl, `commits/${commit.sha}?namespace=${notification.metadata.namespace}`);
+    const pipeline = await setCommitStatus(host, buildCommitStatus(notification, { ...commit, description, url }));
     return { update: { ...update, commit: { ...commit, ...(pipeline && { pipeline }) } } };
   }
   try {

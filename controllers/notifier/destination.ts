@@ -1,4 +1,5 @@
 /** Reads and checks the address and the credentials of a Notification. @module */
+import { parseSecretHeaders } from "../common/mod.ts";
 import { Buffer } from "node:buffer";
 import type { Notification, Secret } from "../../shared/api/mod.ts";
 import type { HostAllowlist } from "../../shared/base/net/mod.ts";
@@ -17,6 +18,9 @@ export interface Destination {
   url: URL;
   tls: TlsSettings;
   signingKey?: Uint8Array;
+  headers?: Record<string, string>;
+  /** The fields that the Secret adds to a custom body. */
+  fields?: Record<string, string>;
 }
 
 /** @throws NotificationFailure, or SourceFailure for an invalid key */
@@ -55,6 +59,15 @@ export function readDestination(
   if (!url || url.username || url.password) throw invalid("url", "a URL without a user name or password");
   const destination = allow(url, `the URL in ${title}`);
   if (spec.type !== "Webhook") return destination;
+  destination.headers = parseSecretHeaders(
+    read("headers"),
+    title,
+    (text) => new NotificationFailure("SecretInvalid", text),
+  );
+  destination.fields = Object.fromEntries(
+    values.keys().filter((key) => key.startsWith("body.")).map((key) => [key.slice("body.".length), read(key)]),
+  );
+  if (spec.webhook && !read("signingKey")) return destination;
   const [, encoded = ""] = /^(?:whsec_)?([A-Za-z0-9+/]+={0,2})$/.exec(readRequired("signingKey")) ?? [];
   const signingKey = Buffer.from(encoded, "base64");
   if (signingKey.length >= MIN_KEY_BYTES) return { ...destination, signingKey };

@@ -5,6 +5,7 @@ import { createHmac } from "node:crypto";
 import { markRestored } from "../../apiserver/backup/objects.ts";
 import { NAMESPACES, NOTIFICATIONS, RESTORED } from "../../shared/api/mod.ts";
 import { inParallel, rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { parseYaml } from "../../shared/base/yaml/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { runs } from "../../tests/support/base/long.ts";
 import { eventually } from "../../tests/support/base/mod.ts";
@@ -221,4 +222,45 @@ Deno.test("a retry is not postponed when the wall clock is set back", async () =
   h.receiver.respond = () => new Response("ok");
   await h.until(() => h.receiver.requests.length === 2);
   assert.ok(h.clock.monotonic() - start < 3_600_000);
+});
+
+Deno.test("the manual's own bodies keep text as text, and take headers and fields from the Secret", async () => {
+  await using h = await NotifierHarness.start();
+  const manual = await Deno.readTextFile(new URL("../../docs/reference/notifications.md", import.meta.url));
+  const [discord, pagerDuty] = [...manual.matchAll(/^ {2}webhook:\n( {4}.*\n)+/gm)].map(([text]) =>
+    parseYaml(text).value as object
+  );
+  await h.addNotification("discord", discord, { signingKey: "" });
+  await h.addNotification("pager", pagerDuty, {
+    "body.routing_key": "dummy-key",
+    headers: "Authorization: Bearer dummy",
+  });
+  await h.addNotification("typo", { webhook: { body: { a: "${{ item.typo }}" } } });
+  await assert.rejects(
+    h.addNotification("syntax", { webhook: { body: { a: ["${{ 1 + }}"] } } }),
+    /spec.webhook.body.a\[0\]/,
+  );
+  const receive = (name: string, count: number) =>
+    eventually(async () => {
+      await h.clock.advance(5_000);
+      const found = h.receiver.requests.filter(({ path }) => path === `/${name}`);
+      return found.length === count ? found : undefined;
+    });
+  const message = '", "x": "``` @everyone <@1> ${{ vars.time }}';
+  for (const name of ["a", "b"]) await h.setRelease(name, FAILED, { message });
+  const { content, ...rest } = JSON.parse((await receive("discord", 1))[0]!.text);
+  assert.deepEqual(rest, { allowed_mentions: { parse: [] } });
+  assert.match(content, /^2 Releases failed\n```\n[^`<]*@ everyone[^`<]*vars.time[^`<]*```\n$/);
+  await receive("pager", 2);
+  await h.setRelease("b");
+  const requests = await receive("pager", 3);
+  assert.deepEqual(
+    requests.map(({ text }) => JSON.parse(text)).map((one) =>
+      `${one.event_action} ${one.dedup_key} ${one.routing_key}`
+    ),
+    ["trigger default/a/Failed dummy-key", "trigger default/b/Failed dummy-key", "resolve default/b/Failed dummy-key"],
+  );
+  assert.equal(JSON.parse(requests[0]!.text).payload.summary, `a: ${message}`);
+  assert.equal(requests[0]!.headers.get("authorization"), "Bearer dummy");
+  await eventually(() => h.events.some((text) => /DeliveryRejected: .*spec.webhook.body.a: /.test(text)));
 });

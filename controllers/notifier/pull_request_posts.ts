@@ -14,7 +14,7 @@ import { type GitHostClient, putComment, setCommitStatus, setNewestStatus } from
 import { sha256 } from "../../shared/hub/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 import { isInPipeline, type PostUpdate } from "./pull_request_state.ts";
-import { buildCommitStatus, getContext } from "./requests.ts";
+import { buildCommitStatus, findUiLink, getContext } from "./requests.ts";
 
 /** GitHub allows 65,536 characters. The rest is for the marker and the last line. */
 const MAX_REPORT_BYTES = 64_000;
@@ -29,13 +29,16 @@ export async function sendPost(
   host: GitHostClient,
   notification: Notification,
   update: PostUpdate,
+  uiUrl: string | undefined,
 ): Promise<PullRequestPost> {
   const { post: { number, type, target, sha, version }, last, plan } = update;
   const report = plan && await loadReport(client, notification, plan);
   const state = report ? readReportState(report, sha) : update.post.state;
   const record = { number, type, target, sha, version, state };
+  // The address omits the name of the Plan, so that a new Plan with the same result has the same comment.
+  const path = type === "Queue" ? plan?.metadata.name : `${plan?.spec.source.name}/${number}`;
+  const url = plan && findUiLink(notification, uiUrl, `plans/${plan.metadata.namespace}/${path}`);
   if (type === "Comment") {
-    const url = plan && getPlanUrl(notification, plan);
     const notice = state === "Pending"
       ? `Planning commit \`${sha}\`.`
       : `${update.description}, so commit \`${sha}\` has no plan.`;
@@ -61,7 +64,7 @@ export async function sendPost(
     ? { state, description: report ? describeReport(report) : update.description }
     : EXHAUSTED;
   const running = known?.state === "Pending" ? known.id : undefined;
-  const status = buildCommitStatus(notification, { sha, ...summary, pipeline: running }, SUFFIXES[type]);
+  const status = buildCommitStatus(notification, { sha, ...summary, url, pipeline: running }, SUFFIXES[type]);
   const digest = sha256(JSON.stringify(summary)).slice(0, 16);
   const isSent = known?.digest === digest && isInPipeline(known, update.pipeline);
   const setStatus = state === "Superseded" ? setCommitStatus : setNewestStatus;
@@ -94,12 +97,6 @@ async function loadReport(client: KubeClient, { metadata, spec }: Notification, 
 function readReportState(report: PlanReport, sha: string): PullRequestPost["state"] {
   const { state } = VERDICT_SIGNALS[readPlanVerdict(report)];
   return state === "Success" && report.headCommit !== sha ? "Failure" : state;
-}
-
-/** The address omits the name of the Plan, so that a new Plan with the same result has the same comment. */
-function getPlanUrl({ spec }: Notification, { metadata, spec: { source, pullRequest } }: Plan): string | undefined {
-  const base = spec.commitStatus!.plans?.uiURL;
-  return base && `${base.replace(/(\/ui)?\/*$/, "")}/ui/plans/${metadata.namespace}/${source.name}/${pullRequest}`;
 }
 
 /** Like a status, a comment is identified by the context. Its characters cannot end an HTML comment. */

@@ -28,10 +28,14 @@ import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady 
 import { rankPost } from "./pacing.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
 import { isSelected } from "./selection.ts";
+import { addDetails, findStepTransitions } from "./step_transitions.ts";
 import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.ts";
 
 /** Continuous transitions postpone a message for at most this multiple of `spec.groupWait`. */
 const MAX_GROUP_WAITS = 10;
+/** The Releases that a message names for each event, and that get a request of their own. */
+const MAX_LISTED = 10;
+const MAX_REQUESTS = 50;
 const CACHE_POLL_MS = 1_000;
 /** The shortest time between a commit status and a refresh of its description. */
 const REFRESH_MS = 60_000;
@@ -136,7 +140,7 @@ export class NotificationReconciler {
           reportPostProblem(status, problem, now);
           if (!update) ({ pullRequest, after } = selectPost(updates, now));
           if (commit.waits.length > 0) after = Math.min(after ?? Infinity, ...commit.waits);
-        } else if (!status.pending) after = this.#collect(notification, status, entry, selected, now);
+        } else if (!status.pending) after = await this.#collect(notification, status, entry, selected, now);
       }
     } catch (error) {
       if (!(error instanceof NotificationFailure)) throw error;
@@ -179,27 +183,33 @@ export class NotificationReconciler {
   }
 
   /** Queues a message once the transitions have settled. Returns the ms that remain until then. */
-  #collect(
-    { spec }: Notification,
+  async #collect(
+    notification: Notification,
     status: NotificationStatus,
     entry: CacheEntry,
     selected: readonly Release[],
     now: number,
-  ): number | undefined {
+  ): Promise<number | undefined> {
+    const { spec, metadata: { namespace = "" } } = notification;
+    const { view, heartbeats } = this.inputs;
     if (selected.length > MAX_RELEASES) {
       const text = `${formatCount(selected.length, "Release")} are selected, but the limit is ${MAX_RELEASES}`;
       throw new NotificationFailure("TooManyReleases", `${text}: narrow spec.releases`);
     }
     const baseline = { reported: status.reported ?? "", since: Date.parse(status.since!) };
-    const { transitions, reported } = findTransitions(selected, spec.events, baseline, this.inputs.heartbeats);
+    const { transitions, reported, failing } = findTransitions(selected, spec.events, baseline, heartbeats);
+    const steps = findStepTransitions(view, notification, failing);
+    transitions.push(...steps.transitions);
     const elapsed = this.ctx.clock.monotonic();
     const { batch } = entry;
     const wait = durationMs(spec.groupWait);
     entry.batch = undefined;
-    if (reported === status.reported && transitions.length === 0) return undefined;
+    if (reported === status.reported && steps.reported === (status.reportedSteps ?? "") && transitions.length === 0) {
+      return undefined;
+    }
     // The first states are stored immediately. Later ones wait even without a message, which limits the writes.
     if (transitions.length > 0 || status.reported !== undefined) {
-      const keys = transitions.map(({ release, event, recovered }) => release.metadata.name + event + recovered);
+      const keys = transitions.map(({ subject, event, recovered }) => subject.name + event + recovered);
       const digest = keys.length > 0 ? sha256(keys.sort().join()) : "";
       entry.batch = batch?.digest === digest
         ? batch
@@ -209,8 +219,17 @@ export class NotificationReconciler {
     }
     entry.batch = undefined;
     status.reported = reported;
+    if (steps.reported) status.reportedSteps = steps.reported;
+    else delete status.reportedSteps;
     if (transitions.length > 0) {
-      status.pending = { id: crypto.randomUUID(), time: rfc3339(now), groups: groupTransitions(transitions) };
+      const groups = groupTransitions(transitions, spec.webhook?.perRelease ? MAX_REQUESTS : MAX_LISTED);
+      // All entries read their sets before the caches can change.
+      await Promise.all(
+        groups.flatMap((group) =>
+          group.releases.map((one) => addDetails(view, namespace, group, one, this.ctx.options.uiUrl))
+        ),
+      );
+      status.pending = { id: crypto.randomUUID(), time: rfc3339(now), groups };
     }
     return undefined;
   }
@@ -269,6 +288,7 @@ function startStatus({ metadata, spec, status: old }: Notification, now: number)
   delete status.retry;
   if (spec.suspend || spec.commitStatus) {
     delete status.reported;
+    delete status.reportedSteps;
     delete status.pending;
   }
   if (!spec.commitStatus) delete status.pullRequests;

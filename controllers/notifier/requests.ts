@@ -1,10 +1,13 @@
 /** Builds the HTTP request for each type of Notification. @module */
 import { createHmac } from "node:crypto";
 import type { Notification, NotificationMessage } from "../../shared/api/mod.ts";
+import { Expander, ExpressionError } from "../../shared/api/releaseset/mod.ts";
+import { type JsonObject, stringifyJson } from "../../shared/base/json/mod.ts";
 import type { CommitStatus } from "../common/git_host/mod.ts";
-import { buildSlackPayload, buildTeamsPayload } from "./chat.ts";
+import { buildSlackPayload, buildTeamsPayload, formatPlainMessage } from "./chat.ts";
 import type { Destination } from "./destination.ts";
-import { truncate } from "./text.ts";
+import { NotificationFailure } from "./failure.ts";
+import { formatUiLink, truncate } from "./text.ts";
 
 export interface OutgoingRequest {
   url: URL;
@@ -16,22 +19,63 @@ export interface OutgoingRequest {
 const MAX_DESCRIPTION = 140;
 const MAX_CONTEXT = 255;
 
-export function buildMessageRequest(
-  { metadata: { namespace = "", name }, spec }: Notification,
-  { url, signingKey }: Destination,
+/** @throws NotificationFailure if an expression of the body fails */
+export function buildMessageRequests(
+  notification: Notification,
+  destination: Destination,
   message: NotificationMessage,
   now: number,
-): OutgoingRequest {
-  if (spec.type === "Slack") return { url, body: JSON.stringify(buildSlackPayload(namespace, message)) };
-  if (spec.type === "Teams") return { url, body: JSON.stringify(buildTeamsPayload(namespace, message)) };
-  // The format and the signature follow the Standard Webhooks specification.
-  const { id, time, groups } = message;
-  const timestamp = String(Math.floor(now / 1000));
-  const data = { namespace, notification: name, groups };
-  const body = JSON.stringify({ type: "releases.changed", timestamp: time, data });
-  const signature = createHmac("sha256", signingKey!).update(`${id}.${timestamp}.${body}`).digest("base64");
-  const headers = { "webhook-id": id, "webhook-timestamp": timestamp, "webhook-signature": `v1,${signature}` };
-  return { url, headers, body };
+): OutgoingRequest[] {
+  const { metadata: { namespace = "", name }, spec } = notification;
+  const { url, signingKey } = destination;
+  if (spec.type === "Slack") return [{ url, body: JSON.stringify(buildSlackPayload(namespace, message)) }];
+  if (spec.type === "Teams") return [{ url, body: JSON.stringify(buildTeamsPayload(namespace, message)) }];
+  const parts = spec.webhook?.perRelease
+    ? message.groups.flatMap((group) => group.releases.map((one) => [{ ...group, count: 1, releases: [one] }]))
+    : [message.groups];
+  // The default body and the signature follow the Standard Webhooks specification.
+  return parts.map((groups, index) => {
+    const id = index > 0 ? `${message.id}-${index}` : message.id;
+    const timestamp = String(Math.floor(now / 1000));
+    const data = { namespace, notification: name, groups };
+    const body = spec.webhook
+      ? stringifyJson({
+        ...expandBody(spec.webhook.body as JsonObject, { ...data, time: message.time }),
+        ...destination.fields,
+      })
+      : JSON.stringify({ type: "releases.changed", timestamp: message.time, data });
+    const signature = signingKey &&
+      createHmac("sha256", signingKey).update(`${id}.${timestamp}.${body}`).digest("base64");
+    const headers = {
+      ...destination.headers,
+      "webhook-id": id,
+      "webhook-timestamp": timestamp,
+      ...signature && { "webhook-signature": `v1,${signature}` },
+    };
+    return { url, headers, body };
+  });
+}
+
+/** Expressions cannot read the Secret, so their errors cannot quote it. */
+function expandBody(body: JsonObject, data: Pick<NotificationMessage, "groups" | "time">): JsonObject {
+  const { event, recovered, releases: [first] } = data.groups[0]!;
+  const item = { releaseSet: "", step: 0, versions: "", commits: [], command: "", url: "", ...first, event, recovered };
+  const expander = new Expander().define("vars", { ...data, ...formatPlainMessage(data.groups) } as JsonObject).define(
+    "item",
+    item as JsonObject,
+  );
+  try {
+    return expander.expand(body, "spec.webhook.body") as JsonObject;
+  } catch (error) {
+    if (!(error instanceof ExpressionError)) throw error;
+    throw new NotificationFailure("DeliveryRejected", `The message was dropped. Correct ${error.message}`);
+  }
+}
+
+/** Returns the address of a page of the web UI, if the installation or the Notification has one. */
+export function findUiLink({ spec }: Notification, uiUrl: string | undefined, path: string): string | undefined {
+  const base = spec.commitStatus?.plans?.uiURL ?? uiUrl;
+  return base && formatUiLink(base, path);
 }
 
 export function getContext({ metadata, spec }: Notification): string {

@@ -21,3 +21,8 @@ export function neutralize(text: string): string {
   return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").replaceAll("<", "‹").replaceAll(">", "›")
     .replace(/&(?=#?\w+;)|\{(?=\{)/g, "$& ");
 }
+
+/** @param base the address of the web UI, with or without `/ui` */
+export function formatUiLink(base: string, path: string): string {
+  return `${base.replace(/(\/ui)?\/*$/, "")}/ui/${path}`;
+}

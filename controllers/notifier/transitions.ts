@@ -12,7 +12,6 @@ import { truncate } from "./text.ts";
 
 /** At 21 bytes for each Release, `status.reported` stays below 420 kB. */
 export const MAX_RELEASES = 20_000;
-const MAX_LISTED = 10;
 const MAX_DETAIL_BYTES = 400;
 /** The order is stored: an index is a bit in `status.reported`. */
 const PROBLEMS: readonly Problem[] = ["Failed", "Degraded", "Unreachable", "Drifted"];
@@ -20,9 +19,11 @@ const PROBLEMS: readonly Problem[] = ["Failed", "Degraded", "Unreachable", "Drif
 export interface Transition {
   event: NotificationEvent;
   recovered: boolean;
-  release: Release;
-  cause: { reason: string; message: string; revision?: string };
+  subject: Subject;
 }
+
+export type Subject = NotificationMessage["groups"][number]["releases"][number];
+type Cause = { reason: string; message: string; revision?: string };
 
 interface ReportedState {
   /** One bit for each open problem. */
@@ -38,13 +39,17 @@ interface Baseline {
   since: number;
 }
 
-/** Returns the transitions among `events`, and the value of `status.reported` after they have been queued. */
+/**
+ * Returns the transitions among `events`, and the value of `status.reported` after they have been queued.
+ * `failing` has the Releases whose failure the receiver then knows.
+ */
 export function findTransitions(
   releases: readonly Release[],
   events: readonly NotificationEvent[],
   { reported, since }: Baseline,
   heartbeats: Staleness,
-): { transitions: Transition[]; reported: string } {
+): { transitions: Transition[]; reported: string; failing: Set<Release> } {
+  const failing = new Set<Release>();
   const stored = new Map(reported.split(" ").map((entry) => [entry.slice(0, 12), entry]));
   const transitions: Transition[] = [];
   const entries = releases.map((release) => {
@@ -53,10 +58,16 @@ export function findTransitions(
     const state = entry
       ? { problems: parseInt(entry[12]!, 16), rollout: parseInt(entry.slice(13), 36) }
       : readStateAt(release, since);
-    transitions.push(...advance(state, release, events, heartbeats).filter(({ event }) => events.includes(event)));
+    const before = state.problems;
+    const own = advance(state, release, events, heartbeats).filter(({ event }) => events.includes(event));
+    transitions.push(...own);
+    const isReported = (problem: Problem, i: number): boolean =>
+      problem !== "Drifted" && events.includes(problem) &&
+      ((before & 1 << i) !== 0 || own.some(({ event }) => event === problem));
+    if (PROBLEMS.some(isReported)) failing.add(release);
     return id + state.problems.toString(16) + state.rollout.toString(36);
   });
-  return { transitions, reported: entries.sort().join(" ") };
+  return { transitions, reported: entries.sort().join(" "), failing };
 }
 
 /** Reconstructs the state of a Release at an earlier time from its timestamps. */
@@ -81,8 +92,8 @@ function advance(
   const signals = readSignals(release, heartbeats);
   const found: Transition[] = [];
   const { history = [], conditions } = release.status ?? {};
-  const add = (event: NotificationEvent, recovered: boolean, cause: Transition["cause"]): void =>
-    void found.push({ event, recovered, release, cause });
+  const add = (event: NotificationEvent, recovered: boolean, cause: Cause): void =>
+    void found.push({ event, recovered, subject: describeRelease(release, cause, event === "Failed" && !recovered) });
 
   // The history shows a further failed rollout, and one that a newer revision has already replaced.
   const failed = history.findLast((row, i) => {
@@ -123,29 +134,36 @@ function advance(
   return found;
 }
 
-/** Groups transitions for one message, problems first. */
-export function groupTransitions(transitions: readonly Transition[]): NotificationMessage["groups"] {
+/** Groups transitions for one message, problems first. @param max the number of Releases that a group lists */
+export function groupTransitions(transitions: readonly Transition[], max: number): NotificationMessage["groups"] {
+  const order: readonly NotificationEvent[] = [...PROBLEMS, "ApprovalNeeded", "Succeeded"];
   const rank = ({ event, recovered }: Transition): number =>
-    event === "Succeeded" ? 2 * PROBLEMS.length : PROBLEMS.indexOf(event) + (recovered ? PROBLEMS.length : 0);
+    order.indexOf(event) + (recovered || event === "Succeeded" ? order.length : 0);
   return [...Map.groupBy(transitions, rank)].sort(([a], [b]) => a - b).map(([, members]) => ({
     event: members[0]!.event,
     recovered: members[0]!.recovered,
     count: members.length,
-    releases: members.sort((a, b) => a.release.metadata.name < b.release.metadata.name ? -1 : 1)
-      .slice(0, MAX_LISTED).map(describeRelease),
+    releases: members.map(({ subject }) => subject).sort((a, b) => a.name < b.name ? -1 : 1).slice(0, max)
+      .map((one) => ({
+        ...one,
+        revision: truncate(one.revision, MAX_DETAIL_BYTES),
+        message: truncate(one.message, MAX_DETAIL_BYTES),
+      })),
   }));
 }
 
 function describeRelease(
-  { event, recovered, release: { metadata, spec, status }, cause }: Transition,
-): NotificationMessage["groups"][number]["releases"][number] {
-  const attempted = event === "Failed" && !recovered ? status?.attemptedRevision : undefined;
+  { metadata, spec, status }: Release,
+  { revision, reason, message }: Cause,
+  isFailure: boolean,
+): Subject {
+  const attempted = isFailure ? status?.attemptedRevision : undefined;
   return {
     name: metadata.name,
     cluster: spec.cluster.name,
-    revision: truncate(cause.revision ?? attempted ?? status?.source?.revision ?? "", MAX_DETAIL_BYTES),
-    reason: cause.reason,
-    message: truncate(cause.message, MAX_DETAIL_BYTES),
+    revision: revision ?? attempted ?? status?.source?.revision ?? "",
+    reason,
+    message,
   };
 }
 

@@ -1,4 +1,5 @@
 /** Writes a set's status with the previews that it refers to, and emits events for its changes. @module */
+import { listMembers } from "./indexes.ts";
 import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { usesExpressions } from "../../shared/api/releaseset/mod.ts";
 import { updateStatus } from "../common/mod.ts";
@@ -10,6 +11,7 @@ import { recordOutage } from "./observe/observed_health.ts";
 import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
 import { digestInputs } from "./revisions/legacy.ts";
 import { applyRetention } from "./revisions/retention.ts";
+import { recordVersions } from "./revisions/versions.ts";
 import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
 import { nextStatus } from "./status.ts";
 import { addPendingChanges, listPendingInstalls } from "./upcoming.ts";
@@ -36,6 +38,7 @@ export async function report(
   const previewed = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
   const steps = await cache.secrets.update(previewed, fleet, plan);
   const progress = applyRetention(set.spec, { ...plan.progress, steps });
+  recordVersions(set, progress.history, () => listMembers(deps.releases, set));
   const retained = [
     ...inputs ? [inputs.sources.pins] : [],
     ...progress.revisions.flatMap(({ revision, renderRef }) => renderRef && revisions.loaded.get(revision)?.pins || []),

@@ -64,7 +64,7 @@ rbac:
 
 # The web UI for a team. See docs/guides/share-the-web-ui.md.
 ui:
-  # The address that users open, such as https://convoy.example.com. Setting it creates a Service with plain HTTP.
+  # The address that users open, such as https://convoy.example.com. Setting it creates a Service with plain HTTP, and adds links to notifications.
   url: ""
   # Without an issuer, users sign in with a token. The redirect URI is URL/ui/callback.
   oidc:

@@ -14,6 +14,7 @@ import {
 } from "../api/mod.ts";
 import { hasSetExpression } from "../api/releaseset/mod.ts";
 import {
+  getRevision,
   hasCurrentSteps,
   hasUnrecordedInputs,
   listFileInputs,
@@ -64,6 +65,11 @@ export class Changes {
       this.#concerns.set(id, this.#changesFiles(application, age) || this.changesThroughOthers(application, age));
     }
     return this.#concerns.get(id)!;
+  }
+
+  /** Returns the age of the newest commit that a revision of a set stands for, or Infinity. */
+  findRevisionAge(set: ReleaseSet, id: string | undefined): number {
+    return Math.min(...listSourceRevisions(getRevision(set, id)).map((one) => this.branch.findAge(one) ?? Infinity));
   }
 
   /** Whether the commit changes what another Release applies for the application. */

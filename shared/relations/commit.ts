@@ -15,7 +15,7 @@ import { checkHealth, describeDeletions, describeUnpruned, listMemberWarnings } 
 import { type Application, formatApplication, isChildId, isSet } from "./view.ts";
 
 export interface CommitQuery {
-  roots: readonly Release[];
+  roots: readonly Application[];
   /** Other parents that can add or change roots. */
   managers?: readonly Release[];
   /** The applications that the commit is known to concern, from the rows of an earlier call. */

@@ -32,16 +32,16 @@ export interface Family {
   parents: string;
 }
 
-const families = new WeakMap<readonly Release[], Promise<Family>>();
+const families = new WeakMap<readonly Application[], Promise<Family>>();
 const inventories = new WeakMap<Release, ManagedEntry[]>();
 
 /** The commits of one observation share the result, by passing the same list. */
-export function listFamily(view: RelationView, roots: readonly Release[]): Promise<Family> {
+export function listFamily(view: RelationView, roots: readonly Application[]): Promise<Family> {
   return families.getOrInsertComputed(roots, () => collect(view, roots));
 }
 
 /** Descends into every parent, because the children of one that is held or has another source can still get the commit. */
-async function collect(view: RelationView, roots: readonly Release[]): Promise<Family> {
+async function collect(view: RelationView, roots: readonly Application[]): Promise<Family> {
   const relatives = new Map<string, Relative>(
     roots.map((one) => [formatApplication(one), { application: one, relation: "Root" }]),
   );

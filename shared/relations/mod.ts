@@ -61,3 +61,5 @@ export {
   toRenderedContent,
   type UnrenderedContent,
 } from "./claims.ts";
+export { listCommits, readCommitRange, type RevisionRange } from "./report/commit_range.ts";
+export { readCommitReport } from "./report/commit_report.ts";

@@ -127,7 +127,7 @@ function* explainMissing(hub: StoredHub, reader: Release): Generator<SupplyLag> 
 }
 
 /** Returns the first branch of the application or of its ancestors that is known to have had the revision. */
-async function findBranch(
+export async function findBranch(
   view: RelationView,
   application: Application,
   revision?: string,

@@ -50,6 +50,8 @@ export interface RoleOptions {
   allowExecPlugins: boolean;
   /** The hosts that Notifications may call. Defaults to the public endpoints of the supported services. */
   notificationHosts?: HostAllowlist;
+  /** The address of the web UI, for links. */
+  uiUrl?: string;
   /** Base URL at which other processes can fetch `/artifacts/`, such as `http://10.0.0.7:9090`. Unset if not served. */
   artifactUrl?: string;
   /** The host at which other processes reach this one, with brackets if it is an IPv6 address. */

@@ -13,7 +13,7 @@ const ROUTING_FIELDS: Readonly<Record<string, readonly string[]>> = {
   GitRepository: ["url", "secretRef", "pullRequests"],
   HelmRegistry: ["url", "secretRef", "insecure", "passCredentials"],
   OCIRegistry: ["url", "secretRef", "insecure"],
-  Notification: ["type", "secretRef", "commitStatus"],
+  Notification: ["type", "secretRef", "commitStatus", "webhook"],
 };
 
 /** Returns `get` on each referenced Secret, if the write adds the reference or changes where its data ends up. */

@@ -27,7 +27,7 @@ import type { FieldError } from "../../generic/mod.ts";
 import { checkImage, checkImageVariables } from "./images.ts";
 import { checkPlanUpdate } from "./plans/plan_erasure.ts";
 import { checkPlanFiles, checkPlanRef } from "./plans/plan_fields.ts";
-import { checkSetExpressions } from "./sets/set_expressions.ts";
+import { checkNestedExpressions, checkSetExpressions } from "./sets/set_expressions.ts";
 
 const MAX_ERRORS = 50;
 const MAX_QUOTED_CHARS = 200;
@@ -73,7 +73,10 @@ const CHECKS: Readonly<Record<string, readonly (readonly [string, Check])[]>> = 
   ],
   Cluster: IGNORE_CHECKS,
   Grant: [["spec.clusters.selector.matchLabels", checkQualifiedKeys]],
-  Notification: [["spec.releases.selector.matchLabels", checkQualifiedKeys]],
+  Notification: [["spec.releases.selector.matchLabels", checkQualifiedKeys], [
+    "spec.webhook.body",
+    checkNestedExpressions,
+  ]],
   Plan: [["spec.ref", checkPlanRef], ["spec.files", checkPlanFiles]],
   HealthRule: HEALTH_EXPRESSION_FIELDS.map((field) => [`spec.${field}`, checkExpression]),
   GitRepository: [["spec.ref.semver", checkVersionRange]],

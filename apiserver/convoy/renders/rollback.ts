@@ -13,7 +13,13 @@ import {
   SET_REVISION,
 } from "../../../shared/api/mod.ts";
 import type { RollbackPreview } from "../../../shared/api/preview/mod.ts";
-import { findClusterStep, isNewerRevision, listSteps, planRollback } from "../../../shared/api/state/mod.ts";
+import {
+  findClusterStep,
+  isNewerRevision,
+  listSteps,
+  parseSetRevision,
+  planRollback,
+} from "../../../shared/api/state/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
@@ -134,7 +140,7 @@ function findRenderOf(
   digest: string,
   revision: string,
 ): string | undefined {
-  const named = history.findLast(({ reason }) => reason?.split(": ")[0]?.endsWith(`revision ${revision}`))?.renderRef;
+  const named = history.findLast(({ reason }) => parseSetRevision(reason) === revision)?.renderRef;
   return (renders.findLast(({ setContent }) => setContent === digest) ??
     renders.find(({ renderRef }) => renderRef === named))?.renderRef;
 }

@@ -34,6 +34,15 @@ export function objectHref(resource: Resource, namespace: string, name: string):
   return `/ui/${resource.plural}/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
 }
 
+export function isCommitHash(text: string): boolean {
+  return /^[0-9a-f]{7,64}$/i.test(text);
+}
+
+/** @param namespace one in which the user may list Releases, or "" for any */
+export function commitHref(sha: string, namespace = ""): string {
+  return `/ui/commits/${sha}${namespace && `?namespace=${encodeURIComponent(namespace)}`}`;
+}
+
 /** Matches a path against a pattern such as `/ui/releases/:namespace/:name`, and returns the parameters. */
 export function matchPath(pattern: string, path: string): Record<string, string> | undefined {
   const expression = new RegExp(`^${pattern.replace(/\/$/, "").replace(/:(\w+)/g, "(?<$1>[^/]+)")}/?$`);

@@ -1,4 +1,5 @@
 /** The pages of the UI. @module */
+import { CommitPage } from "./pages/commit.tsx";
 import type { JSX } from "preact";
 import { SOURCE_RESOURCES } from "./api/resources.ts";
 import { ClusterPage, ClustersPage } from "./pages/clusters.tsx";
@@ -30,6 +31,7 @@ function objectRoute(plural: string, section: Route["section"], render: (key: Ob
 export const ROUTES: Route[] = [
   { path: "/ui/", section: "Fleet", render: () => <FleetPage /> },
   objectRoute("releases", "Fleet", (key) => <ReleasePage {...key} />),
+  { path: "/ui/commits/:sha", section: "Fleet", render: ({ sha = "" }) => <CommitPage key={sha} sha={sha} /> },
   { path: "/ui/releasesets", section: "ReleaseSets", render: () => <ReleaseSetsPage /> },
   objectRoute("releasesets", "ReleaseSets", (key) => <ReleaseSetPage {...key} />),
   { path: "/ui/plans", section: "Plans", render: () => <PlansPage /> },

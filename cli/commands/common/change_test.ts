@@ -50,5 +50,8 @@ Deno.test("the help of every command selects a Render with --revision", () => {
       [name, flags],
     ) => [name, ...flags.filter((flag) => ["--revision", "--render", "--ref", "--to"].includes(flag))])
     .filter((words) => words.length > 1).map((words) => words.join(" ")).sort();
-  assert.deepEqual(selecting, ["approve", "diff", "pin", "render", "sync", "wait"].map((name) => `${name} --revision`));
+  assert.deepEqual(
+    selecting,
+    ["approve", "diff", "pin", "render", "status", "sync", "wait"].map((name) => `${name} --revision`),
+  );
 });

@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { getRestoreState, HISTORY_GAP_AFTER, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import {
+  type CommitRange,
   countWaitingContents,
   describeRevision,
   describeStep,
@@ -10,6 +11,7 @@ import {
   findReleaseStep,
   findSkip,
   formatApproveCommand,
+  formatShortHeadline,
   getRevision,
   isNewerRevision,
   listActivePins,
@@ -20,6 +22,7 @@ import {
 } from "../../../shared/api/state/mod.ts";
 import {
   describeUnshownRevision,
+  omitListedCommits,
   reportApproval,
   selectApproved,
   type SetDiffOptions,
@@ -28,6 +31,7 @@ import { findRevisionFailure, formatSet } from "../../../shared/relations/mod.ts
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { formatError } from "../../common/format_error.ts";
 import { formatRows, UsageError } from "../../common/output.ts";
+import { fetchCommitRange, toCommitRows } from "../../explain/commits.ts";
 import { listMembers, setPath } from "../../set/client.ts";
 import {
   runSetRequest,
@@ -159,7 +163,11 @@ async function approveStep(
   const named = options.revision && await findOnlyRevision(context.client, before, options.revision);
   if (options.revision && !named) throw unknownRevision(before, options.revision);
   const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, context.api.clock.now());
-  if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
+  if (typeof target === "string") {
+    const isEarly = isApproval && !options.step &&
+      listSteps(before).every(({ state }) => state !== "WaitingForApproval");
+    throw new Error(`The ${formatSet(before)} ${target}${isEarly ? `. ${formatShortHeadline(before)}` : ""}`);
+  }
   const { revision: running, state } = listSteps(before)[target.step - 1] ?? {};
   if (isApproval && running === target.revision && state === "WaitingForApproval") {
     context.report(
@@ -169,16 +177,23 @@ async function approveStep(
   }
   const waiting = isApproval && !named && !dryRun ? countWaitingContents(before, target.step) : 0;
   const confirm = waiting > 1 ? io.confirm : undefined;
+  const range = await fetchCommitRange(context.client, before, running, target.revision, context.report);
   // The previews end when the step starts.
-  const changes = isApproval ? await describeChanges(before, target, dryRun || confirm !== undefined, context) : [];
+  const changes = isApproval
+    ? await describeChanges(before, target, dryRun || confirm !== undefined, range, context)
+    : [];
   const restored = await listRestored(before, target.step, context);
   const show = (set: ReleaseSet): void => {
-    for (const line of [listDetails(set, target, isApproval, restored), ...changes].join("\n").split("\n")) {
+    for (
+      const line of [listDetails(set, target, isApproval, restored, toCommitRows(range)), ...changes].join("\n").split(
+        "\n",
+      )
+    ) {
       context.report(line);
     }
     if (waiting > 1) {
       context.report(
-        `warning: ${waiting} revisions have arrived for this step. Name the one that you have reviewed with --revision`,
+        `warning: ${waiting} revisions have arrived for this step. This approves the one above; --revision selects another`,
       );
     }
   };
@@ -215,6 +230,7 @@ async function describeChanges(
   set: ReleaseSet,
   { step, revision }: StepRevision,
   isRequested: boolean,
+  range: CommitRange | undefined,
   { api }: SetRequestContext,
 ): Promise<string[]> {
   const unshown = describeUnshownRevision(set, { step, revision });
@@ -226,7 +242,7 @@ async function describeChanges(
     const select = (current: ReleaseSet): SetDiffOptions => selectApproved(current, target);
     const current = await awaitSetPreviews(api, set.metadata, select, isRequested ? undefined : PREVIEW_WAIT_MS);
     const report = await reportApproval(current.set, current.releases, createDiffReader(api, set.metadata), target);
-    return ["", formatPlanText(report, { withDiffs: isRequested }), ""];
+    return ["", formatPlanText(range ? omitListedCommits(report, range) : report, { withDiffs: isRequested }), ""];
   } catch (error) {
     return [`warning: the changes are not shown: ${formatError(error)}`];
   }
@@ -246,6 +262,7 @@ function listDetails(
   { step, revision }: StepRevision,
   isApproval: boolean,
   restored: readonly string[],
+  commits: string[][],
 ): string {
   const { revision: current, clusterNames = [], ownClusters = 0 } = listSteps(set)[step - 1] ?? {};
   const included = (set.status?.revisions ?? []).filter((other) =>
@@ -262,7 +279,7 @@ function listDetails(
   return formatRows([
     ["Step:", [...earlier.map((entry) => entry.step), step].map((number) => describeStep(set, number)).join(", ")],
     ["Revision:", describeRevision(set, revision)],
-    ...included.map((other) => ["Includes:", describeRevision(set, other.revision)]),
+    ...commits.length > 0 ? commits : included.map((other) => ["Includes:", describeRevision(set, other.revision)]),
     ...current && current !== revision ? [["Replaces:", describeRevision(set, current) + doubt]] : [],
     ...clusterNames.length > 0 ? [["Clusters:", formatNames(clusterNames, Infinity, ownClusters)]] : [],
   ]);

@@ -46,7 +46,7 @@ import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { connectToLiveCluster, type LiveCluster } from "../../target/live_cluster.ts";
 import { addHubError, ClusterAccessError, isAccessError } from "../../target/connection.ts";
 import { ExitCodeError, UsageError } from "../../common/output.ts";
-import { completeNames, parseName } from "../../common/targets.ts";
+import { completeNames, parseSelection } from "../../common/targets.ts";
 import { addConnectOptions, type CommandIo, type Print, releasePath } from "../common/shared.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { awaitReleasePreview } from "../common/preview/await_previews.ts";
@@ -104,7 +104,7 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
         "If neither is possible, it warns and reports the last observed drift. " +
         "It exits with 0 if there are no differences, 1 if there are, and 2 if the comparison failed or is incomplete.",
     )
-    .argument("<name>", "name of a Release, or releaseset/NAME", (text: string) => parseName(text, KINDS))
+    .argument("<name>", "name of a Release, or releaseset/NAME")
     .option(
       "--from <revision>",
       "old side: live, applied, latest, previous, next, a Render digest prefix or a revision (default: applied)",
@@ -125,7 +125,8 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
       new Option("-o, --output <format>", "output format; text is a unified diff").choices(["text", "json", "yaml"])
         .default("text"),
     )
-    .action(async ({ resource, name }: ReturnType<typeof parseName>, options: DiffOptions) => {
+    .action(async (argument: string, options: DiffOptions) => {
+      const { resource, name } = parseSelection([argument], options, KINDS).named[0]!;
       const isSet = resource.kind === RELEASE_SETS.kind;
       const others = isSet ? ["from", "to", "folder", "valuesDir"] as const : ["step"] as const;
       const unused = others.find((flag) => options[flag] !== undefined)?.replace("Dir", "-dir");

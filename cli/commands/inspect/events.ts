@@ -5,7 +5,7 @@ import { type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { type Format, formatRows, FORMATS, parseFormat, serialize, UsageError } from "../../common/output.ts";
 import { resolveResource } from "../../common/resolve.ts";
-import { completeNames } from "../../common/targets.ts";
+import { completeNames, isOnlySet } from "../../common/targets.ts";
 import { addConnectOptions, type CommandIo } from "../common/shared.ts";
 
 interface Event extends KubeObject {
@@ -48,7 +48,11 @@ export function addEvents(program: Command, { print, clock }: CommandIo): void {
         if (name === "" || kind === "" || rest.length > 0) {
           throw new UsageError(`Cannot select "${target}". Use NAME or KIND/NAME`);
         }
-        const involvedKind = kind ? (await resolveResource(client, kind)).kind : "Release";
+        const involvedKind = kind
+          ? (await resolveResource(client, kind)).kind
+          : name && await isOnlySet({ client, namespace }, name)
+          ? "ReleaseSet"
+          : "Release";
         const query = {
           ...(options.allNamespaces ? {} : { namespace }),
           ...(name ? { fieldSelector: `involvedObject.kind=${involvedKind},involvedObject.name=${name}` } : {}),

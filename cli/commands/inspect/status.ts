@@ -1,8 +1,8 @@
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { CLUSTERS, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
-import { STATE_WORDS, type StateWord } from "../../../shared/api/state/mod.ts";
-import { hasReason } from "../../../shared/kube/client/mod.ts";
-import type { ApiConnection, ConnectOptions } from "../../common/connect.ts";
+import { type CommitReport, STATE_WORDS, type StateWord } from "../../../shared/api/state/mod.ts";
+import type { ConnectOptions } from "../../common/connect.ts";
+import { fetchCommitReport, formatCommitReport, resolveLocalCommit } from "../../explain/commits.ts";
 import { withWarnedConnection } from "../../explain/connection.ts";
 import { findProblems } from "../../explain/fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "../../explain/fleet_report.ts";
@@ -13,13 +13,14 @@ import { describeClustersElsewhere } from "../../create/existing.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, serialize, UsageError } from "../../common/output.ts";
 import { buildPipeline, formatPipeline } from "../../explain/set_pipeline.ts";
-import { addTargetArguments, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { addTargetArguments, isOnlySet, parseSelection, type SelectOptions } from "../../common/targets.ts";
 import { readSources } from "../../wait/sources.ts";
 import { addConnectOptions, type CommandIo } from "../common/shared.ts";
 
 interface StatusOptions extends ConnectOptions, SelectOptions {
   output: string;
   state?: string;
+  revision?: string;
 }
 
 const KINDS = [RELEASES, RELEASE_SETS, CLUSTERS];
@@ -31,6 +32,7 @@ const HELP: CommandHelp = {
     "List the problems in all namespaces": "convoy status -A",
     "List the Releases that are stopped or do not follow their source":
       "convoy status -A --state stopped,pinned,behind",
+    "Show where your commit is, and what it waits for": "convoy status --revision HEAD",
     "Explain one Release": "convoy status web",
     "Show the steps of a ReleaseSet and the problems of its Releases": "convoy status releaseset/web",
     "List the problems of a Cluster and of this namespace's Releases on it": "convoy status cluster/prod",
@@ -50,6 +52,12 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
       "--state <states>",
       `comma-separated states or flags that limit the report: ${STATE_WORDS.join("|").toLowerCase()}`,
     )
+    .addOption(
+      new Option(
+        "--revision <commit>",
+        "commit to locate in each application that it changes, as a hash or, in a Git checkout, a name such as HEAD",
+      ).conflicts(["state", "selector"]),
+    )
     .option("-o, --output <format>", "output format: table|wide|json|yaml; wide omits nothing", "table")
     .action(async (args: string[], options: StatusOptions) => {
       const format = parseFormat(options.output, ["table", "wide", "json", "yaml"]);
@@ -64,9 +72,18 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
       }
       const isData = format === "json" || format === "yaml";
       if (isData && named.length > 1) throw new UsageError(`Cannot print several reports as ${format}: pass one name`);
+      const commit = options.revision === undefined ? undefined : await resolveLocalCommit(options.revision);
       await withWarnedConnection(options, clock, async (api) => {
         const flag = (namespace: string): string =>
           options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
+        if (commit) {
+          const report = selectApplications(
+            await fetchCommitReport(api, commit),
+            named.map(({ name }) => name),
+            options.namespace,
+          );
+          return print(isData ? serialize(report, format) : formatCommitReport(report, flag));
+        }
         for (const [index, selected] of (named.length > 0 ? named : [undefined]).entries()) {
           if (index > 0) print("");
           const isBare = selected?.resource === RELEASES && args.includes(selected.name) &&
@@ -99,13 +116,21 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
               print(serialize({ ...report, ...notes.length > 0 && { notes }, ...pipeline && { pipeline } }, format));
               continue;
             }
-            if (set) print(`${formatPipeline(set, pipeline!)}\n`);
+            if (set) print(`${formatPipeline(set, pipeline!, report.applications[0]?.state)}\n`);
             for (const note of notes) print(`Note: ${note}\n`);
             // The pipeline has shown the state of the set itself.
             const problems = report.problems.filter(({ kind, reason }) =>
               kind !== "ReleaseSet" || reason !== pipeline?.state
             );
-            print(formatFleetReport({ ...report, problems }, { wide, namespace, selector, cluster, states }));
+            print(
+              formatFleetReport({ ...report, problems, ...set && { applications: [] } }, {
+                wide,
+                namespace,
+                selector,
+                cluster,
+                states,
+              }),
+            );
             const elsewhere = !target && namespace && !selector && !Object.values(report.releases).some(Boolean) &&
               await describeClustersElsewhere(api);
             if (elsewhere) printError(`note: ${elsewhere}, or -A for all namespaces`);
@@ -115,11 +140,15 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
     });
 }
 
-/** Whether a ReleaseSet has this name and no Release has. */
-async function isOnlySet({ client, namespace }: ApiConnection, name: string): Promise<boolean> {
-  const key = { namespace, name };
-  return await client.get(RELEASES, key).then(() => false, (error) => hasReason(error, "NotFound")) &&
-    await client.get(RELEASE_SETS, key).then(() => true, () => false);
+function selectApplications(
+  report: CommitReport,
+  names: readonly string[],
+  namespace: string | undefined,
+): CommitReport {
+  const applications = report.applications.filter((one) =>
+    one.namespace === (namespace ?? one.namespace) && (names.length === 0 || names.includes(one.name))
+  );
+  return { ...report, applications, isPartial: report.isPartial || applications.length < report.applications.length };
 }
 
 /** @throws UsageError */

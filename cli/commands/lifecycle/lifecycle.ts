@@ -12,7 +12,7 @@ import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { formatError } from "../../common/format_error.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
-import { warnIfSecretsReturn } from "../common/preview/rollback.ts";
+import { previewReleaseReturn } from "../common/preview/rollback.ts";
 import { rollBackSets } from "./set_pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
 import { runTargetAction } from "../../common/target_action.ts";
@@ -190,7 +190,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         if (action === "Rollback") {
           warnIfMutated(requested, io);
           warnIfManager(requested, io);
-          await warnIfSecretsReturn(api, requested, io);
+          await previewReleaseReturn(api, requested, io);
         }
         const gap = action === "Rollback" && describeRollbackGap(requested, requested.spec.pin?.renderRef);
         if (gap) io.printError(`warning: release "${name}": ${gap}`);

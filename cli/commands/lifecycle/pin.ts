@@ -6,7 +6,7 @@ import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { resolveRenderCommit } from "../../wait/commit.ts";
-import { warnIfSecretsReturn } from "../common/preview/rollback.ts";
+import { previewReleaseReturn } from "../common/preview/rollback.ts";
 import { pinSets, unpinSets } from "./set_pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
 import { runTargetAction } from "../../common/target_action.ts";
@@ -168,7 +168,7 @@ async function updateReleases(
         if (release.spec.pin) {
           warnIfMutated(release, io);
           warnIfManager(release, io);
-          await warnIfSecretsReturn(api, release, io);
+          await previewReleaseReturn(api, release, io);
         }
         const { expiresAt } = release.spec.pin ?? {};
         if (expiresAt) {

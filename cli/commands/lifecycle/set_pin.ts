@@ -14,6 +14,7 @@ import {
   describeRollbackGap,
   describeStep,
   findReleaseStep,
+  formatStepVersions,
   getFinalStep,
   isHeldFromSet,
   isNewerRevision,
@@ -24,14 +25,16 @@ import {
   type StepPin,
 } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { checkStatus, describeRollout, formatSet, type Progress } from "../../../shared/relations/mod.ts";
+import { fetchCommitRange, toCommitRows } from "../../explain/commits.ts";
 import { resolveCommit } from "../../wait/commit.ts";
 import { sendAction } from "../common/change.ts";
 import { previewSetReturn } from "../common/preview/rollback.ts";
 import { parseExpiry } from "../common/requests.ts";
 import type { CommandIo } from "../common/shared.ts";
-import { UsageError } from "../../common/output.ts";
+import { formatRows, UsageError } from "../../common/output.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Selection } from "../../common/targets.ts";
 import { poll } from "../../wait/poll.ts";
@@ -208,7 +211,7 @@ async function storePins(
   const pins = set.spec.pins!.filter((pin) => targets.some(({ step = pin.step }) => step === pin.step));
   const held = await warnIfNotDeployed(set, pins, context);
   for (const message of new Set(pins.flatMap((pin) => describeConsequences(set, pin)))) context.report(message);
-  const lines = pins.flatMap(({ step, revision }) => {
+  const lines = await mapLimit(pins, async ({ step, revision }) => {
     const { revision: current, ownClusters } = listSteps(set)[step - 1] ?? {};
     if (ownClusters === 0 && pins.length > 1) return [];
     const change = current === revision
@@ -216,7 +219,15 @@ async function storePins(
       : current
       ? `changes from ${describeRevision(set, current)} to`
       : "gets";
-    return `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision)}`;
+    const [from, to] = [current, revision].map((id) => formatStepVersions(before, step, id));
+    const rows = [
+      ...from && to && from !== to ? [["Versions:", `${from} -> ${to}`]] : [],
+      ...toCommitRows(await fetchCommitRange(client, before, current, revision, context.report)),
+    ];
+    return [
+      `  ${describeStep(set, step)} ${change} ${describeRevision(set, revision)}`,
+      formatRows(rows.map(([title, text]) => [`    ${title}`, text!])),
+    ].filter(Boolean);
   });
   return {
     set,
@@ -235,7 +246,7 @@ async function storePins(
       summary: " and rolled out",
     }),
     describe: (title, waited = "") =>
-      [`${title} ${dryRun ? "would be pinned (dry run)" : `is pinned${waited}`}`, ...lines].join("\n"),
+      [`${title} ${dryRun ? "would be pinned (dry run)" : `is pinned${waited}`}`, ...lines.flat()].join("\n"),
   };
 }
 

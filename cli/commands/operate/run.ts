@@ -88,6 +88,10 @@ export function addRun(program: Command, print: Print): void {
       'comma-separated hosts that Notifications and checks may call, each HOST, *.DOMAIN, HOST:PORT or http://HOST:PORT, or "none" ' +
         `(default: ${DEFAULT_NOTIFICATION_HOSTS.join(", ")})`,
     )
+    .option(
+      "--ui-url <url>",
+      "address at which users open the web UI, for links in commit statuses, comments and messages",
+    )
     .option("--log-format <format>", "log format: text or json", "text")
     .option("--log-level <level>", "log level: error, info or debug", "info")
     .optionsGroup("Serving and storage options (apiserver role):")

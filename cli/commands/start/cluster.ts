@@ -132,7 +132,13 @@ async function registerCluster(
   const { changes, tokenSecret } = await planTarget(target, hub.key, flags).catch(failOn("target"));
 
   const duplicate = hub.otherClusters.find((other) => other.status?.clusterID === clusterId);
-  if (duplicate) printError(`warning: Cluster ${keyOf(duplicate)} points to the same cluster`);
+  if (duplicate) {
+    printError(
+      `note: Cluster ${
+        keyOf(duplicate)
+      } points to the same cluster, so "convoy create releaseset" gives each of them its own namespace`,
+    );
+  }
   if (entry["insecure-skip-tls-verify"] || entry.server.startsWith("http:")) {
     printError(`warning: Convoy will send its token to ${entry.server} without verifying a certificate`);
   }

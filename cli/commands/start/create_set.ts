@@ -1,6 +1,7 @@
 /** Implements `convoy create releaseset`. @module */
 import { type Command, Option } from "commander";
 import {
+  type Cluster,
   CLUSTERS,
   getSourceRef,
   GIT_REPOSITORIES,
@@ -14,6 +15,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { getString } from "../../../shared/base/json_fields/mod.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { collect } from "../../common/flags.ts";
@@ -77,7 +79,10 @@ export function addCreateSet(create: Command, io: CommandIo): void {
     .option("--secret <name>", "Secret with the credentials for the chart's repository")
     .option("-f, --values <file>", "Helm values file in this checkout (repeatable)", collect, [])
     .option("--decryption-secret <name>", "Secret with the keys for files that SOPS encrypted")
-    .option("--target-namespace <name>", "namespace for objects that do not specify one (default: the set's name)")
+    .option(
+      "--target-namespace <name>",
+      "namespace for objects that do not specify one (default: the set's name); if Clusters share a cluster, each adds its name",
+    )
     .option("--no-create-namespace", "do not create the target namespace")
     .option("--service-account <name>", "ServiceAccount to impersonate on the target clusters")
     .option(
@@ -107,12 +112,16 @@ async function writeSet(
   const { repository, path } = root.spec.source.git!;
   const sourceFlags = { targetNamespace: name, ...options, ...!options.chart && { source: repository } };
   const wanted = buildSource(sourceFlags, undefined)?.object;
-  for (const cluster of options.cluster) await requireCluster(api, cluster);
+  const identities = await mapLimit(
+    options.cluster,
+    async (one) => (await requireCluster(api, one)).status?.clusterID ?? one,
+  );
+  const isShared = new Set(identities).size < identities.length;
   const directory = await RootDirectory.read(checkout, path);
   const application = await locateFiles(directory, options, io.printError);
   const registry = wanted && await planRegistry(api, directory, wanted, root);
   const sources = { repository, registry: registry?.object.metadata.name };
-  const template = await buildTemplate(name, options, application, sources);
+  const template = await buildTemplate(name, options, application, sources, isShared);
   if (registry?.text && !options.dryRun) await tryRegistry(api, registry.object.spec);
   const set = await directory.plan(describeSet(name, options, template), api.namespace);
   await getAdoptable(api, RELEASE_SETS, name, root.metadata.name);
@@ -124,7 +133,11 @@ async function writeSet(
   const files = registry ? [registry, set] : [set];
   await directory.write(files, options.dryRun, io);
   if (options.dryRun) return io.print(files.flatMap(({ text }) => text ?? []).join("---\n").trimEnd());
-  if (set.text) io.printError(`Next: commit and push. "convoy status releaseset/${name}" then shows the rollout.`);
+  if (set.text) {
+    io.printError(
+      `Next: commit and push. "convoy sync ${root.metadata.name} --wait" then fetches the commit, and "convoy status ${name}" shows the rollout.`,
+    );
+  }
 }
 
 /** Returns the Release that applies a directory of the checkout to the hub. */
@@ -155,9 +168,10 @@ async function findRoot({ client, namespace }: ApiConnection, checkout: Checkout
   );
 }
 
-async function requireCluster(api: ApiConnection, name: string): Promise<void> {
+async function requireCluster(api: ApiConnection, name: string): Promise<Cluster> {
   const { client, namespace } = api;
-  if (!name.includes("/") && await ignoreNotFound(client.get(CLUSTERS, { namespace, name }))) return;
+  const cluster = !name.includes("/") && await ignoreNotFound(client.get<Cluster>(CLUSTERS, { namespace, name }));
+  if (cluster) return cluster;
   const fix = await describeClustersElsewhere(api, name) ?? 'Correct --cluster, or run "convoy cluster add"';
   throw new Error(`Cluster "${name}" does not exist in namespace "${namespace}". ${fix}`);
 }

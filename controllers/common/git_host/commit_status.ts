@@ -12,6 +12,7 @@ export interface CommitStatus {
   state: keyof typeof GITHUB_STATES;
   context: string;
   description: string;
+  url?: string | undefined;
   /** The result of the last call for this commit. Without it, GitLab uses the commit's newest pipeline. */
   pipeline?: number | undefined;
 }
@@ -44,10 +45,10 @@ export async function setNewestStatus(client: GitHostClient, status: CommitStatu
 
 function post(
   client: GitHostClient,
-  { sha, state, context, description, pipeline }: CommitStatus,
+  { sha, state, context, description, url, pipeline }: CommitStatus,
 ): Promise<HttpResponse> {
   const fields = client.type === "GitLab"
     ? { state: GITLAB_STATES[state], name: context, pipeline_id: pipeline }
     : { state: GITHUB_STATES[state], context };
-  return client.send("POST", `${client.root}/statuses/${sha}`, { ...fields, description });
+  return client.send("POST", `${client.root}/statuses/${sha}`, { ...fields, description, target_url: url });
 }

@@ -9,7 +9,6 @@ import {
   impersonation,
   isSuspendable,
 } from "../../../shared/cluster/apply/mod.ts";
-import { isContainerKind } from "../../../shared/cluster/deletion/mod.ts";
 import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -115,7 +114,7 @@ function isRunning({ spec }: Unstructured): boolean {
 }
 
 function sharingHint({ object }: ApplyItem): string {
-  if (!isContainerKind(object)) return "";
+  if (object.metadata.namespace) return "";
   const hint = ": move shared objects to a separate Release with a lower spec.clusterWave";
   return object.kind === "Namespace" ? `${hint}, or use spec.createNamespace` : hint;
 }

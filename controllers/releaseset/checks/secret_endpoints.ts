@@ -1,4 +1,5 @@
 /** Calls the URLs in Secrets. No error contains a part of the Secret, not even the host, or of a response body. @module */
+import { parseSecretHeaders } from "../../common/mod.ts";
 import { LRUCache } from "lru-cache";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
 import {
@@ -20,7 +21,6 @@ import {
   SourceFailure,
   type TlsSettings,
 } from "../../common/remote/mod.ts";
-import { parseSecretHeaders } from "./headers.ts";
 import { CheckError, REQUEST_TIMEOUT_MS } from "./probe.ts";
 import { describeQueryError, MAX_RESPONSE_BYTES, MAX_RESPONSE_VALUES, type PrometheusGet } from "./prometheus_api.ts";
 
@@ -99,7 +99,7 @@ export class SecretEndpoints {
       );
     }
     const authorization = formatAuthorization(readApiLogin(values));
-    const custom = parseSecretHeaders(values.text("headers") ?? "", title);
+    const custom = parseSecretHeaders(values.text("headers") ?? "", title, (text) => new CheckError(text));
     const headers = { accept: "application/json", ...custom, ...(authorization && { authorization }) };
     return { url, headers, tls: readTls(values) };
   }

@@ -1,4 +1,5 @@
 /** Calls Prometheus through the service proxy of a target cluster. @module */
+import { readServiceHeaders } from "../../common/mod.ts";
 import {
   checkGrantedNamespace,
   type Cluster,
@@ -19,7 +20,6 @@ import {
   TransportError,
   UnexpectedResponseError,
 } from "../../../shared/kube/client/mod.ts";
-import { readServiceHeaders } from "./headers.ts";
 import { CheckError, REQUEST_TIMEOUT_MS } from "./probe.ts";
 import { describeQueryError, MAX_RESPONSE_BYTES, MAX_RESPONSE_VALUES, type PrometheusGet } from "./prometheus_api.ts";
 
@@ -58,7 +58,7 @@ export class ServiceProxy {
     return async (path, parameters, signal) => {
       const target = getTarget();
       const identity = this.#authorize(target, namespace);
-      const headers = readServiceHeaders(service.headers);
+      const headers = readServiceHeaders(service.headers ?? {}, (text) => new CheckError(text));
       try {
         const client = await this.#connect(target.cluster, signal);
         const proxy = `/api/v1/namespaces/${namespace}/services/${name}:${port}/proxy`;

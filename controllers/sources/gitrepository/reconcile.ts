@@ -252,10 +252,15 @@ export class GitSourceReconciler {
 
   async #reportFailure(
     repository: GitRepository,
-    { reason, message }: SourceFailure,
+    { reason, message: cause }: SourceFailure,
     requests: string[],
     signal: AbortSignal,
   ): Promise<void> {
+    const { metadata: { name }, spec: { interval } } = repository;
+    // The user may have pushed the branch since.
+    const message = reason === "RefNotFound" && !repository.spec.ref?.commit
+      ? `${cause}. The next fetch is within ${interval}, or now with "convoy sync gitrepo/${name}"`
+      : cause;
     const before = findCondition(repository.status?.conditions, "Ready");
     const status = withHandledRequests<SourceStatus>(repository.status ?? {}, requests);
     await this.#status.write(repository, status, { status: "False", reason, message }, signal);

@@ -9,6 +9,9 @@
 {{- if and (eq $component "controller-manager") $.Values.notifications }}
   {{- $args = append $args (printf "--notification-hosts=%s" (join "," $.Values.notifications.allowedHosts | default "none")) }}
 {{- end }}
+{{- if and (eq $component "controller-manager") ($.Values.ui).url }}
+  {{- $args = append $args (printf "--ui-url=%s" $.Values.ui.url) }}
+{{- end }}
 {{- $secrets := dict }}
 {{- if eq $.Values.mode "standalone" }}
   {{- $args = append $args "--kubeconfig=/etc/convoy/api/kubeconfig" }}

@@ -1,12 +1,21 @@
 /** The Notification kind, which sends the transitions of Releases to one destination. @module */
 import * as z from "zod";
 import type { KubeObject } from "../../kube/client/mod.ts";
-import { atomicList, conditions, int, observedGeneration, secretRef, set, time } from "../schema/common_schemas.ts";
+import {
+  anyObject,
+  atomicList,
+  conditions,
+  int,
+  observedGeneration,
+  secretRef,
+  set,
+  time,
+} from "../schema/common_schemas.ts";
 import { labelSelector } from "../schema/label_selector.ts";
 import { duration, label, objectName, pattern, text, url, withRules } from "../schema/rules.ts";
 import { apiUrl, GIT_HOST_TYPES, repositoryPathSchema } from "./pull_requests.ts";
 
-const event = () => z.enum(["Failed", "Degraded", "Unreachable", "Drifted", "Succeeded"]);
+const event = () => z.enum(["Failed", "Degraded", "Unreachable", "Drifted", "Succeeded", "ApprovalNeeded"]);
 
 const commitStatus = z.object({
   source: z.object({
@@ -26,7 +35,7 @@ const commitStatus = z.object({
     )
       .optional().describe("Further namespaces whose Releases a comment may show, or * for all."),
     uiURL: url("^https?://[^/?#]+(/[^?#]*)?$", "must be a URL such as https://convoy.example.com").optional()
-      .describe("Address of the web UI, for a link in the comment."),
+      .describe("Address of the web UI for links. Defaults to that of --ui-url."),
   }).optional().describe(
     "Posts the plan of each pull request that the GitRepository lists, as a comment and a status.",
   ),
@@ -42,13 +51,19 @@ export const notificationSpec = withRules(
       names: atomicList(objectName(), 1000).optional().describe("Selects Releases by name."),
       selector: labelSelector.optional().describe("Selects Releases by label, in addition to names."),
     }).optional().describe("The Releases of this namespace to report. Defaults to all."),
-    events: set(event(), 5).min(1).default(["Failed", "Degraded", "Unreachable"]).describe(
+    events: set(event(), 6).min(1).default(["Failed", "Degraded", "Unreachable"]).describe(
       "The transitions to send. The recovery from each selected problem is also sent. Commit statuses ignore this field.",
     ),
     groupWait: duration().default("30s").describe(
       "A message is sent when no further transition has occurred for this long, or after ten times as long.",
     ),
     commitStatus: commitStatus.optional().describe("Required for the types GitHub, GitLab and Gitea."),
+    webhook: z.object({
+      body: anyObject().describe("The JSON to post. Its strings can have ${{ }} expressions with vars and item."),
+      perRelease: z.boolean().optional().describe(
+        "Posts one request for each Release, instead of one for each message.",
+      ),
+    }).optional().describe("Replaces the body of the type Webhook."),
     suspend: z.boolean().default(false).describe("Stops sending. Transitions during that time are never sent."),
   }),
   {
@@ -60,6 +75,11 @@ export const notificationSpec = withRules(
     rule: "self.type != 'Gitea' || !has(self.commitStatus) || has(self.commitStatus.apiURL)",
     message: "commitStatus.apiURL is required for the type Gitea, such as https://git.example.com/api/v1",
     ok: ({ type, commitStatus }) => type !== "Gitea" || !commitStatus || commitStatus.apiURL !== undefined,
+  },
+  {
+    rule: "self.type == 'Webhook' || !has(self.webhook)",
+    message: "webhook is allowed only for the type Webhook",
+    ok: ({ type, webhook }) => type === "Webhook" || !webhook,
   },
 ).describe("Which transitions of which Releases go where.");
 
@@ -76,7 +96,17 @@ const message = z.object({
       revision: z.string().describe("Source revision, if there is one."),
       reason: z.string().describe("Machine-readable reason."),
       message: z.string().describe("Human-readable details."),
-    })).describe("Up to 10 of the Releases."),
+      releaseSet: z.string().optional().describe(
+        "Name of the ReleaseSet, if the transition is one of the Release's step.",
+      ),
+      step: int(1).optional().describe("Number of that step."),
+      versions: z.string().optional().describe("For an approval, the versions of the step and of the one before it."),
+      commits: atomicList(z.string()).optional().describe(
+        "The newest commits that an approval deploys, or the one that has failed.",
+      ),
+      command: z.string().optional().describe("The command that gives the approval."),
+      url: z.string().optional().describe("The page of the web UI, if --ui-url is set."),
+    })).describe("Up to 10 of the Releases, or 50 with spec.webhook.perRelease."),
   })).describe("The Releases, grouped by transition."),
 });
 
@@ -127,6 +157,9 @@ export const notificationStatus = z.object({
   conditions: conditions().optional(),
   since: time().optional().describe("Earlier transitions of a newly selected Release are not sent."),
   reported: z.string().optional().describe("The last reported state of each Release, in an internal format."),
+  reportedSteps: z.string().optional().describe(
+    "The reported failures and approvals of ReleaseSets, in an internal format.",
+  ),
   pending: message.optional().describe("The message that has not been delivered yet. Later transitions wait for it."),
   commit: branchCommit.optional().describe("The status of the newest commit that has one."),
   earlierCommits: atomicList(branchCommit).optional().describe(

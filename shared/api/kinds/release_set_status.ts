@@ -145,6 +145,9 @@ const historyEntry = z.object({
   sources: atomicList(committedSource).optional().describe(
     "The sources that the revision had then. It is set only if a revert has given the revision other ones since.",
   ),
+  versions: atomicList(z.string()).optional().describe(
+    "The chart and the first images, without their registries, that one of the step's Releases had with this revision.",
+  ),
   otherRevisions: z.record(z.string(), z.string()).optional().describe(
     "For a rollback, the first 10 clusters that got another revision, because that one had passed on them last.",
   ),

@@ -11,7 +11,7 @@ import type {
   PlanReport,
 } from "../plan/mod.ts";
 import { activeRender } from "../queries/active_render.ts";
-import { findReleaseStep, hasSameContent, listSteps, type StepRevision } from "../state/mod.ts";
+import { type CommitRange, findReleaseStep, hasSameContent, listSteps, type StepRevision } from "../state/mod.ts";
 import { formatSetting } from "./awaited.ts";
 import {
   type DiffReader,
@@ -144,6 +144,14 @@ export async function reportApproval(
     notChecked: [...problems, ...omitted, ...findings.list("incomplete")]
       .map((message) => ({ cause: "Unavailable", message })),
     isComplete: problems.length === 0,
+  };
+}
+
+/** Returns the report without the commits of the range, which is shown next to it and also has those between two fetches. */
+export function omitListedCommits(report: StepReport, { commits }: CommitRange): StepReport {
+  return {
+    ...report,
+    commits: (report.commits ?? []).filter(({ revision }) => !commits.some(({ sha }) => revision.endsWith(sha))),
   };
 }
 

@@ -31,3 +31,6 @@ export * from "./sets/set_rollback.ts";
 export * from "./sets/set_verdict.ts";
 export * from "./stored_text.ts";
 export * from "./versions.ts";
+export * from "./application_state.ts";
+export * from "./commit_report.ts";
+export * from "./sets/set_commands.ts";

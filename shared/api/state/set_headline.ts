@@ -1,5 +1,6 @@
 /** Says in one sentence what a ReleaseSet does or waits for. Its condition adds counts and commands. @module */
-import { formatNames } from "../../base/format/mod.ts";
+import { parseRootCause, parseVerdict } from "./stored_text.ts";
+import { formatNames, shortenCommits, shortenMessage } from "../../base/format/mod.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
 import { type DesignedWait, SET_HOLDS } from "./designed_wait.ts";
@@ -9,6 +10,8 @@ import { getRolloutCondition } from "./sets/set_verdict.ts";
 
 /** These problems hide the cause of an earlier failure. */
 const OUTAGES = ["ClusterUnreachable", "ClusterSuspended"];
+
+const MAX_CAUSE_LENGTH = 240;
 
 export interface SetHeadline {
   summary: string;
@@ -39,18 +42,36 @@ export function selectHeadlineStep(steps: readonly StepStatus[], newest: string 
   return priorities.flatMap((matches) => open.filter(matches))[0] ?? open[0];
 }
 
-export function readSetHeadline(set: ReleaseSet): SetHeadline {
+/** @param number the step to describe instead of the most urgent one, unless the whole set is held */
+export function readSetHeadline(set: ReleaseSet, number?: number): SetHeadline {
   const { reason, message = "Not reported yet" } = getRolloutCondition(set) ?? {};
   if (reason === "Suspended") return { summary: "The rollout is paused" };
   if (reason === "Succeeded" && set.spec.suspend) return { summary: `${message}, and further updates are paused` };
   const step = selectHeadlineStep(listSteps(set), set.status?.revision);
   if (!step || step.reason !== reason) return { summary: message };
-  return { ...explainStep(set, step), step };
+  const shown = listSteps(set).find((one) => one.step === number && one.reason && one.state !== "Done") ?? step;
+  return { ...explainStep(set, shown), step: shown };
 }
 
 /** Returns the summary and the cause as one line. */
 export function formatSetHeadline(set: ReleaseSet): string {
   return formatHeadline(readSetHeadline(set));
+}
+
+/** Returns one sentence for a list. The set's own status has the details. */
+export function formatShortHeadline(set: ReleaseSet, number?: number): string {
+  const { summary, cause, step } = readSetHeadline(set, number);
+  if (cause) return step?.queuedRevision ? summary : `${summary}: ${shortenCause(cause)}`;
+  const { message = "", reason } = step ?? getRolloutCondition(set) ?? {};
+  if (!message || !summary.endsWith(message)) return summary;
+  return summary.slice(0, -message.length) + shortenCause(reason === "Failed" ? message : parseVerdict(message));
+}
+
+export function shortenCause(message: string): string {
+  return shortenMessage(
+    shortenCommits(parseRootCause(message)).replace(/\s+/g, " "),
+    MAX_CAUSE_LENGTH,
+  );
 }
 
 /** Says why a parent waits for the set. A held step does not delay a parent, so any other open step comes first. */
@@ -87,7 +108,10 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
   if (reason === "RolledBack") {
     const verb = isDeployed ? "was rolled back" : "is rolling back";
     const failure = entries.findLast((entry) => entry.revision === failedRevision && entry.result === "Failed");
-    return { summary: `${title} ${verb} from ${nameRevision(set, failedRevision)}`, cause: failure?.message };
+    return {
+      summary: `${title} ${verb} from ${nameFailure(set, step, failedRevision)}`,
+      cause: failure?.message && parseRootCause(failure.message),
+    };
   }
   const failure = reason === "Failed" ? explainFailure(set, status, title) : undefined;
   if (failure) return failure;
@@ -102,12 +126,22 @@ function explainFailure(set: ReleaseSet, status: StepStatus, title: string): Set
   if (!problem) return undefined;
   const summary = isPinned
     ? `${title} is pinned to ${nameRevision(set, revision)}, which failed on ${problem.cluster}`
-    : `${title} failed on ${formatNames(failedClusters)}`;
-  return { summary, cause: problem.message };
+    : `${title} failed on ${formatNames(failedClusters)} with ${nameFailure(set, step, revision)}`;
+  return { summary, cause: parseRootCause(problem.message) };
 }
 
-function nameRevision(set: ReleaseSet, id: string | undefined): string {
-  const { version, subject } = summarizeRevision(set, id);
+/** A commit on top of a broken one fails too, so this also names the first of the step's latest failures. */
+function nameFailure(set: ReleaseSet, step: number, id: string | undefined): string {
+  const entries = set.status?.history?.filter((entry) => entry.step === step && entry.trigger === "Promotion") ?? [];
+  const first = entries.slice(entries.findLastIndex(({ result }) => result === "Passed") + 1).find(({ result }) =>
+    result === "Failed"
+  );
+  const since = first && first.revision !== id ? `, and has failed since ${nameRevision(set, first.revision)}` : "";
+  return nameRevision(set, id) + since;
+}
+
+export function nameRevision(set: ReleaseSet, id: string | undefined): string {
+  const { version, subject, author } = summarizeRevision(set, id);
   if (!version) return `revision ${id}`;
-  return subject ? `${version} "${subject}"` : version;
+  return [version, subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
 }

@@ -77,3 +77,31 @@ export function parsePodDeletions(message: string): string[] {
     ([, command]) => command!,
   );
 }
+
+/** What a step, a rollout and the health loop each put around a cause, from the outside in. */
+const WRAPPERS: readonly (readonly [RegExp, string])[] = [
+  [/^Failed on \d+ clusters?: [^;]*; (further updates are paused[^;]*; )?(\w+: )?/, ""],
+  [/^Timed out after \w+: /, ""],
+  [
+    /^\d+ (of \d+ )?objects?( degraded)?: (\S+ \S+) \((?:Degraded: )?(.*?)\)(; (\S+ \S+ \(|and \d+ more).*)?$/,
+    "$3: $4",
+  ],
+  [/^(\S+ \S+: )\d+ of \d+ [a-z ]+; /, "$1"],
+  // Helm reports each template on the way to the one that has failed.
+  [/template: .*error calling (?:include|tpl): /s, ""],
+];
+
+/** Returns the innermost cause of a failure. A message of another form stays as it is. */
+export function parseRootCause(message: string): string {
+  return WRAPPERS.reduce((text, [wrapper, rest]) => text.replace(wrapper, rest), message);
+}
+
+/** Returns what a set or a step waits for, without the counts and the advice that follow it. */
+export function parseVerdict(message: string): string {
+  return message.split(/; |\. (?=[A-Z])/)[0]!.replace(/, or run convoy approve --skip .*/, "");
+}
+
+/** Returns the ID of the set's revision from the `reason` of a Release's rollout. */
+export function parseSetRevision(reason: string | undefined): string | undefined {
+  return /^[^:]* revision ([0-9a-f]+)(: |$)/.exec(reason ?? "")?.[1];
+}

@@ -1,5 +1,7 @@
 /** The text in which tables, `convoy status` and the web UI show `status.versions`. @module */
-import type { Release } from "../kinds/types.ts";
+import { listShownSteps } from "./sets/set_actions.ts";
+import { formatList, formatNames } from "../../base/format/mod.ts";
+import type { Release, ReleaseSet } from "../kinds/types.ts";
 import type { ReleaseVersion } from "../kinds/release_status.ts";
 
 /** Why the version of the latest rollout does not count as running. */
@@ -87,4 +89,31 @@ export function shortenImage(image: string): string {
 export function parseChart(text: string): ReleaseVersion["chart"] {
   const [, name, version] = /^(.+?)-(v?\d+(?:\.\d.*)?)$/.exec(text) ?? [];
   return name && version ? { name, version } : undefined;
+}
+
+/** Returns the images without their registries, and the chart. */
+export function listVersionItems({ chart, images = [] }: Partial<ReleaseVersion> = {}): string[] {
+  const items = [...new Set(images.map(shortenImage))];
+  return chart ? items.toSpliced(1, 0, `${chart.name}-${chart.version}`) : items;
+}
+
+/** Returns the images and the chart with which a step of a set has run a revision. Those that vary come first. */
+export function formatStepVersions(
+  { status }: Pick<ReleaseSet, "status">,
+  step: number,
+  revision: string | undefined,
+): string {
+  const entries = status?.history?.filter((entry) => entry.step === step && entry.versions) ?? [];
+  const { versions = [] } = entries.findLast((entry) => entry.revision === revision) ?? {};
+  const count = (item: string): number => entries.filter((entry) => entry.versions!.includes(item)).length;
+  return formatNames(versions.toSorted((a, b) => count(a) - count(b)), MAX_SUMMARY_ITEMS);
+}
+
+/** Returns the versions of a set's steps, such as `staging: web:1.2; prod: web:1.1`, or only one if they are equal. */
+export function formatSetVersions(set: ReleaseSet): string {
+  const steps = listShownSteps(set).map(({ step, name, revision }) =>
+    [name ?? `step ${step}`, formatStepVersions(set, step, revision)] as const
+  );
+  if (new Set(steps.map(([, versions]) => versions)).size === 1) return steps[0]![1];
+  return formatList(steps.filter(([, versions]) => versions).map((step) => step.join(": ")));
 }

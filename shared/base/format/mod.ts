@@ -34,3 +34,15 @@ export function formatObjectRef(
   const isBuiltIn = !group || group.endsWith("k8s.io") || group === "apps" || group === "batch";
   return `${isBuiltIn ? kind : `${kind}.${group}`} ${namespace ? `${namespace}/` : ""}${name}`;
 }
+
+/** Omits the middle of a long message, because a nested error has its location first and its cause last. */
+export function shortenMessage(text: string, max: number): string {
+  if (text.length <= max) return text;
+  const half = Math.floor((max - 3) / 2);
+  return `${text.slice(0, half)} … ${text.slice(-half)}`.toWellFormed();
+}
+
+/** Shortens only commits. The digest of an image or a chart may be needed to fix a failure. */
+export function shortenCommits(text: string): string {
+  return text.replace(/\bsha1:([0-9a-f]{7})[0-9a-f]*/g, "$1");
+}

@@ -27,6 +27,7 @@ import {
   listActivePins,
   listFileInputs,
   listSteps,
+  parseSetRevision,
   parseStepRevision,
   readSetHeadline,
   readSetVerdict,
@@ -177,7 +178,10 @@ export function readMemberResult(scope: CommitScope, member: Release, set: Relea
     : !set.status?.revisions && inputs.some(({ selected }) => matchesRevision(selected, commit));
   if (replacedBy && !hasContent) {
     const earlier = readEarlier(scope, set, position, step);
-    const rollout = inputs.map(({ read }) => findRollout(member.status?.history ?? [], read, commit)).find(Boolean);
+    const { history = [] } = member.status ?? {};
+    // After an edit of only the set, the Release still reads the commit before it.
+    const rollout = inputs.map(({ read }) => findRollout(history, read, commit)).find(Boolean) ??
+      (revision && history.findLast(({ reason }) => parseSetRevision(reason) === revision.revision));
     if (isFailedResult(rollout?.result)) return { ...earlier, state: "Failed" };
     // A step can pass without a Release that is held or unreachable.
     return earlier.state === "Succeeded" && rollout?.result !== "Succeeded"

@@ -12,7 +12,7 @@ import type { Condition } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../status/heartbeat/mod.ts";
 
-export type Problem = Exclude<NotificationEvent, "Succeeded">;
+export type Problem = Exclude<NotificationEvent, "Succeeded" | "ApprovalNeeded">;
 export type Staleness = Pick<HeartbeatMonitor, "describeStale"> | undefined;
 
 /** With neither field, the state is unknown, and the last reported one stands. */

@@ -20,7 +20,7 @@ import { canonicalJson, equalJson } from "../../base/json/mod.ts";
 import { isKubeMessage, isOlder } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../status/heartbeat/mod.ts";
-import { formatNames } from "../../base/format/mod.ts";
+import { formatNames, shortenMessage } from "../../base/format/mod.ts";
 import { isAtPin, pinMovingSources, type PinnedRelease, withholdsReferences } from "../resolve/mod.ts";
 import { memberKey, releaseName, setLabel } from "../names.ts";
 import type { ReleaseEvidence, RolloutState } from "../steps/mod.ts";
@@ -187,7 +187,7 @@ function createMember(
 }
 
 function report(member: ObservedMember, reason: string, message: string): ObservedMember {
-  return Object.assign(member, { problem: { reason, message: message.slice(0, 500) } });
+  return Object.assign(member, { problem: { reason, message: shortenMessage(message, 500) } });
 }
 
 function block(member: ObservedMember, reason: string, message: string): ObservedMember {

@@ -1,5 +1,5 @@
 /** Deploys a pin, an automatic rollback or the return from a pin. None of them promotes its revision. @module */
-import { findSkip, type StepPin } from "../../api/state/mod.ts";
+import { findSkip, parseRootCause, type StepPin } from "../../api/state/mod.ts";
 import { formatCount } from "../../base/format/mod.ts";
 import {
   findFailureCause,
@@ -59,7 +59,7 @@ export function advanceRollback(context: StepContext, clusters: StepClusters): V
   const entry = context.input.progress.history.findLast(({ step, trigger, by }) =>
     step === status.step && trigger === "Rollback" && by === undefined
   );
-  const cause = entry?.message ? ` (${entry.message})` : "";
+  const cause = entry?.message ? ` (${parseRootCause(entry.message)})` : "";
   const { detail, wanted } = deploy(context, clusters, false);
   const next = status.failedRevision === context.input.progress.revisions[0]!.revision
     ? "A new revision or convoy sync tries again"

@@ -76,7 +76,7 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
   const page = await browser.open(await adminKubeconfig(system), "/ui/releasesets");
   await see(page, "No ReleaseSets");
   await applySet(["c1", "c2", "c3"]);
-  await page.getByRole("row", { name: /WaitingForApproval 1 of 3 succeeded/ }).waitFor();
+  await page.getByRole("row", { name: /Waiting .*1 of 3 succeeded .*waits for approval/ }).waitFor();
   await checkAccessibility(page, "releasesets");
   await page.getByRole("link", { name: "shop" }).click();
   await preview(page, "Approve", "Starts step 2 (staging), which has 1 cluster: c2");
@@ -229,7 +229,7 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
   await untilImages(system, { c1: "shop:3" });
   await checkAccessibility(page, "pipeline-rolled-back");
   await openSection(page, "Fleet");
-  await page.getByRole("listitem").filter({ hasText: "RolledBack" }).getByRole("link", { name: "ReleaseSet shop" })
+  await page.getByRole("listitem").filter({ hasText: "RolledBack" }).getByRole("link", { name: "shop", exact: true })
     .click();
 
   await open(production, "Pin");

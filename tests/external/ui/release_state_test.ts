@@ -45,7 +45,8 @@ Deno.test("the Fleet page shows and filters flags, and lists a ReleaseSet that w
     await using browser = await startBrowser();
     const page = await browser.open(await server.adminKubeconfig());
     await page.getByRole("link", { name: /^cart-east:.* Paused, Stopped$/ }).waitFor();
-    await page.getByRole("link", { name: "ReleaseSet shop" }).waitFor();
+    await page.getByRole("list", { name: "Needs attention" }).getByRole("link", { name: "shop", exact: true })
+      .waitFor();
     await see(page, "Pinned to v1 by ann");
     await checkAccessibility(page, "fleet-flags");
     await page.getByRole("button", { name: "1 Pinned" }).click();
@@ -124,7 +125,7 @@ Deno.test("Resume, Fetch and a rollback from the history reach the cluster, and 
       await commit("web:broken");
       await convoy("sync", "gitrepo/apps");
       await open("");
-      await page.getByRole("list", { name: "Most urgent problems" }).getByText("cannot pull image web:broken")
+      await page.getByRole("list", { name: "Needs attention" }).getByText("cannot pull image web:broken")
         .waitFor();
       await page.getByRole("button", { name: "1 Waiting" }).waitFor();
       await page.locator(".version-next").getByText("broken").waitFor();

@@ -25,6 +25,7 @@ import { ignoreNotFound, type Resource } from "../../../shared/kube/client/mod.t
 import { useQuickGit } from "../../harness/quick_git.ts";
 import { runConvoy, runWithClock } from "../../harness/run_convoy.ts";
 import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
+import { DEFINITIONS, WIDGET_DEFINITION } from "../../random/whole/model/fixtures.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { FakeGitHost } from "../../support/git_host/fake_git_host.ts";
 import { canRunSsh } from "../../support/git/ssh.ts";
@@ -338,4 +339,46 @@ Deno.test("the URL of a remote loses its login, and SSH becomes HTTPS", () => {
     assert.equal(toTokenUrl(`ssh://git@${host}:443/o/r`), `https://${host.replace(/^\w+\./, "")}/o/r`);
   }
   assert.throws(() => toTokenUrl("https://ada:12/34@git.test/team/apps.git"), /Cannot read the URL/);
+});
+
+Deno.test("a pipeline on one cluster has a namespace and cluster-scoped objects for each step", async () => {
+  await using setup = await start("GitHub");
+  const { system, convoy, readValues } = setup;
+  write({ "../kubeconfig": system.cluster("staging").kubeconfig() });
+  for (const name of ["test", "live"]) {
+    await convoy(`cluster add staging --name ${name} --target-kubeconfig ../kubeconfig`);
+  }
+  const role = (name: string) =>
+    `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: "${name}"}}`;
+  write({
+    "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+    "web/crds/widgets.yaml": JSON.stringify(WIDGET_DEFINITION),
+    "web/templates/app.yaml": `${APP}\n---\n${role("{{ .Release.Name }}")}`,
+  });
+  await convoy("bootstrap");
+  await convoy("create releaseset web --path web --cluster test,live --soak 0s");
+  push();
+  await convoy("sync fleet --wait");
+  assert.doesNotMatch(await convoy("status"), /Failing/);
+  assert.match(
+    await convoy("status --revision HEAD"),
+    /"Change" by Ada\n\nweb: Waiting\n +test +deployed .*\n +live +not deployed\n.*\n +Next: convoy approve web/,
+  );
+  await convoy("approve web --wait");
+  assert.deepEqual([await readValues("web-test"), await readValues("web-live")], [["VALUE", ""], ["VALUE", ""]]);
+
+  write({ "web/templates/shared.yaml": role("web-shared") });
+  push();
+  await convoy("sync web --step test --wait");
+  assert.match(
+    await convoy("approve web --wait", false),
+    /web-shared.*belongs to Release default\/web-test: move shared objects/,
+  );
+  await convoy("retire web-test --wait");
+  const client = await system.cluster("staging").client();
+  const { items } = await client.list({ ...DEFINITIONS, group: "rbac.authorization.k8s.io", plural: "clusterroles" });
+  await client.get(DEFINITIONS, WIDGET_DEFINITION.metadata).finally(() => client.close());
+  assert.deepEqual(items.map(({ metadata }) => metadata.name).filter((name) => /^web-(test|live)/.test(name)), [
+    "web-live",
+  ]);
 });

@@ -253,3 +253,18 @@ testShop("a commit to two applications names each approval in turn", {
   await fleet.approve("cart");
   await shop.expectStatus(commit, "success");
 });
+
+testShop(
+  "an edit of a set succeeds although the first step has a later commit by then",
+  pipeline("cart", APPROVAL),
+  async (shop, fleet) => {
+    await fleet.approve("cart");
+    const [edit] = await shop.push(
+      pipeline("cart", APPROVAL, { render: { targetNamespace: "cart", commonLabels: { team: "shop" } } }),
+    );
+    await shop.push(cart("2"));
+    await shop.run(`approve cart --revision ${edit} --wait`);
+    await shop.expect("cart/app", "2 1");
+    await shop.expectStatus(edit, "success");
+  },
+);

@@ -3,7 +3,6 @@ import { approve } from "../../../apiserver/convoy/actions/approve.ts";
 import { setPin } from "../../../apiserver/convoy/actions/set_pin.ts";
 import { voidPinnedApprovals } from "../../../apiserver/convoy/admission/sets/set_requests.ts";
 import type { ActionContext, ActionHandler } from "../../../apiserver/generic/mod.ts";
-import { suggestSetCommands } from "../../../cli/explain/set_next_steps.ts";
 import {
   type DesiredRelease,
   pinKey,
@@ -32,7 +31,13 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
-import { findSetHold, formatStepRevision, listSteps, planRollback } from "../../../shared/api/state/mod.ts";
+import {
+  findSetHold,
+  formatStepRevision,
+  listSteps,
+  planRollback,
+  suggestSetCommands,
+} from "../../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";

@@ -103,7 +103,7 @@ export async function install(world: World): Promise<void> {
     await bindEditor(world, namespace, EDITOR);
     const url = `${receiver.url}/${namespace}`;
     const secretRef = { name: "receiver" };
-    const events = ["Failed", "Degraded", "Drifted", "Succeeded"];
+    const events = ["Failed", "Degraded", "Drifted", "Succeeded", "ApprovalNeeded"];
     const commitStatus = { source: { namespace: "default", name: SOURCE }, repository: "shop/apps", apiURL: url };
     await createSecret(
       secretRef.name,

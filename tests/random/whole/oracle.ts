@@ -21,6 +21,7 @@ import { TARGET_NAMESPACE } from "./model/fixtures.ts";
 import type { ReleaseModel } from "./model/release.ts";
 import {
   listTrueConditions,
+  probeCommit,
   probeFleet,
   probeRelease,
   readConditions,
@@ -188,7 +189,7 @@ export class Oracle {
     const { world } = this;
     await world.runUntil(() => true, 0);
     const madeAt = world.now;
-    const claims = [...readConditions(world), ...await probeFleet(world)];
+    const claims = [...readConditions(world), ...await probeFleet(world), ...await probeCommit(world)];
     const probed = world.releases.filter((release) => world.readRelease(release));
     for (const release of probed) claims.push(...await probeRelease(world, release));
     await world.runUntil(() => false, world.platform.lagMs);

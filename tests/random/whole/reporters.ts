@@ -1,4 +1,5 @@
 /** Translates everything in Convoy that can report a success into claims. Only this file knows their formats. @module */
+import type { CommitReport } from "../../../shared/api/state/mod.ts";
 import type { FinishedSpan } from "../../../shared/base/tracing/mod.ts";
 import { createTableFormat } from "../../../apiserver/ui/app/fleet/model.ts";
 import { API_VERSION, type Release } from "../../../shared/api/mod.ts";
@@ -123,7 +124,9 @@ export async function probeFleet(world: World): Promise<Claim[]> {
 
 interface Message {
   state?: string;
-  data?: { groups: { event: string; recovered: boolean; releases: { name: string; revision?: string }[] }[] };
+  data?: {
+    groups: { event: string; recovered: boolean; releases: { name: string; revision?: string; step?: number }[] }[];
+  };
 }
 
 /** Reads a request of the notifier: a commit status at `/NAMESPACE/…/COMMIT`, or a webhook. */
@@ -140,9 +143,10 @@ export function readNotification(world: World, { path, text }: { path: string; t
   const successes = data?.groups.filter(({ event, recovered }) =>
     event === "Succeeded" || event === "Failed" && recovered
   );
-  return (successes ?? []).flatMap(({ releases }) => releases).flatMap(({ name, revision }): Claim[] => {
+  return (successes ?? []).flatMap(({ releases }) => releases).flatMap(({ name, revision, step }): Claim[] => {
     const release = world.releases.find((release) => release.name === name);
-    return release && revision ? [{ reporter: "webhook", release, revision, says: ["hasRun"] }] : [];
+    // A step can pass without the Release that stands for it.
+    return release && revision && !step ? [{ reporter: "webhook", release, revision, says: ["hasRun"] }] : [];
   });
 }
 
@@ -153,4 +157,23 @@ export function readSpan(world: World, { name, result, attributes }: FinishedSpa
   const claim = { reporter: `${name} span`, release, revision: attributes["convoy.revision"] as string };
   if (name === "rollout" && result === "Succeeded") return [{ ...claim, says: ["hasRun"] }];
   return name === "health" && result === "Healthy" ? [{ ...claim, says: ["healthy"], isStored: true }] : [];
+}
+
+/** Reads where the newest commit is deployed. */
+export async function probeCommit(world: World): Promise<Claim[]> {
+  const commit = world.commits.at(-1);
+  if (!commit) return [];
+  const { code, out } = await world.run(["status", "--revision", commit.id, "-o", "json"]);
+  const { applications = [] }: Partial<CommitReport> = code === 0 ? JSON.parse(out) : {};
+  return applications.flatMap(({ name, clusters }) => {
+    const deployed = clusters.flatMap(({ state, names }) => state === "Deployed" ? names : []);
+    return commit.affected.filter(({ app, cluster }) => app.name === name && deployed.includes(cluster))
+      .map((release): Claim => ({
+        reporter: "status --revision",
+        release,
+        revision: commit.id,
+        commit,
+        says: ["hasRun"],
+      }));
+  });
 }

@@ -44,7 +44,7 @@ export class UiBrowser {
   /** Opens an empty page with its own storage. */
   async newPage(options: BrowserContextOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: { width: 1440, height: 900 }, ...options });
-    context.setDefaultTimeout(90_000);
+    context.setDefaultTimeout(Number(Deno.env.get("CONVOY_BROWSER_SECONDS") ?? 90) * 1000);
     context.on("weberror", (error) => this.#problems.push(error.error().stack ?? error.error().message));
     context.on("console", (message) => {
       if (/Content Security Policy|Trusted ?(Type|HTML)/.test(message.text())) this.#problems.push(message.text());

@@ -106,3 +106,12 @@ function catchError(field: string, check: () => void): FieldError[] {
     return [invalidOmitted(field, error instanceof ExpressionError ? error.problem : error.message)];
   }
 }
+
+/** Checks the expressions in all strings of a value without a schema. */
+export function checkNestedExpressions(value: JsonValue, field: string): FieldError[] {
+  if (typeof value === "string") return catchError(field, () => checkExpressions(value, field));
+  if (Array.isArray(value)) return value.flatMap((item, i) => checkNestedExpressions(item, `${field}[${i}]`));
+  return isObject(value)
+    ? Object.entries(value).flatMap(([key, child]) => checkNestedExpressions(child, `${field}.${key}`))
+    : [];
+}

@@ -1,14 +1,15 @@
 /** The grid of applications by clusters. Only the visible rows and columns are rendered. @module */
+import { SET_LABEL } from "./applications.ts";
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { Icon, useViewport, visibleRange } from "../components/mod.ts";
 import { objectHref, withQuery } from "../router.ts";
 import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
 import { compareRowVersions, type ShownVersion } from "./versions.ts";
-import { RELEASES } from "../api/resources.ts";
+import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
 
 /** In pixels, as in fleet.css. */
-const ROW_HEIGHT = 60;
+const ROW_HEIGHT = 48;
 const MIN_COLUMN_WIDTHS: Record<Density, number> = { wide: 210, compact: 84, dense: 28 };
 /** With more clusters, narrow cells give no overview either, and so many of them make scrolling slow. */
 const MAX_DENSE_COLUMNS = 100;
@@ -104,15 +105,26 @@ function RowHeader({ row }: { row: Line }): JSX.Element {
 }
 
 function renderRowHeader(row: Line, href: string): JSX.Element {
-  const { name, releases } = row;
+  const { name, state, releases } = row;
   const all = [...releases.values()];
-  const { state, metadata } = all[0]!;
+  const { metadata } = all[0]!;
+  const hasSet = metadata.labels?.[SET_LABEL] !== undefined;
   const count = all.filter((release) => release.state === state).length;
   const { counts } = compareRowVersions(row);
   return (
     <th class="pinned" scope="row" aria-colindex={1}>
       <div class="application">
-        <a class="truncate" href={href} title={`Show only application ${name}`}>{name}</a>
+        {hasSet
+          ? (
+            <a
+              class="truncate"
+              href={objectHref(RELEASE_SETS, metadata.namespace!, name)}
+              title={`Show the pipeline of ${name}`}
+            >
+              {name}
+            </a>
+          )
+          : <a class="truncate" href={href} title={`Show only application ${name}`}>{name}</a>}
         {counts.length > 1 && (
           <span
             class="version version-1"
@@ -123,7 +135,10 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
         )}
       </div>
       <div class="muted truncate">
-        <span class={`summary tone-${TONES[state]}`}>{count} of {all.length} {state.toLowerCase()}</span>
+        <span class={`summary tone-${TONES[state]}`}>
+          {state}
+          {count > 0 && count < all.length && ` on ${count} of ${all.length}`}
+        </span>
         <span class="namespace">{` · ${metadata.namespace}`}</span>
       </div>
     </th>

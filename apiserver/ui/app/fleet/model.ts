@@ -1,4 +1,5 @@
 /** Turns the table of Releases into the Fleet's grid. @module */
+import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
   OVERALL_STATES,
   type OverallState,
@@ -54,6 +55,13 @@ export interface FleetRelease extends KubeObject {
   state: OverallState;
   /** The overall state and the flags. */
   words: StateWord[];
+}
+
+export interface FleetApplication {
+  set: ReleaseSet | undefined;
+  /** Most urgent first. */
+  releases: FleetRelease[];
+  state: OverallState;
 }
 
 interface Table {
@@ -124,19 +132,6 @@ export function markStale(releases: FleetRelease[], types: string[]): FleetRelea
   });
 }
 
-/** Every word must occur in a name, the revision, the chart or an image. A word of the form KEY=VALUE must be a label. */
-export function search(releases: FleetRelease[], query: string): FleetRelease[] {
-  return query.split(/\s+/).filter(Boolean).reduce((found, word) => {
-    const [key, value] = word.split("=");
-    const lower = word.toLowerCase();
-    return found.filter(({ metadata: { name, namespace, labels }, application, cluster, revision, chart, images }) =>
-      value === undefined
-        ? `${namespace}/${name} ${application} ${cluster} ${revision} ${chart} ${images}`.toLowerCase().includes(lower)
-        : labels?.[key!] === value
-    );
-  }, releases);
-}
-
 /** A failing Release can also be stale. */
 export function hasState({ words, statuses }: FleetRelease, wanted: StateWord): boolean {
   return words.includes(wanted) || (wanted === "Stale" && statuses.includes("Stale"));
@@ -151,6 +146,8 @@ export function isNotable({ state, words }: FleetRelease): boolean {
 export interface Line {
   key: string;
   name: string;
+  /** For a row, the state of its application. */
+  state: OverallState;
   /** The Releases by the key of the crossing line, most urgent first. */
   releases: Map<string, FleetRelease>;
 }
@@ -177,31 +174,41 @@ export function getMemberStep({ metadata: { annotations } }: KubeObject): number
 }
 
 /**
- * Rows appear in the order of their first Release. Columns are in the order of promotion, then by name. If they do not
+ * Rows keep their order. Columns are in the order of promotion, then by name. If they do not
  * all fit, those with a failure come first.
  */
-export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Line[] } {
+export function buildGrid(applications: readonly FleetApplication[]): { rows: Line[]; columns: Line[] } {
   const rows = new Map<string, Line>();
   const columns = new Map<string, Line>();
   const steps = new Map<string, number>();
-  function add(lines: Map<string, Line>, key: string, name: string, crossing: string, release: FleetRelease): void {
-    if (!lines.has(key)) lines.set(key, { key, name, releases: new Map() });
+  function add(
+    lines: Map<string, Line>,
+    key: string,
+    name: string,
+    crossing: string,
+    release: FleetRelease,
+    state: OverallState,
+  ): void {
+    if (!lines.has(key)) lines.set(key, { key, name, state, releases: new Map() });
     lines.get(key)!.releases.set(crossing, release);
   }
-  for (const release of releases) {
-    const { application, cluster, metadata: { namespace, name } } = release;
-    // A second Release of an application on the same cluster gets its own row.
-    const shared = `${namespace}/${application}`;
-    const isTaken = rows.get(shared)?.releases.has(cluster);
-    const key = isTaken ? `${shared}/${name}` : shared;
-    add(rows, key, application, cluster, release);
-    add(columns, cluster, cluster, key, release);
-    steps.set(cluster, Math.max(getMemberStep(release), steps.get(cluster) ?? 1));
+  for (const { releases, state } of applications) {
+    for (const release of releases) {
+      const { application, cluster, metadata: { namespace, name } } = release;
+      // A second Release of an application on the same cluster gets its own row.
+      const shared = `${namespace}/${application}`;
+      const isTaken = rows.get(shared)?.releases.has(cluster);
+      const key = isTaken ? `${shared}/${name}` : shared;
+      add(rows, key, application, cluster, release, state);
+      add(columns, cluster, cluster, key, release, release.state);
+      if (release.state === "Failing") columns.get(cluster)!.state = release.state;
+      steps.set(cluster, Math.max(getMemberStep(release), steps.get(cluster) ?? 1));
+    }
   }
   const rank = ({ name }: Line): number => steps.get(name)!;
   const { failing = [], others = [] } = Object.groupBy(
     columns.values(),
-    ({ releases: [first] }) => columns.size > VISIBLE_COLUMNS && first![1].state === "Failing" ? "failing" : "others",
+    ({ state }) => columns.size > VISIBLE_COLUMNS && state === "Failing" ? "failing" : "others",
   );
   return {
     rows: [...rows.values()],

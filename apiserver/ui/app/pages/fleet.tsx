@@ -1,31 +1,32 @@
-/** The Fleet page: every Release with its signals and its version, problems first. @module */
+/** The Fleet page: what needs a person, and each application with its Releases. @module */
+import type { ReleaseSet } from "../../../../shared/api/mod.ts";
+import { filterByState, findApplications, isRoot, useFleetReleases } from "../fleet/applications.ts";
 import type { JSX } from "preact";
 import { abbreviateRevision, formatCluster, formatCount } from "./common/format.ts";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { FLAGS, OVERALL_STATES, parseVersionChange, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
-import { RELEASES } from "../api/resources.ts";
+import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
 import { Await, Badge, type Column, Empty, Icon, PageHeader, Table } from "../components/mod.ts";
-import { Causes, StoppedSets } from "./fleet_causes.tsx";
+import { Causes } from "./fleet_causes.tsx";
 import { Grid } from "../fleet/grid.tsx";
 import {
   buildGrid,
-  createTableFormat,
+  type FleetApplication,
   type FleetRelease,
   hasState,
-  markStale,
+  isNotable,
   parseStateFilter,
-  search,
   SIGNAL_TITLES,
   sortByUrgency,
   TONES,
 } from "../fleet/model.ts";
 import { useNamespace } from "../namespace.ts";
-import { objectHref, useQuery, withQuery } from "../router.ts";
+import { commitHref, isCommitHash, objectHref, useQuery, withQuery } from "../router.ts";
 import { VersionText } from "./common/version_text.tsx";
 
-const SHOWN_ROOTS = 5;
+const SHOWN_ROOTS = 2;
 const COLUMNS: Column<FleetRelease>[] = [
   {
     title: "Release",
@@ -63,26 +64,47 @@ const COLUMNS: Column<FleetRelease>[] = [
 export function FleetPage(): JSX.Element {
   const namespace = useNamespace();
   const stale = useStale(namespace);
-  const staleTypes = Object.keys(stale);
-  const format = useMemo(createTableFormat, []);
-  const list = useList(RELEASES, { namespace, format, refresh: staleTypes.join() });
-  const releases = useMemo(() => sortByUrgency(markStale(list.data ?? [], staleTypes)), [list.data, stale]);
-  const clusters = useMemo(() => new Set(releases.map(({ cluster }) => cluster)), [releases]);
-  const targets = clusters.size - Number(clusters.has(HUB_CLUSTER));
-  const subtitle = `${formatCount(releases.length, "Release")} on ${formatCount(targets, "cluster")}` +
-    (list.isPartial ? " so far, loading more…" : "");
+  const list = useFleetReleases(namespace, stale);
+  const sets = useList<ReleaseSet>(RELEASE_SETS, { namespace });
+  const [query, setQuery] = useQuery("q");
+  const [view, setView] = useQuery("view");
+  const [cluster] = useQuery("cluster");
+  const [application] = useQuery("application");
+  const found = useMemo(
+    () => findApplications(list.data ?? [], sets.data ?? [], { query, cluster, application }),
+    [list.data, sets.data, query, cluster, application],
+  );
+  const releases = found.flatMap(({ releases }) => releases);
+  const clusters = new Set(releases.map(({ cluster }) => cluster));
+  const roots = found.filter(isRoot).flatMap(({ releases }) => releases);
+  const subtitle = (
+    <div class="toolbar">
+      <span>
+        {formatCount(found.length - roots.length, "application")}, {formatCount(releases.length, "Release")} on{" "}
+        {formatCount(clusters.size - Number(clusters.has(HUB_CLUSTER)), "cluster")}
+        {list.isPartial && " so far, loading more…"}
+      </span>
+      {roots.length > 0 && <Roots releases={roots} />}
+    </div>
+  );
   return (
     <>
-      <PageHeader title="Fleet" subtitle={list.data && subtitle} />
-      {staleTypes.map((type) => (
+      <PageHeader title="Fleet" subtitle={list.data && subtitle}>
+        <SearchBox value={query} onInput={setQuery} />
+        <div class="segments" role="group" aria-label="View">
+          <button type="button" aria-pressed={view !== "list"} onClick={() => setView("")}>Grid</button>
+          <button type="button" aria-pressed={view === "list"} onClick={() => setView("list")}>List</button>
+        </div>
+      </PageHeader>
+      {Object.entries(stale).map(([type, cause]) => (
         <p key={type} class="banner tone-warn" role="status">
           <Icon name="stale" />
           <span>
-            <strong>{type} is stale:</strong> {stale[type]}
+            <strong>{type} is stale:</strong> {cause}
           </span>
         </p>
       ))}
-      <StoppedSets namespace={namespace} />
+      {isCommitHash(query.trim()) && <a href={commitHref(query.trim(), namespace)}>Where is commit {query}?</a>}
       {list.error?.code === 403
         ? (
           <Empty icon="lock" title="You do not have access">
@@ -92,9 +114,9 @@ export function FleetPage(): JSX.Element {
         )
         : (
           <Await value={list}>
-            {() =>
-              releases.length > 0
-                ? <Fleet releases={releases} />
+            {({ length }) =>
+              length > 0 || sets.data?.length
+                ? <Fleet found={found} isList={view === "list"} filterKey={[query, cluster, application].join()} />
                 : (
                   <Empty title={namespace ? `No Releases in namespace ${namespace}` : "No Releases yet"}>
                     Run <code>convoy create release</code> to deploy an application. It appears here immediately.
@@ -106,35 +128,57 @@ export function FleetPage(): JSX.Element {
   );
 }
 
-function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
-  const [query, setQuery] = useQuery("q");
-  const [stateName, setState] = useQuery("state");
-  const [view, setView] = useQuery("view");
-  const [cluster, setCluster] = useQuery("cluster");
-  const [application, setApplication] = useQuery("application");
-  const state = parseStateFilter(stateName);
-  const found = search(releases, query).filter((release) =>
-    (!cluster || release.cluster === cluster) && (!application || release.application === application)
-  );
-  const shown = state ? found.filter((release) => hasState(release, state)) : found;
-  const { roots = [], deployed = [] } = Object.groupBy(
-    shown,
-    ({ cluster }) => cluster === HUB_CLUSTER ? "roots" : "deployed",
-  );
-  const isList = view === "list" || deployed.length === 0;
-  const filters = [["Application", application, setApplication], ["Cluster", cluster, setCluster]] as const;
-  const count = (word: StateWord) => found.filter((release) => hasState(release, word)).length;
-  const toggle = (word: StateWord) => setState(word === state ? "" : word.toLowerCase());
-  const flags = FLAGS.filter((flag) => flag !== "Paused" && flag !== "Drifted").map((flag) =>
-    [flag, count(flag)] as const
-  )
-    .filter(([flag, total]) => total > 0 || flag === state);
+/** @param filterKey a change scrolls to the start */
+function Fleet(
+  { found, isList, filterKey }: { found: FleetApplication[]; isList: boolean; filterKey: string },
+): JSX.Element {
+  const state = parseStateFilter(useQuery("state")[0]);
+  const shown = state ? filterByState(found, state) : found;
+  const deployed = shown.filter((one) => !isRoot(one));
+  const releases = shown.flatMap(({ releases }) => releases);
   return (
     <>
+      <Filters found={found} state={state} />
+      <Causes applications={shown} />
+      <div class="fleet-results" key={`${filterKey} ${state}`}>
+        {releases.length === 0
+          ? (
+            <Empty icon="search" title="No Release matches">
+              <a href={withQuery({ q: "", state: "", cluster: "", application: "" })}>Clear the filters</a>
+            </Empty>
+          )
+          : isList || deployed.length === 0
+          ? (
+            <Table
+              label="Releases"
+              columns={COLUMNS}
+              rows={sortByUrgency(releases)}
+              rowKey={({ metadata }) => metadata.uid!}
+              virtual
+            />
+          )
+          : <Grid {...buildGrid(deployed)} />}
+      </div>
+    </>
+  );
+}
+
+/** Counts the applications in each state, and the Releases with each flag. */
+function Filters({ found, state }: { found: FleetApplication[]; state: StateWord | undefined }): JSX.Element {
+  const [, setState] = useQuery("state");
+  const filters = [["Application", ...useQuery("application")], ["Cluster", ...useQuery("cluster")]] as const;
+  const toggle = (word: StateWord): void => setState(word === state ? "" : word.toLowerCase());
+  const applications = found.filter((one) => !isRoot(one));
+  const notable = found.flatMap(({ releases }) => releases.filter(isNotable));
+  const flags = FLAGS.filter((flag) => flag !== "Paused" && flag !== "Drifted")
+    .map((flag) => [flag, notable.filter((release) => hasState(release, flag)).length] as const)
+    .filter(([flag, total]) => total > 0 || flag === state);
+  return (
+    <div class="toolbar">
       <div class="tiles" role="group" aria-label="Filter by state">
         {OVERALL_STATES.map((name) => {
           const tone = TONES[name];
-          const total = count(name);
+          const total = filterByState(applications, name).length;
           return (
             <button
               key={name}
@@ -151,48 +195,28 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
           );
         })}
       </div>
-      <Causes releases={shown} />
-      <div class="toolbar">
-        <SearchBox value={query} onInput={setQuery} />
-        {flags.length > 0 && (
-          <div class="toolbar flags" role="group" aria-label="Filter by flag">
-            {flags.map(([flag, total]) => (
-              <button
-                key={flag}
-                type="button"
-                aria-pressed={flag === state}
-                onClick={() => toggle(flag)}
-              >
-                <Icon name={TONES[flag]} /> {total.toLocaleString("en")} {flag}
-              </button>
-            ))}
-          </div>
-        )}
-        {filters.map(([title, value, set]) =>
-          value && (
-            <button key={title} type="button" title="Remove this filter" onClick={() => set("")}>
-              {title}: {formatCluster(value)} <Icon name="bad" />
+      {flags.length > 0 && (
+        <div class="toolbar flags" role="group" aria-label="Filter by flag">
+          {flags.map(([flag, total]) => (
+            <button
+              key={flag}
+              type="button"
+              aria-pressed={flag === state}
+              onClick={() => toggle(flag)}
+            >
+              <Icon name={TONES[flag]} /> {total.toLocaleString("en")} {flag}
             </button>
-          )
-        )}
-        <div class="segments" role="group" aria-label="View">
-          <button type="button" aria-pressed={view !== "list"} onClick={() => setView("")}>Grid</button>
-          <button type="button" aria-pressed={view === "list"} onClick={() => setView("list")}>List</button>
+          ))}
         </div>
-      </div>
-      {!isList && roots.length > 0 && <Roots releases={roots} />}
-      <div class="fleet-results" key={[query, state, cluster, application].join()}>
-        {shown.length === 0
-          ? (
-            <Empty icon="search" title="No Release matches">
-              <a href={withQuery({ q: "", state: "", cluster: "", application: "" })}>Clear the filters</a>
-            </Empty>
-          )
-          : isList
-          ? <Table label="Releases" columns={COLUMNS} rows={shown} rowKey={({ metadata }) => metadata.uid!} virtual />
-          : <Grid {...buildGrid(deployed)} />}
-      </div>
-    </>
+      )}
+      {filters.map(([title, value, set]) =>
+        value && (
+          <button key={title} type="button" title="Remove this filter" onClick={() => set("")}>
+            {title}: {formatCluster(value)} <Icon name="bad" />
+          </button>
+        )
+      )}
+    </div>
   );
 }
 
@@ -200,7 +224,7 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
 function Roots({ releases }: { releases: FleetRelease[] }): JSX.Element {
   return (
     <div class="toolbar" role="group" aria-label="Root Releases">
-      <span class="muted">Root Releases</span>
+      <span class="muted">· managed by</span>
       {releases.slice(0, SHOWN_ROOTS).map(({ metadata: { uid, namespace = "", name }, state, words }) => (
         <span key={uid}>
           <a href={objectHref(RELEASES, namespace, name)}>{name}</a>{" "}
@@ -234,7 +258,7 @@ function SearchBox({ value, onInput }: { value: string; onInput(value: string): 
         type="search"
         aria-label="Search"
         aria-keyshortcuts="/"
-        placeholder="Search names, images, charts or label=value"
+        placeholder="Name, image, commit or label=value"
         value={value}
         onInput={(event) => onInput(event.currentTarget.value)}
       />

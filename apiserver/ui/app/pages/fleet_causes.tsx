@@ -1,16 +1,23 @@
-/** Shows the causes of the most urgent states, which the table of Releases does not contain. @module */
+/** The list of what needs a person, in which each cause appears once. @module */
+import { useState } from "preact/hooks";
+import { isRoot } from "../fleet/applications.ts";
 import type { JSX } from "preact";
 import type { Release, ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
-  formatSetHeadline,
+  formatShortHeadline,
   getRolloutCondition,
+  isExplainedBySet,
+  isSetStopped,
+  OVERALL_STATES,
+  type OverallState,
+  readApplicationState,
   readReleaseState,
-  readSetHeadline,
   type ReleaseState,
+  shortenCause,
   type ShownCondition,
   summarizeRelease,
 } from "../../../../shared/api/state/mod.ts";
-import { useGet, useList } from "../api/hooks.ts";
+import { useGet } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
 import { Badge } from "../components/mod.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
@@ -21,49 +28,85 @@ import { findBlock, listHolds, type Notice } from "./release/notices.tsx";
 import { findRemedy, listSetActions } from "./release_set/set_actions.ts";
 import { causeHref } from "./release/cause_link.ts";
 import { objectHref, withQuery } from "../router.ts";
-import { type FleetRelease, isNotable, TONES } from "../fleet/model.ts";
+import { type FleetApplication, type FleetRelease, isNotable, TONES } from "../fleet/model.ts";
 
-const SHOWN = 3;
-/** The reasons of a ReleaseSet that is held back, most urgent first. */
-const SET_GATES = [
-  "WaitingForApproval",
-  "PinOutdated",
-  "WaitingForClusters",
-  "ClustersUnreachable",
-  "NoClusters",
-  "WaitingForChecks",
-  "WaitingForWindow",
-  "Frozen",
-  "Pinned",
-  "Suspended",
-];
+const SHOWN = 6;
+/** Each Release of the list needs a request. */
+const SHOWN_MORE = 30;
 
-/** Lists one Release for each application and state, because a bad revision fails on many clusters in the same way. */
-export function Causes({ releases }: { releases: FleetRelease[] }): JSX.Element | null {
-  // The page's banner explains stale results.
-  const notable = releases.filter((release) =>
-    isNotable(release) && !release.statuses.includes("Stale") || release.state === "Failing"
-  );
-  const groups = Map.groupBy(
-    notable,
-    ({ metadata, application, words, statuses }) => `${metadata.namespace}/${application} ${words} ${statuses}`,
-  );
-  if (groups.size === 0) return null;
-  // A crash loop leaves its Release waiting until the rollout times out, so failures must not displace all of those.
-  const all = [...groups.values()];
-  const waiting = all.find(([release]) => release!.state === "Waiting");
-  const shown = all.filter((group, index) => index < SHOWN || group === waiting);
+interface Entry {
+  state: OverallState;
+  row: JSX.Element;
+}
+
+export function Causes({ applications }: { applications: FleetApplication[] }): JSX.Element | null {
+  const [limit, setLimit] = useState(SHOWN);
+  const entries = [
+    ...applications.flatMap(({ set }) => set ? listSetEntries(set) : []),
+    ...listReleaseEntries(applications),
+  ]
+    .sort((a, b) => OVERALL_STATES.indexOf(a.state) - OVERALL_STATES.indexOf(b.state));
+  if (entries.length === 0) return null;
+  // Failures must not displace every approval, or a crash loop whose rollout has not timed out yet.
+  const waiting = entries.find(({ state }) => state === "Waiting");
+  const shown = entries.filter((entry, index) => index < limit || entry === waiting);
   return (
-    <ul class="causes" aria-label="Most urgent problems">
-      {shown.map(([release, ...others]) => (
-        <Cause key={release!.metadata.uid} release={release!} others={others.length} />
-      ))}
+    <ul class="causes" aria-label="Needs attention">
+      {shown.map(({ row }) => row)}
+      {entries.length > shown.length && (
+        <li>
+          <button type="button" class="compact" onClick={() => setLimit(limit + SHOWN_MORE)}>
+            {entries.length - shown.length} more
+          </button>
+        </li>
+      )}
     </ul>
   );
 }
 
+function listSetEntries(set: ReleaseSet): Entry[] {
+  return [findCondition(set, "DeletionBlocked"), isSetStopped(set) && getRolloutCondition(set)].flatMap((condition) =>
+    condition
+      ? {
+        state: readApplicationState(set, []),
+        row: <StoppedSet key={`${set.metadata.uid} ${condition.type}`} set={set} condition={condition} />,
+      }
+      : []
+  );
+}
+
+/** Lists one Release for each cause: a bad revision fails on many clusters, and an outage affects many applications. */
+function listReleaseEntries(applications: FleetApplication[]): Entry[] {
+  const childStates = new Set(applications.filter((one) => !isRoot(one)).map(({ state }) => state));
+  const notable = applications.flatMap((application) =>
+    application.releases.filter((release) => {
+      const { state, statuses, cluster, words } = release;
+      // The page's banner explains stale results.
+      if (!isNotable(release) || (statuses.includes("Stale") && state !== "Failing")) return false;
+      if (!isRoot(application)) return !isExplainedBySet(application.set, cluster, state);
+      // The health of a root that has applied its objects is that of its children.
+      return !(statuses[0] === "True" && ["Failing", "Waiting"].includes(words.join()) && childStates.has(state));
+    })
+  );
+  const groups = Map.groupBy(
+    notable,
+    (release) =>
+      isUnreachable(release)
+        ? release.cluster
+        : `${release.metadata.namespace}/${release.application} ${release.words} ${release.statuses}`,
+  );
+  return [...groups.values()].map(([release, ...others]) => ({
+    state: release!.state,
+    row: <Cause key={release!.metadata.uid} release={release!} others={others.length} />,
+  }));
+}
+
+function isUnreachable({ state, statuses }: FleetRelease): boolean {
+  return state === "Failing" && statuses.includes("Unknown") && !statuses.includes("False");
+}
+
 function Cause({ release, others }: { release: FleetRelease; others: number }): JSX.Element {
-  const { metadata: { namespace = "", name, resourceVersion }, state, application } = release;
+  const { metadata: { namespace = "", name, resourceVersion }, state, application, cluster } = release;
   const { data } = useGet<Release>(apiPath(RELEASES, namespace, name), resourceVersion);
   const model = data && readReleaseState(data);
   const cause = model && findCause(model);
@@ -82,10 +125,15 @@ function Cause({ release, others }: { release: FleetRelease; others: number }): 
       <span class="subject">
         <a class="truncate" href={page}>{name}</a>
         {others > 0 && (
-          <a class="small" href={withQuery({ application, state: state.toLowerCase() })}>and {others} more</a>
+          <a
+            class="small"
+            href={withQuery({ ...isUnreachable(release) ? { cluster } : { application }, state: state.toLowerCase() })}
+          >
+            and {others} more
+          </a>
         )}
       </span>
-      <span class="cause muted" title={message}>{message}</span>
+      <span class="cause muted" title={message}>{shortenCause(message)}</span>
       {action
         ? <ActionLink page={page} action={action} />
         : <a class="button compact" href={explanation}>{explanation === page ? "View" : label}</a>}
@@ -108,31 +156,6 @@ function findCause(model: ReleaseState): ShownCondition | undefined {
     : cause;
 }
 
-/** Lists the ReleaseSets that have failed, or wait at a gate or in a queue. Their Releases can be ready, so the grid does not show that. */
-export function StoppedSets({ namespace }: { namespace: string }): JSX.Element | null {
-  const { data = [] } = useList<ReleaseSet>(RELEASE_SETS, { namespace });
-  const stopped = data.flatMap((set) => {
-    const deletion = findCondition(set, "DeletionBlocked");
-    const rows = deletion ? [{ set, condition: deletion, gate: 0 }] : [];
-    const condition = getRolloutCondition(set);
-    const gate = readSetHeadline(set).step?.queuedRevision ? 0 : SET_GATES.indexOf(condition?.reason ?? "");
-    return condition && (condition.status === "False" || gate >= 0) ? [...rows, { set, condition, gate }] : rows;
-  }).sort((a, b) => a.gate - b.gate);
-  if (stopped.length === 0) return null;
-  return (
-    <ul class="causes" aria-label="ReleaseSets that need attention">
-      {stopped.slice(0, SHOWN).map(({ set, condition }) => (
-        <StoppedSet key={`${set.metadata.uid} ${condition.type}`} set={set} condition={condition} />
-      ))}
-      {stopped.length > SHOWN && (
-        <li>
-          <a href="/ui/releasesets">{stopped.length - SHOWN} more</a>
-        </li>
-      )}
-    </ul>
-  );
-}
-
 function StoppedSet({ set, condition }: { set: ReleaseSet; condition: Condition }): JSX.Element {
   const { namespace = "", name } = set.metadata;
   const page = objectHref(RELEASE_SETS, namespace, name);
@@ -141,12 +164,12 @@ function StoppedSet({ set, condition }: { set: ReleaseSet; condition: Condition 
   const remedy = deletion ? { action: deletion, label: "Review" } : findRemedy(set, actions);
   const message = deletion
     ? `The deletion of ${formatCount(set.status!.unmatched!.count, "Release")} waits for approval`
-    : abbreviateRevision(formatSetHeadline(set));
+    : abbreviateRevision(formatShortHeadline(set));
   return (
     <li>
-      <ConditionBadge condition={condition} />
+      {set.spec.suspend ? <Badge tone="paused">Paused</Badge> : <ConditionBadge condition={condition} />}
       <span class="subject">
-        <a class="truncate" href={page}>ReleaseSet {name}</a>
+        <a class="truncate" href={page}>{name}</a>
       </span>
       <span class="cause muted" title={message}>{message}</span>
       {remedy ? <ActionLink page={page} {...remedy} /> : <a class="button compact" href={page}>View</a>}

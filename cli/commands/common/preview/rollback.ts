@@ -12,6 +12,8 @@ import { Blocked } from "../../../../shared/release/common/mod.ts";
 import { findPinnedRender } from "../../../../shared/release/desired/mod.ts";
 import type { ApiConnection } from "../../../common/connect.ts";
 import { formatError } from "../../../common/format_error.ts";
+import { formatRows } from "../../../common/output.ts";
+import { fetchCommitRange, toCommitRows } from "../../../explain/commits.ts";
 import type { SetRequestContext } from "../set_run.ts";
 import type { CommandIo } from "../shared.ts";
 import { createDiffReader } from "./await_previews.ts";
@@ -49,15 +51,16 @@ async function warnAboutSecrets(
   }
 }
 
-/** @param release the response to the request that has pinned it */
-export async function warnIfSecretsReturn(
-  api: ApiConnection,
-  { metadata, spec: { pin }, status = {} }: Release,
-  io: CommandIo,
-): Promise<void> {
+/** Names the commits and the Secrets that go back. @param release the response to the request that has pinned it */
+export async function previewReleaseReturn(api: ApiConnection, release: Release, io: CommandIo): Promise<void> {
+  const { metadata, spec: { pin }, status = {} } = release;
   const from = activeRender(status)?.renderRef;
   const row = pin && findPinnedRender(pin, status);
   if (!from || !row || row instanceof Blocked || row.renderRef === from) return;
+  const commits = toCommitRows(
+    await fetchCommitRange(api.client, release, activeRender(status)!.revision, row.revision, io.printError),
+  );
+  if (commits.length > 0) io.printError(formatRows(commits));
   await warnAboutSecrets(api, metadata, {
     resource: "releases",
     name: metadata.name,

@@ -1,4 +1,5 @@
 /** The actions on a Release, and their previews. @module */
+import { CommitList } from "../common/commit_list.tsx";
 import { ReturningSecrets } from "../common/returning_secrets.tsx";
 import {
   activeRender,
@@ -281,14 +282,22 @@ function rollBack(release: Release, target: RenderRow): Action {
         !!gap && `Warning: ${gap}.`,
       ),
       inputs: (
-        <ReturningSecrets
-          namespace={release.metadata.namespace}
-          request={{
-            resource: "releases",
-            name: release.metadata.name,
-            query: { from: "latest", to: target.renderRef },
-          }}
-        />
+        <>
+          <CommitList
+            resource={RELEASES}
+            owner={release.metadata}
+            from={activeRender(release.status)?.revision}
+            to={target.revision}
+          />
+          <ReturningSecrets
+            namespace={release.metadata.namespace}
+            request={{
+              resource: "releases",
+              name: release.metadata.name,
+              query: { from: "latest", to: target.renderRef },
+            }}
+          />
+        </>
       ),
       diff: diffTo(release, target.renderRef, true),
     }),

@@ -1,4 +1,5 @@
 /** Formats names and revisions. @module */
+import { shortenCommits } from "../../../../../shared/base/format/mod.ts";
 import { HUB_CLUSTER } from "../../../../../shared/api/browser/mod.ts";
 
 /** Shortens the hash in a revision such as `main@sha1:…`, also within a message. */
@@ -6,10 +7,7 @@ export function abbreviateRevision(revision: string): string {
   return shortenCommits(revision).replace(/(?<=^|@| of )sha\d+:([0-9a-f]{7})[0-9a-f]+/g, "$1");
 }
 
-/** Shortens only commits. The digest of an image or a chart may be needed to fix a failure. */
-export function shortenCommits(text: string): string {
-  return text.replace(/\bsha1:([0-9a-f]{7})[0-9a-f]*/g, "$1");
-}
+export { shortenCommits };
 
 export function formatCluster(name: string): string {
   return name === HUB_CLUSTER ? "Convoy itself" : name;

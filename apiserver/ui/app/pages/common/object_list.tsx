@@ -44,7 +44,7 @@ export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectL
       (value.data ?? []).filter((object) => matchesSearch(search, `${describe(object)} ${keywordsOf?.(object) ?? ""}`))
         .map((object) => ({ object, rank: rankOf(object), step: stepOf?.(object) ?? 0, name: object.metadata.name }))
         .sort((a, b) => a.rank - b.rank || a.step - b.step || (a.name < b.name ? -1 : 1)).map(({ object }) => object),
-    [value.data, search, stepOf],
+    [value.data, search, stepOf, rankOf],
   );
   const all: Column<T>[] = [
     {

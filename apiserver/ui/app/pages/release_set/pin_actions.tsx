@@ -1,4 +1,6 @@
 /** The actions that hold steps at a revision or release them: roll back, pin and unpin. @module */
+import { RELEASE_SETS } from "../../api/resources.ts";
+import { CommitList } from "../common/commit_list.tsx";
 import { ReturningSecrets } from "../common/returning_secrets.tsx";
 import type { ComponentChildren, JSX } from "preact";
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
@@ -175,10 +177,11 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
       <h3>{describeStep(set, step)}: {formatClusterNames(clusterNames, ownClusters) || "no clusters"}</h3>
       <Fields
         values={{
-          From: isChange && revision && <Revision set={set} id={revision} />,
-          [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} />,
+          From: isChange && revision && <Revision set={set} id={revision} step={step} />,
+          [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} step={step} />,
         }}
       />
+      {isChange && revision && <CommitList resource={RELEASE_SETS} owner={set.metadata} from={revision} to={to} />}
     </div>
   );
 }

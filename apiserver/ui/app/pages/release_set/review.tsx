@@ -1,8 +1,14 @@
 /** Shows an approver the report for one revision. @module */
+import { LoadedCommits, useCommitRange } from "../common/commit_list.tsx";
 import { createContext, type JSX } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import type { Release, ReleaseSet } from "../../../../../shared/api/mod.ts";
-import { readAwaitedRevision, reportApproval, type StepReport } from "../../../../../shared/api/preview/mod.ts";
+import {
+  omitListedCommits,
+  readAwaitedRevision,
+  reportApproval,
+  type StepReport,
+} from "../../../../../shared/api/preview/mod.ts";
 import { describeRevision, hasSameContent, listSteps } from "../../../../../shared/api/state/mod.ts";
 import { Loading } from "../../components/mod.ts";
 import { createReader } from "../common/diff_reader.ts";
@@ -11,7 +17,7 @@ import { Banner } from "../common/layout.tsx";
 import { Revision } from "./revision.tsx";
 import { toApiError } from "../../api/client.ts";
 import { type Loaded, useList } from "../../api/hooks.ts";
-import { GROUP, RELEASES } from "../../api/resources.ts";
+import { GROUP, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 
 /** The ReleaseSet of the page. The action of an open dialog has only the state at the time of opening. */
 export const CurrentSet = createContext<ReleaseSet | undefined>(undefined);
@@ -22,12 +28,14 @@ export function Review(
   const set = useContext(CurrentSet)!;
   const { data, error } = useStepReport(set, step, revision);
   useEffect(() => void ((data || error) && onLoaded()));
-  const next = listSteps(set)[step - 1]?.nextRevision;
+  const { nextRevision: next, revision: running } = listSteps(set)[step - 1] ?? {};
+  const range = useCommitRange({ resource: RELEASE_SETS, owner: set.metadata, from: running, to: revision });
   return (
     <>
       <div class="step-note tone-progress">
         <Revision set={set} id={revision} />
       </div>
+      <LoadedCommits {...range} namespace={set.metadata.namespace} />
       {next && !hasSameContent(set, step, next, revision) && (
         <Banner tone="warn">
           Revision {describeRevision(set, next)} has arrived since you opened this review. It needs its own approval.
@@ -39,7 +47,7 @@ export function Review(
           <strong>The preview is incomplete. The revision can change more than is shown.</strong> {error?.message}
         </Banner>
       )}
-      {data && <Report report={data} />}
+      {data && <Report report={range.data?.changes ? omitListedCommits(data, range.data.changes) : data} />}
     </>
   );
 }

@@ -37,14 +37,14 @@ export function listSetActions(set: ReleaseSet, now: number): SetAction[] {
   return [...general, ...listGateActions(set, now), ...listPinActions(set, now)];
 }
 
-/** Returns the action that resolves the set's headline. */
-export function findRemedy(set: ReleaseSet, actions: readonly SetAction[]): Remedy | undefined {
+/** Returns the action that resolves the headline of the set, or of one of its steps. */
+export function findRemedy(set: ReleaseSet, actions: readonly SetAction[], number?: number): Remedy | undefined {
   const offer = (id: string, label?: string): Remedy | undefined => {
     const action = actions.find((action) => action.id === id);
     return action && { action, label };
   };
   if (set.spec.suspend) return offer("suspend");
-  const { step, state, nextRevision, queuedRevision } = readSetHeadline(set).step ?? {};
+  const { step, state, nextRevision, queuedRevision } = readSetHeadline(set, number).step ?? {};
   if (queuedRevision) return offer(`pin/${step}/${queuedRevision}`);
   if (state === "WaitingForApproval") return offer(`approve/${step}/${nextRevision}`, "Review");
   if (state === "RolledBack") return offer("sync", "Retry");

@@ -1,4 +1,5 @@
 /** The page of a ReleaseSet. @module */
+import { SetSubtitle } from "./application_state.tsx";
 import type { JSX } from "preact";
 import type { ReleaseSet, SetHistoryEntry } from "../../../../../shared/api/mod.ts";
 import { describeStepEntry } from "../../../../../shared/api/state/mod.ts";
@@ -36,7 +37,7 @@ export function ReleaseSetPage({ namespace, name }: ObjectKey): JSX.Element {
         return (
           <CurrentSet.Provider value={set}>
             <ActionDialogs actions={actions}>
-              <PageHeader title={name} subtitle={`ReleaseSet in ${namespace}`}>
+              <PageHeader title={name} subtitle={<SetSubtitle set={set} />}>
                 <ActionButtons actions={selectActions(actions, "header")} />
               </PageHeader>
               <StaleBanner namespace={namespace} />
@@ -95,5 +96,5 @@ function History({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): J
 function DeployedRevision({ set, entry }: { set: ReleaseSet; entry: SetHistoryEntry }): JSX.Element {
   const { revision, sources, startedAt } = entry;
   const status = sources && { revisions: [{ revision, sources, createdAt: startedAt, passedSteps: 0 }] };
-  return <Revision set={status ? { status } : set} id={revision} />;
+  return <Revision set={{ ...set, status: { ...set.status, ...status } }} id={revision} step={entry.step} />;
 }

@@ -56,7 +56,7 @@ export function StepCard(
         </h2>
         <Badge tone={tone}>{formatStepState(step)}</Badge>
       </div>
-      {revision ? <Revision set={set} id={revision} /> : <p class="muted">No revision yet</p>}
+      {revision ? <Revision set={set} id={revision} step={step.step} /> : <p class="muted">No revision yet</p>}
       {nextRevision && (
         <div class={`step-note tone-${tone}`}>
           <h3>Next</h3>
@@ -66,7 +66,7 @@ export function StepCard(
       {state === "RolledBack" && failedRevision && (
         <div class="step-note tone-bad">
           <h3>Failed</h3>
-          <Revision set={set} id={failedRevision} />
+          <Revision set={set} id={failedRevision} step={step.step} />
         </div>
       )}
       {pin && <PinNote pin={pin} />}

@@ -1,22 +1,27 @@
 /** Suggests the commands that let a ReleaseSet continue. @module */
-import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
-import {
-  findClusterStep,
-  formatStepFlags,
-  getRolloutCondition,
-  isCurrent,
-  listSteps,
-  planRollback,
-} from "../../shared/api/state/mod.ts";
-import type { NextStep } from "./next_steps.ts";
+import type { StepStatus } from "../../kinds/release_set_status.ts";
+import type { ReleaseSet } from "../../kinds/types.ts";
+import { isCurrent } from "../is_current.ts";
+import { listSteps } from "./promotion.ts";
+import { findClusterStep, formatStepFlags } from "./set_actions.ts";
+import { planRollback } from "./set_rollback.ts";
+import { getRolloutCondition } from "./set_verdict.ts";
 
-interface SetCommand extends NextStep {
+export interface NextStep {
+  command: string;
+  purpose: string;
+}
+
+export interface SetCommand extends NextStep {
   /** The namespace to run it in. The default is that of the set. */
   namespace?: string | undefined;
 }
 
-/** The commands have no `-n` flag. Those for the step that the set's condition describes come first. */
-export function suggestSetCommands(set: ReleaseSet, now: number): SetCommand[] {
+/**
+ * The commands have no `-n` flag. Those for the step that the set's condition describes come first.
+ * @param only limits them to one step
+ */
+export function suggestSetCommands(set: ReleaseSet, now: number, only?: number): SetCommand[] {
   const target = `releaseset/${set.metadata.name}`;
   const condition = getRolloutCondition(set);
   if (set.spec.suspend) return [{ command: `convoy unpause ${target}`, purpose: "continue the rollout" }];
@@ -31,7 +36,9 @@ export function suggestSetCommands(set: ReleaseSet, now: number): SetCommand[] {
   const failed = set.status?.problems?.map(({ cluster }) => findClusterStep(set, cluster)) ?? [];
   const isOver = condition!.reason === "Failed" && listSteps(set).every(({ state }) => state === "Done");
   const steps = listSteps(set).map((one) => isOver && failed.includes(one.step) ? { ...one, reason: "Failed" } : one);
-  const all = steps.sort((a, b) => rank(a) - rank(b)).flatMap((step) => suggestForStep(set, step, now));
+  const all = steps.filter(({ step }) => step === (only ?? step)).sort((a, b) => rank(a) - rank(b)).flatMap((step) =>
+    suggestForStep(set, step, now)
+  );
   return all.filter(({ command }, index) => all.findIndex((other) => other.command === command) === index);
 }
 

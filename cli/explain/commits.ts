@@ -1,0 +1,124 @@
+/** Reads and formats where a commit is, and which commits an approval or a rollback moves. @module */
+import { isHash, parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
+import {
+  type CommitApplication,
+  type CommitRange,
+  type CommitReport,
+  describeCommit,
+  describeCommits,
+  needsRevert,
+  PLACEMENTS,
+} from "../../shared/api/state/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
+import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { type Application, readCommitRange, readCommitReport } from "../../shared/relations/mod.ts";
+import type { ApiConnection } from "../common/connect.ts";
+import { formatError } from "../common/format_error.ts";
+import { formatRows, UsageError } from "../common/output.ts";
+import { Checkout } from "../plan/checkout.ts";
+import { askServer } from "../wait/commit.ts";
+import type { NamespaceFlag } from "./next_steps.ts";
+
+/** Returns the hash that a name such as HEAD has in the current checkout. @throws UsageError */
+export async function resolveLocalCommit(text: string): Promise<string> {
+  if (isHash(text)) return text;
+  try {
+    return await new Checkout(".", new AbortController().signal).read(
+      "rev-parse",
+      "--verify",
+      "--end-of-options",
+      `${text}^{commit}`,
+    );
+  } catch {
+    throw new UsageError(
+      `Cannot find the commit "${text}": --revision takes a hash of at least 7 digits, or in a Git checkout a name such as HEAD`,
+    );
+  }
+}
+
+/** @throws Error if Convoy does not know the commit */
+export async function fetchCommitReport(
+  { client, namespace, clock }: ApiConnection,
+  revision: string,
+): Promise<CommitReport> {
+  const query = { revision, clock, signal: new AbortController().signal };
+  // The subresource of any Release answers for all applications.
+  const release = (await client.list<Release>(RELEASES, { namespace, limit: 1 })).items[0] ??
+    (await ignoreForbidden(client.list<Release>(RELEASES, { limit: 1 })))?.items[0];
+  const served = release &&
+    (await askServer<{ report?: CommitReport | null }>(client, release, "report", query))?.report;
+  const report = served === undefined
+    ? await readCommitReport(client, { ...query, namespace, mayRead: () => Promise.resolve(true) })
+    : served;
+  if (report) return report;
+  throw new Error(
+    `Commit ${
+      describeCommit({ sha: parseCommit(revision) ?? revision })
+    } is not among the fetched commits of a branch that your applications follow. ` +
+      'For a pull request, name its merge commit. After a push, "convoy sync APPLICATION" fetches it now',
+  );
+}
+
+export function formatCommitReport(report: CommitReport, flag: NamespaceFlag): string {
+  const { applications, omitted, isPartial } = report;
+  return [
+    formatRows([[`Commit ${describeCommit(report)}`]]),
+    ...applications.map((application) => formatApplication(application, flag)),
+    needsRevert(report) &&
+    `To undo only this commit, run "git revert ${describeCommit({ sha: report.sha })}" and push.`,
+    omitted > 0 && `It changes ${formatCount(omitted, "more application")}.`,
+    applications.length === 0 &&
+    `It changes no application${isPartial ? " among those that you have selected and may read" : ""}.`,
+  ].filter(Boolean).join("\n\n");
+}
+
+function formatApplication(
+  { namespace, name, state, message, next, undo, clusters }: CommitApplication,
+  flag: NamespaceFlag,
+): string {
+  const places = clusters.map(({ stepName, names, count, state, since, version, laterCommit, problem }) => [
+    `  ${stepName && stepName !== names.join() ? `${stepName}: ` : ""}${formatNames(names, 3, count)}`,
+    PLACEMENTS[state] + (since ? ` since ${since}` : ""),
+    [
+      version && `runs ${version}`,
+      laterCommit && `at the later commit ${describeCommit(laterCommit)}`,
+      problem && state !== "Failed" && `failing: ${problem}`,
+    ].filter(Boolean).join(", "),
+  ]);
+  const commands = Object.entries({ Next: next, Undo: undo }).flatMap(([title, one]) =>
+    one ? [[`  ${title}: ${one.command}${flag(one.namespace ?? namespace)}`, `# ${one.purpose}`]] : []
+  );
+  return [[[`${flag(namespace) && `${namespace}/`}${name}: ${state}`]], places, [[`  ${message}`]], commands].map(
+    formatRows,
+  ).filter(Boolean).join("\n");
+}
+
+/** Reads the application's commits between two revisions. No request depends on them, so a failure is only a warning. */
+export async function fetchCommitRange(
+  client: KubeClient,
+  application: Application,
+  from: string | undefined,
+  to: string,
+  report: (text: string) => void,
+): Promise<CommitRange | undefined> {
+  if (from === undefined || from === to) return undefined;
+  const { signal } = new AbortController();
+  try {
+    const { changes } = await askServer<{ changes?: CommitRange | null }>(client, application, "changes", {
+      revision: to,
+      from,
+      signal,
+    }) ?? {};
+    return changes === undefined
+      ? await readCommitRange(client, application, { from, to }, signal)
+      : changes ?? undefined;
+  } catch (error) {
+    report(`warning: the commits are not shown: ${formatError(error)}`);
+  }
+}
+
+export function toCommitRows(range: CommitRange | undefined): string[][] {
+  return range
+    ? describeCommits(range).map((text, i) => [i > 0 ? "" : range.isUndone ? "Undoes:" : "Commits:", text])
+    : [];
+}

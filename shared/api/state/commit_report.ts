@@ -1,0 +1,85 @@
+/** Where a commit is, as the API server reports it to `convoy status --revision` and to the web UI. @module */
+import { MIN_HASH_LENGTH } from "../queries/revision.ts";
+import type { SetCommand } from "./sets/set_commands.ts";
+
+export interface CommitInfo {
+  sha: string;
+  subject?: string | undefined;
+  author?: string | undefined;
+}
+
+/** The commits that an approval or a rollback adds or removes, newest first. */
+export interface CommitRange {
+  commits: CommitInfo[];
+  omitted: number;
+  /** Whether the application goes back, and loses them. */
+  isUndone: boolean;
+}
+
+export const PLACEMENTS = {
+  Deployed: "deployed",
+  RollingOut: "rolling out",
+  Waiting: "not deployed",
+  Failed: "failed",
+  RolledBack: "rolled back",
+  /** A later commit has returned the cluster to what it had before this one. */
+  Reverted: "reverted",
+  /** The cluster needs no rollout for the commit. */
+  Unchanged: "unchanged",
+  Stopped: "stopped",
+} as const;
+export type Placement = keyof typeof PLACEMENTS;
+
+/** Clusters of one step with the same result. */
+export interface CommitClusters {
+  step?: number | undefined;
+  stepName?: string | undefined;
+  /** The first ten of `count`. */
+  names: string[];
+  count: number;
+  state: Placement;
+  since?: string | undefined;
+  /** The later commit to the application that they run, which includes this one. */
+  laterCommit?: CommitInfo | undefined;
+  /** The chart and the images that they have now. */
+  version: string;
+  /** Why one of them is failing now. */
+  problem?: string | undefined;
+}
+
+export interface CommitApplication {
+  kind: "Release" | "ReleaseSet";
+  namespace: string;
+  name: string;
+  state: Exclude<Placement, "Stopped"> | "Superseded";
+  /** What the commit waits for, or why it has failed. */
+  message: string;
+  /** The step that the message is about. */
+  step?: number | undefined;
+  next?: SetCommand | undefined;
+  /** The rollback that removes the commit from the last step that has it, unless later commits have followed. */
+  undo?: SetCommand & { step?: number } | undefined;
+  clusters: CommitClusters[];
+}
+
+export interface CommitReport extends CommitInfo {
+  /** The most urgent first. */
+  applications: CommitApplication[];
+  omitted: number;
+  /** Whether the user may not read some of the branch's applications. */
+  isPartial: boolean;
+}
+
+/** Returns a text such as `4f2a9c1 "Fix the cart" by Ann`. */
+export function describeCommit({ sha, subject, author }: CommitInfo): string {
+  return [sha.slice(0, MIN_HASH_LENGTH), subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
+}
+
+export function describeCommits({ commits, omitted }: CommitRange): string[] {
+  return [...commits.map(describeCommit), ...omitted > 0 ? [`and ${omitted} more`] : []];
+}
+
+/** Whether a user may want to undo the commit in an application where no rollback does just that. */
+export function needsRevert({ applications }: CommitReport): boolean {
+  return applications.some(({ state, undo }) => !undo && ["Deployed", "Waiting", "Failed"].includes(state));
+}

@@ -1,0 +1,64 @@
+/** Lists the commits to one application between two of its revisions. @module */
+import { checkSourceGrant, GIT_REPOSITORIES, type Grant, GRANTS, parseCommit } from "../../api/mod.ts";
+import type { CommitInfo, CommitRange } from "../../api/state/mod.ts";
+import type { Branch } from "../../hub/unaffected/mod.ts";
+import { ignoreForbidden, type KubeClient } from "../../kube/client/mod.ts";
+import { Changes } from "../changed.ts";
+import { findBranch } from "../queries.ts";
+import { StoredHub } from "../stored_view.ts";
+import { type Application, isSet, type RelationView } from "../view.ts";
+
+const MAX_LISTED = 20;
+
+/** IDs of a set's revisions, or source revisions of a Release. */
+export interface RevisionRange {
+  from: string;
+  to: string;
+}
+
+/** Returns undefined unless both revisions have recent commits of one branch. */
+export async function listCommits(
+  view: RelationView,
+  application: Application,
+  range: RevisionRange,
+  max = MAX_LISTED,
+): Promise<CommitRange | undefined> {
+  const branch = await findBranch(view, application);
+  if (!branch || !await isGranted(view.client, application.metadata.namespace!, branch)) return undefined;
+  const changes = new Changes(view, branch);
+  const findAge = (revision: string): number =>
+    isSet(application) ? changes.findRevisionAge(application, revision) : branch.findAge(revision) ?? Infinity;
+  const from = findAge(range.from);
+  const to = findAge(range.to);
+  if (from + to === Infinity) return undefined;
+  const ages = branch.commits.keys().take(Math.max(from, to)).drop(Math.min(from, to)).filter((age) =>
+    changes.concerns(application, age)
+  ).toArray();
+  const commits = ages.slice(0, max).map((age) => toCommitInfo(branch, age));
+  return { commits, omitted: ages.length - commits.length, isUndone: to > from };
+}
+
+/** Like {@link listCommits}, but reads from the API. */
+export async function readCommitRange(
+  client: KubeClient,
+  application: Application,
+  range: RevisionRange,
+  signal: AbortSignal,
+): Promise<CommitRange | undefined> {
+  const hub = new StoredHub(client, application.metadata.namespace!, signal);
+  await hub.loadManagers(application);
+  return await listCommits(hub.toView(), application, range);
+}
+
+/** Whether the namespace may know the branch's commits. A client that may not list Grants has read the repository as a user. */
+export async function isGranted(client: KubeClient, user: string, { repository }: Branch): Promise<boolean> {
+  const { namespace = "", name } = repository.metadata;
+  const grants = namespace === user ? undefined : await ignoreForbidden(client.list<Grant>(GRANTS, { namespace }));
+  return !grants ||
+    !checkSourceGrant(() => grants.items, user, { resource: GIT_REPOSITORIES, namespace, name }, repository);
+}
+
+export function toCommitInfo(branch: Branch, age: number): CommitInfo {
+  const { revision, commit } = branch.commits[age]!;
+  return { sha: parseCommit(revision)!, subject: commit?.subject, author: commit?.author };
+}

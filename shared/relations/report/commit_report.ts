@@ -1,0 +1,230 @@
+/** Answers where a commit is: the rows of `readCommit`, with the clusters of each application and its next action. @module */
+import { getPullRequestRef, type Release, type ReleaseSet, rollbackRender } from "../../api/mod.ts";
+import {
+  canReachStep,
+  type CommitApplication,
+  type CommitClusters,
+  type CommitInfo,
+  type CommitReport,
+  describeCommit,
+  explainHolds,
+  formatShortHeadline,
+  formatStepFlags,
+  hasUnrecordedInputs,
+  listSteps,
+  type Placement,
+  planRollback,
+  readReleaseState,
+  readSetHeadline,
+  shortenCause,
+  suggestSetCommands,
+  summarizeRelease,
+} from "../../api/state/mod.ts";
+import { formatNames } from "../../base/format/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { digestFollowedRef } from "../../hub/source_use/mod.ts";
+import type { Branch } from "../../hub/unaffected/mod.ts";
+import type { KubeClient } from "../../kube/client/mod.ts";
+import { deploysCommits } from "../branch_inputs.ts";
+import { readCommit } from "../commit.ts";
+import { bypassesSteps } from "../family.ts";
+import { findBranch, type RevisionQuery } from "../queries.ts";
+import { hasAppliedCommit } from "../results/parent_result.ts";
+import { type CommitRow, EFFECTS } from "../results/states.ts";
+import { CommitScope } from "../scope.ts";
+import { StoredHub } from "../stored_view.ts";
+import { type Application, formatApplication, getChildId, isSet, type RelationView } from "../view.ts";
+import { isGranted, toCommitInfo } from "./commit_range.ts";
+import { listPlacements } from "./placement.ts";
+
+const MAX_APPLICATIONS = 100;
+const ORDER: readonly CommitApplication["state"][] = [
+  "Failed",
+  "RolledBack",
+  "Waiting",
+  "RollingOut",
+  "Superseded",
+  "Reverted",
+  "Deployed",
+  "Unchanged",
+];
+const RESULT_ORDER = ["Failure", "Pending", "Superseded", "Success"];
+
+export interface ReportQuery extends RevisionQuery {
+  revision: string;
+  /** The namespace to read if the client may not list all. */
+  namespace: string;
+  /** Selects the namespaces to report. */
+  mayRead(namespace: string): Promise<unknown>;
+}
+
+/** Returns undefined unless the commit is recent, in a branch that a reported application follows. */
+export async function readCommitReport(client: KubeClient, query: ReportQuery): Promise<CommitReport | undefined> {
+  const hub = new StoredHub(client, query.namespace, query.signal);
+  await hub.loadAll();
+  const view = hub.toView();
+  const all = listRoots(view);
+  const roots: Application[] = [];
+  for (const [namespace, own] of Map.groupBy(all, ({ metadata }) => metadata.namespace!)) {
+    if (await query.mayRead(namespace)) roots.push(...own);
+  }
+  const branches = new Map<string, Branch>();
+  for (const root of roots) {
+    await query.clock.awaitTimeSlice?.();
+    const branch = await findBranch(view, root, query.revision);
+    if (branch?.findAge(query.revision) === undefined || branches.has(digestFollowedRef(branch.repository))) continue;
+    if (await isGranted(client, root.metadata.namespace!, branch)) {
+      branches.set(digestFollowedRef(branch.repository), branch);
+    }
+  }
+  const found = new Map<string, CommitApplication>();
+  let commit: CommitInfo | undefined;
+  for (const branch of branches.values()) {
+    commit = toCommitInfo(branch, branch.findAge(query.revision)!);
+    for (const one of await listApplications(new CommitScope(view, branch, commit.sha, query.clock.now()), roots)) {
+      found.getOrInsert([one.kind, one.namespace, one.name].join(), one);
+    }
+  }
+  const applications = [...found.values()].sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state)).slice(
+    0,
+    MAX_APPLICATIONS,
+  );
+  return commit &&
+    {
+      ...commit,
+      applications,
+      omitted: found.size - applications.length,
+      isPartial: hub.isPartial || roots.length < all.length,
+    };
+}
+
+function listRoots(view: RelationView): Application[] {
+  const releases = [...view.releases.list()].filter((one) => {
+    const set = view.findSet(one);
+    return deploysCommits(one) && !getPullRequestRef(one) && (!set || bypassesSteps(one, set));
+  });
+  return [...[...view.sets.list()].filter(({ spec }) => !spec.items?.pullRequests), ...releases];
+}
+
+async function listApplications(scope: CommitScope, roots: readonly Application[]): Promise<CommitApplication[]> {
+  const owners = new Map(roots.map((one) => [formatApplication(one), scope.view.findSet(one) ?? one]));
+  const rows = (await readCommit(scope, { roots }))!.filter(({ application, state, isDeployed }) =>
+    owners.has(application) && (state !== "Unrelated" || isDeployed) && !wasAddedLater(scope, owners.get(application)!)
+  );
+  const hasOthers = rows.some(({ isParent }) => !isParent);
+  // A parent that has applied the commit only repeats the results of its children.
+  const shown = rows.filter(({ isParent, application, hold }) =>
+    !isParent || !hasOthers || hold || !hasAppliedCommit(scope, owners.get(application) as Release)
+  );
+  return [...Map.groupBy(shown, ({ application }) => owners.get(application)!)].map(([application, own]) =>
+    describeApplication(scope, application, own)
+  );
+}
+
+/** A commit to a shared source concerns every application that uses it now, including those that did not exist yet. */
+function wasAddedLater(scope: CommitScope, application: Application): boolean {
+  const changes = scope.changes!;
+  const { branch } = changes;
+  const age = scope.age!;
+  if (age < branch.commits.length - 1 && branch.touches(age, changes.listPaths(application))) return false;
+  const { creationTimestamp = "" } = application.metadata;
+  const history = scope.view.releases.get(getOwner(application)?.release ?? "")?.status?.history;
+  const { commits = [] } =
+    history?.findLast(({ startedAt }) => startedAt <= creationTimestamp)?.changes?.find(({ object }) =>
+      object === getChildId(application)
+    ) ?? {};
+  return commits.length > 0 && commits.every((one) => (branch.findAge(one) ?? Infinity) < age);
+}
+
+function describeApplication(
+  scope: CommitScope,
+  application: Application,
+  rows: readonly CommitRow[],
+): CommitApplication {
+  const rank = ({ state }: CommitRow): number => RESULT_ORDER.indexOf(EFFECTS[state].status);
+  const row = rows.toSorted((a, b) => rank(a) - rank(b))[0]!;
+  const results = new Map(rows.filter(({ relation }) => relation !== "Supplier").map((one) => [one.application, one]));
+  const clusters = listPlacements(scope, application, (release) => results.get(formatApplication(release)));
+  const state = selectState(row, clusters);
+  const { namespace = "", name } = application.metadata;
+  const kind = isSet(application) ? "ReleaseSet" : "Release";
+  const common = { kind, namespace, name, state, clusters, undo: findUndo(application, clusters, scope.now) } as const;
+  const repair = EFFECTS[row.state].status === "Failure" && state !== "Failed" &&
+    clusters.find(({ state }) => state === "Deployed")?.laterCommit;
+  const note = repair ? "It failed by itself, and a later commit has repaired or undone it" : "";
+  if (state === "Deployed" || state === "Unchanged") return { ...common, message: note };
+  const { branch } = scope.changes!;
+  const successor = branch.findAge(scope.locate(application).replacedBy);
+  if (successor !== undefined && clusters.every(({ state }) => ["Deployed", "Unchanged", "Reverted"].includes(state))) {
+    const revert = clusters.find(({ state }) => state === "Reverted")?.laterCommit;
+    const verb = state === "Failed" ? "It has failed, and was replaced" : "It was replaced";
+    return { ...common, message: `${verb} by ${describeCommit(revert ?? toCommitInfo(branch, successor))}` };
+  }
+  const details = { command: `convoy status ${kind.toLowerCase()}/${name}`, purpose: "show the details" };
+  const cause = row.relation === "Supplier"
+    ? undefined
+    : isSet(application)
+    ? explainSet(scope, application)
+    : explainRelease(application);
+  const message = [note, cause?.message ?? shortenCause(row.message)].filter(Boolean).join(". ");
+  return { ...common, ...cause, message, next: cause?.next ?? details };
+}
+
+/** A later commit carries this one on, so the clusters decide once that has replaced it. */
+function selectState(
+  { state, isReplaced }: CommitRow,
+  clusters: readonly CommitClusters[],
+): CommitApplication["state"] {
+  const { status } = EFFECTS[state];
+  const has = (...states: Placement[]): boolean => clusters.some((one) => states.includes(one.state));
+  const isCarriedOn = isReplaced && has("Deployed", "RollingOut");
+  if (has("Failed") || (status === "Failure" && !isCarriedOn)) return "Failed";
+  if (has("RolledBack")) return "RolledBack";
+  if (has("RollingOut")) return "RollingOut";
+  if (has("Waiting", "Stopped")) return "Waiting";
+  if (has("Reverted")) return "Reverted";
+  if (isCarriedOn) return "Deployed";
+  if (status === "Success") return has("Deployed") || clusters.length === 0 ? "Deployed" : "Unchanged";
+  return status === "Superseded" ? status : "Waiting";
+}
+
+type Cause = Pick<CommitApplication, "message" | "step" | "next">;
+
+/** Describes the step that the commit has reached, while the set's own headline can be about an earlier commit. */
+function explainSet(scope: CommitScope, set: ReleaseSet): Cause | undefined {
+  const own =
+    set.status?.revisions?.filter(({ revision }) => scope.changes!.findRevisionAge(set, revision) <= scope.age!) ?? [];
+  if (own.length === 0 && !set.spec.suspend && !hasUnrecordedInputs(set)) return undefined;
+  const open = own.filter(({ revision, passedSteps }) => canReachStep(set, revision, passedSteps + 1));
+  const reached = Math.max(0, ...open.map(({ passedSteps }) => passedSteps)) + 1;
+  const step = readSetHeadline(set, reached).step?.step;
+  return { message: formatShortHeadline(set, reached), step, next: suggestSetCommands(set, scope.now, step ?? 0)[0] };
+}
+
+function explainRelease(release: Release): Cause | undefined {
+  const state = readReleaseState(release);
+  const { overall, cause } = summarizeRelease(state);
+  const hold = overall === "Failing"
+    ? undefined
+    : explainHolds(state).find(({ hold, end }) => end && hold !== "Mutated");
+  return (hold ?? cause) && { message: shortenCause((hold ?? cause)!.message), next: hold?.end };
+}
+
+function findUndo(
+  application: Application,
+  clusters: readonly CommitClusters[],
+  now: number,
+): CommitApplication["undo"] {
+  const last = clusters.findLast(({ state }) => state === "Deployed");
+  if (!last || last.laterCommit) return undefined;
+  const { name } = application.metadata;
+  const purpose = `return ${formatNames(last.names, 3, last.count)} to the previous version`;
+  if (!isSet(application)) return rollbackRender(application.status) && { command: `convoy rollback ${name}`, purpose };
+  const { step } = last;
+  // After a later revision has failed in the step, a rollback would only undo that one.
+  if (
+    !step || listSteps(application)[step - 1]?.failedRevision ||
+    typeof planRollback(application, step, now) === "string"
+  ) return undefined;
+  return { command: `convoy rollback releaseset/${name}${formatStepFlags(application, step)}`, purpose, step };
+}
