@@ -3,6 +3,7 @@ import type { Command, Option } from "commander";
 import { kindDefinitions } from "../apiserver/convoy/mod.ts";
 import { CLUSTERS, NAMESPACES, RELEASE_SETS, type ReleaseSet } from "../shared/api/mod.ts";
 import { FINAL_STEP_NAME } from "../shared/api/state/mod.ts";
+import { listHomes } from "../shared/base/paths/mod.ts";
 import type { Clock } from "../shared/base/runtime/mod.ts";
 import {
   collectionPath,
@@ -82,7 +83,7 @@ function parseLine(program: Command, words: readonly string[]): Line {
   }
   // Only some shells expand the tilde before they request completions.
   if (line.values.kubeconfig) {
-    line.values.kubeconfig = line.values.kubeconfig.replace(/^~/, Deno.env.get("HOME") ?? "~");
+    line.values.kubeconfig = line.values.kubeconfig.replace(/^~/, listHomes()[0] ?? "~");
   }
   return line;
 }

@@ -70,7 +70,13 @@ export async function loadCommands(args: readonly string[] = []): Promise<AddCom
   for (const { load } of named ? [named] : MODULES) commands.push(await load());
   return (program, { clock = systemClock, ...io }) => {
     for (const add of commands) add(program, { ...io, clock });
+    if (Deno.build.os === "windows") program.hook("preAction", () => refuseServer(program.args[0]!));
   };
+}
+
+function refuseServer(name: string): void {
+  if (!["run", "up", "demo", "restore", "storage"].includes(name)) return;
+  throw new Error(`"convoy ${name}" starts a server or opens its store, which needs Linux, macOS or WSL`);
 }
 
 function withPrinters(add: (program: Command, print: Print, printError: Print) => void): AddCommands<CommandIo> {

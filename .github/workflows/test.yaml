@@ -45,3 +45,41 @@ jobs:
       - run: deno task image --contents binary
       - run: docker load --input dist/convoy-image.tar
       - run: docker run --rm --read-only --network none --tmpfs /tmp localhost/convoy:dev demo --once --data-dir /tmp/demo
+
+  package:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: denoland/setup-deno@667a34cdef165d8d2b2e98dde39547c9daac7282 # v2.0.4
+        with:
+          deno-version: 2.9.6
+      - run: deno task package
+      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: packages
+          path: dist/*.tgz
+
+  # The installed CLI must work on a developer's laptop.
+  cli:
+    needs: package
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: windows-2025, package: convoy-windows }
+          - { runner: macos-15, package: convoy }
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: packages
+      - run: npm install -g ./${{ matrix.package }}-[0-9]*.tgz
+        shell: bash
+      - run: node tests/external/dist/laptop.mjs

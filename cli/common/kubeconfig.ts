@@ -1,7 +1,8 @@
 /** Loads the user's kubeconfig files by kubectl's rules. @module */
 import { existsSync } from "node:fs";
-import { delimiter, dirname, join, resolve } from "node:path";
+import { basename, delimiter, dirname, join, resolve } from "node:path";
 import { isObject, type JsonObject, stringifyJson } from "../../shared/base/json/mod.ts";
+import { listHomes } from "../../shared/base/paths/mod.ts";
 import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
 import { parseKubeconfigDocument } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "./output.ts";
@@ -20,8 +21,7 @@ export interface LoadedKubeconfig {
 
 /** Returns `~/.kube/config` if it exists. */
 export function homeKubeconfigFiles(): string[] {
-  const home = Deno.env.get("HOME");
-  return home ? [join(home, ".kube", "config")].filter((file) => existsSync(file)) : [];
+  return listHomes().map((home) => join(home, ".kube", "config")).filter((file) => existsSync(file)).slice(0, 1);
 }
 
 /** Returns the existing files in `$KUBECONFIG`, or `~/.kube/config` if the variable is unset. */
@@ -67,7 +67,7 @@ async function readKubeconfig(file: string): Promise<JsonObject> {
   for (const { user } of getItems(config, "users")) {
     for (const field of ["client-certificate", "client-key", "tokenFile"]) resolvePath(user, field);
     const exec = isObject(user) && user.exec;
-    if (isObject(exec) && String(exec.command).includes("/")) resolvePath(exec, "command");
+    if (isObject(exec) && basename(String(exec.command)) !== String(exec.command)) resolvePath(exec, "command");
   }
   return config;
 }

@@ -1,7 +1,7 @@
 /** Builds the folders of a local repository without network access or keys. @module */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, fromDiskPath, join, relative, toDiskPath } from "../../shared/base/paths/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";
 import {
@@ -15,6 +15,7 @@ import {
   type SourceFiles,
 } from "../../shared/render/pipeline/mod.ts";
 import { DiskFiles } from "../local/disk_files.ts";
+import type { Kustomization } from "../validate/kustomizations.ts";
 import { removeCredentials } from "./credentials.ts";
 import { type Omissions, toLocalKustomization } from "./local_kustomization.ts";
 import { findMissingTarget } from "../../shared/render/pipeline/engine/mod.ts";
@@ -102,7 +103,7 @@ export class Checkout implements SourceFiles {
 
   listFiles(path: string): ManifestFile[] {
     return this.#disk.listFiles(this.#toDisk(path)).map((f) =>
-      this.#edit({ ...f, path: relative(this.root, `/${f.path}`) })
+      this.#edit({ ...f, path: relative(this.root, toDiskPath(f.path)) })
     );
   }
 
@@ -185,7 +186,7 @@ export class Checkout implements SourceFiles {
   }
 
   #toDisk(path: string): string {
-    return join(this.root, path).slice(1);
+    return fromDiskPath(join(this.root, path));
   }
 }
 

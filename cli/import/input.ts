@@ -1,6 +1,6 @@
 /** Reads the objects to import from files or from a cluster. @module */
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, resolve } from "../../shared/base/paths/mod.ts";
 import { SECRETS } from "../../shared/api/mod.ts";
 import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
@@ -110,7 +110,7 @@ function selectRoot(folder: string, objects: readonly InputObject[]): string {
   const root = Checkout.findRoot(folder);
   const nearby = [".", "..", "../..", "../../.."].map((up) => resolve(folder, up));
   const candidates = existsSync(join(root, ".git")) ? nearby.filter((at) => at.startsWith(`${root}/`)) : nearby;
-  return candidates.reduce((best, at) => at !== "/" && countFolders(at) > countFolders(best) ? at : best, root);
+  return candidates.reduce((best, at) => at !== dirname(at) && countFolders(at) > countFolders(best) ? at : best, root);
 }
 
 /** Skips the templates of charts, which are not YAML before they are rendered, and directory symlinks. */

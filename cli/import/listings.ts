@@ -1,8 +1,7 @@
 /** Finds the applications that were disabled by removing them from a kustomization. @module */
-import { readFileSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname, resolve } from "../../shared/base/paths/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { tryDecodeText } from "../../shared/base/text/mod.ts";
+import { readFileStart, tryDecodeText } from "../../shared/base/text/mod.ts";
 import { describePath, type InputObject, isWithin } from "./checkout.ts";
 
 const COMMENTED_ENTRY = /^[ \t]*#[# \t]*-[ \t]+["']?([^\s"']+)/gm;
@@ -40,7 +39,7 @@ export class Listings {
       const trees = [...listed].filter((path) => applications.has(path)).map((path) => findTree(path, folder));
       // Next to a kustomization of other objects, an application is usually applied by hand.
       if (trees.length > 0 || listed.size === 0) trees.push(folder);
-      const comments = tryDecodeText(readFileSync(file!))?.matchAll(COMMENTED_ENTRY) ?? [];
+      const comments = tryDecodeText(readFileStart(file!))?.matchAll(COMMENTED_ENTRY) ?? [];
       const disabled = [...comments].map(([, path]) => resolve(folder, path!)).filter((path) =>
         !isWithin(folder, path)
       );

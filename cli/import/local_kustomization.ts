@@ -1,5 +1,5 @@
 /** Removes the parts of a kustomization that need the network. @module */
-import { dirname } from "node:path";
+import { dirname } from "../../shared/base/paths/mod.ts";
 import { isObject, type JsonObject, type JsonValue, stringifyJson } from "../../shared/base/json/mod.ts";
 import { objectItems } from "../../shared/base/json_fields/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";

@@ -1,7 +1,6 @@
 /** Decides whether a file that cannot be parsed matters to an import. @module */
-import { readFileSync } from "node:fs";
-import { basename, join, relative } from "node:path";
-import { tryDecodeText } from "../../shared/base/text/mod.ts";
+import { basename, join, relative } from "../../shared/base/paths/mod.ts";
+import { readFileStart, tryDecodeText } from "../../shared/base/text/mod.ts";
 import { type ManifestFile, prepareRender, RenderError, type SourceFiles } from "../../shared/render/pipeline/mod.ts";
 import type { Checkout } from "./checkout.ts";
 import type { ReleaseFolder } from "./release_folders.ts";
@@ -37,7 +36,7 @@ export async function findDeployed(
 function declaresToolObject(file: string, checkouts: readonly Checkout[]): boolean {
   const root = checkouts.find(({ root }) => file.startsWith(join(root, "/")))?.root ?? "/";
   try {
-    return !NOT_DEPLOYED.test(relative(root, file)) && TOOL_OBJECT.test(tryDecodeText(readFileSync(file)) ?? "");
+    return !NOT_DEPLOYED.test(relative(root, file)) && TOOL_OBJECT.test(tryDecodeText(readFileStart(file)) ?? "");
   } catch {
     return true;
   }

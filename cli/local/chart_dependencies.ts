@@ -1,6 +1,6 @@
 /** Downloads the chart dependencies and remotes of a local directory, with the source controllers' code. @module */
 import { stat } from "node:fs/promises";
-import { join } from "node:path";
+import { join, toDiskPath } from "../../shared/base/paths/mod.ts";
 import {
   type Dependency,
   getSourceRef,
@@ -161,7 +161,7 @@ export async function addMissingDependencies(
 /** Yields the files of a directory as they would be stored at `path` in a source. */
 async function* readEntries(files: SourceFiles, folder: string, path: string): AsyncIterable<NewEntry> {
   for (const file of files.listFiles(folder)) {
-    const executable = ((await stat(`/${file.path}`)).mode & 0o100) !== 0;
+    const executable = ((await stat(toDiskPath(file.path))).mode & 0o100) !== 0;
     yield { path: join(path, file.path.slice(folder.length + 1)), executable, data: await file.read() };
   }
 }

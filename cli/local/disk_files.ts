@@ -1,18 +1,26 @@
 import { readdirSync, readFileSync, type Stats, statSync } from "node:fs";
-import { join } from "node:path";
+import { posix } from "node:path";
+import { toDiskPath } from "../../shared/base/paths/mod.ts";
+import { createOversizedPointer, defaultLimits } from "../../shared/render/artifact/mod.ts";
 import type { ManifestFile, SourceFiles } from "../../shared/render/pipeline/mod.ts";
 
 /** Maximum directory depth, which stops symlink cycles. */
 const MAX_DEPTH = 64;
 
 /**
- * Looks up files by absolute path without the leading slash, because a kustomization may reference directories outside
+ * Looks up files by the result of `fromDiskPath`, because a kustomization may reference directories outside
  * its own. Symlinks are followed and `.git` is skipped.
  */
 export class DiskFiles implements SourceFiles {
   file(path: string): ManifestFile | undefined {
     const info = this.#stat(path);
-    return info?.isFile() ? { path, size: info.size, read: async () => readFileSync(`/${path}`) } : undefined;
+    return info?.isFile()
+      ? {
+        path,
+        size: info.size > defaultLimits.fileBytes ? 0 : info.size,
+        read: async () => this.#read(path, info.size),
+      }
+      : undefined;
   }
 
   isFolder(path: string): boolean {
@@ -28,16 +36,21 @@ export class DiskFiles implements SourceFiles {
   #listRecursively(folder: string, depth: number): ManifestFile[] {
     if (depth > MAX_DEPTH) return [];
     // Sort by full path to match the file order of an artifact.
-    const names = readdirSync(`/${folder}`).filter((n) => n !== ".git").map((name) => join(folder, name));
+    const names = readdirSync(toDiskPath(folder)).filter((n) => n !== ".git").map((name) => posix.join(folder, name));
     const isFolder = new Set(names.filter((path) => this.isFolder(path)));
     const sortKey = (path: string) => isFolder.has(path) ? `${path}/` : path;
     return names.sort((a, b) => sortKey(a) < sortKey(b) ? -1 : 1)
       .flatMap((path) => isFolder.has(path) ? this.#listRecursively(path, depth + 1) : this.file(path) ?? []);
   }
 
+  /** As in an artifact, a pointer stands for a file above the limit. */
+  #read(path: string, size: number): Uint8Array {
+    return size > defaultLimits.fileBytes ? createOversizedPointer(path, size) : readFileSync(toDiskPath(path));
+  }
+
   #stat(path: string): Stats | undefined {
     try {
-      return statSync(`/${path}`);
+      return statSync(toDiskPath(path));
     } catch {
       // Treat any unresolvable path as missing. The caller reports it if the file is required.
       return undefined;

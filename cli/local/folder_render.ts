@@ -1,4 +1,4 @@
-import { join, relative, resolve } from "node:path";
+import { fromDiskPath, join, relative, resolve } from "../../shared/base/paths/mod.ts";
 import { ValuesReader } from "../../shared/render/inputs/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
 import { selectImages } from "../../shared/api/state/mod.ts";
@@ -48,12 +48,12 @@ export async function renderFolder(
   { convoy, clock, cluster, load, valuesDir }: FolderContext,
 ): Promise<ResolvedRender> {
   const files = new DiskFiles();
-  const folder = resolve(dir).slice(1);
+  const folder = fromDiskPath(dir);
   if (!files.isFolder(folder)) {
     throw new UsageError(`Cannot render "${dir}": there is no such folder at ${resolve(dir)}`);
   }
   const { helm } = release.spec.render;
-  const valuesRoot = valuesDir && resolve(valuesDir).slice(1);
+  const valuesRoot = valuesDir && fromDiskPath(valuesDir);
   if (helm?.valuesRepository && listValuesPaths(helm).length > 0 && !(valuesRoot && files.isFolder(valuesRoot))) {
     throw new UsageError(
       `Cannot render "${dir}": the Release reads values files from GitRepository ${helm.valuesRepository}. ` +

@@ -1,7 +1,7 @@
 /** Adds commented manifests to the directory of a root Release, without changing any existing file. @module */
 import { existsSync, lstatSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
-import { join, relative } from "node:path";
+import { join, relative } from "../../shared/base/paths/mod.ts";
 import { API_VERSION } from "../../shared/api/mod.ts";
 import { equalJson, isObject } from "../../shared/base/json/mod.ts";
 import { getString, valueAt } from "../../shared/base/json_fields/mod.ts";

@@ -65,6 +65,7 @@ export async function checkToken(url: string, secret: Secret | undefined, clock:
   const apps = new GitHubApps(clock, { contents: "read", statuses: "write", pull_requests: "write" });
   const login = { secret, apps, clock, signal: new AbortController().signal };
   const rejecting: GitHost[] = [];
+  let reason = "";
   for (const host of candidates) {
     const result = await withGitHost({ ...host, ...login }, (client) => probeHost(client, clock)).catch((cause) => {
       if (cause instanceof SourceFailure) throw new Error(`Cannot post plans: ${cause.message}. ${NO_PLANS}`);
@@ -75,26 +76,38 @@ export async function checkToken(url: string, secret: Secret | undefined, clock:
       );
     });
     if (result === "Allowed") return host;
-    if (result === "Rejected") rejecting.push(host);
-    else if (result !== "NotFound") throw fail(`the token may not ${result.denied}`, [host]);
+    if (result === "NotFound") continue;
+    if (result.needsSignOn) {
+      throw new Error(
+        `Cannot use ${url}${result.reason}: authorize the token for the organization's single sign-on, in its settings on GitHub`,
+      );
+    }
+    if (result.denied) throw fail(`the token may not ${result.denied}${result.reason}`, [host]);
+    rejecting.push(host);
+    reason ||= result.reason;
   }
-  if (rejecting.length > 0) throw fail("the token is invalid, or may not read the repository", rejecting);
+  if (rejecting.length > 0) throw fail(`the token is invalid, or may not read the repository${reason}`, rejecting);
   throw fail("the host's API does not find the repository with this token", candidates);
 }
 
 async function probeHost(
   client: GitHostClient,
   clock: Clock,
-): Promise<"Allowed" | "Rejected" | "NotFound" | { denied: string }> {
+): Promise<"Allowed" | "NotFound" | { reason: string; denied?: string; needsSignOn?: boolean }> {
   const { type, root } = client;
+  let reason = "";
   const send: GitHostClient["send"] = async (...request) => {
     const response = await client.send(...request);
     const { status } = response;
+    reason = client.quoteReason(response);
     if (status < 400 || (status < 500 && getRequestedDelay(response, clock.now()) === 0)) return response;
-    throw new GitHostError(`The host is unavailable or limits the rate of requests (status ${status})`, status);
+    throw new GitHostError(
+      `The host is unavailable or limits the rate of requests (status ${status})${reason}`,
+      status,
+    );
   };
   const response = await send("GET", root);
-  if ([401, 403].includes(response.status)) return "Rejected";
+  if ([401, 403].includes(response.status)) return { reason, needsSignOn: response.headers.has("x-github-sso") };
   if (response.status !== 200 || !response.headers.get("content-type")?.includes("json")) return "NotFound";
   client.parse(response, repositorySchema);
 
@@ -104,9 +117,9 @@ async function probeHost(
     !denials.includes((await send("POST", `${root}/${path}`, { state })).status);
   // GitLab checks the role only for a valid body. It then finds no such commit.
   const state = type === "GitLab" ? "pending" : {};
-  if (!await mayPost(`statuses/${"0".repeat(40)}`, state)) return { denied: "set commit statuses" };
+  if (!await mayPost(`statuses/${"0".repeat(40)}`, state)) return { reason, denied: "set commit statuses" };
   const comments = { GitHub: "pulls", GitLab: "merge_requests/0/notes", Gitea: "issues/0/comments" }[type];
-  if (!await mayPost(comments)) return { denied: "comment on pull requests" };
-  if (type === "Gitea" && (await send("GET", "user")).status !== 200) return { denied: "read its own user" };
+  if (!await mayPost(comments)) return { reason, denied: "comment on pull requests" };
+  if (type === "Gitea" && (await send("GET", "user")).status !== 200) return { reason, denied: "read its own user" };
   return "Allowed";
 }

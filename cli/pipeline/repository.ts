@@ -52,7 +52,7 @@ export interface Repository {
 export async function checkRepository(api: ApiConnection, request: RepositoryRequest): Promise<Repository> {
   const { checkout, known, flags, report } = request;
   const { secret, secretChange } = await selectSecret(api, request);
-  const url = await selectUrl(request, secret);
+  let url = await selectUrl(request, secret);
   if (known?.ref && !known.ref.branch && Object.keys(known.ref).length > 0) {
     throw new Error("Cannot write the files: the root's GitRepository follows no branch. Pass --git without --write");
   }
@@ -61,7 +61,15 @@ export async function checkRepository(api: ApiConnection, request: RepositoryReq
     buildSource({ git: url, ...named !== undefined && { branch: named }, values: [] }, undefined)!.object;
   if (secret && url.startsWith("http:")) report(`warning: the credentials are sent to ${url} without encryption`);
   const host = flags.plans ? await checkToken(toTokenUrl(url), secret, api.clock) : undefined;
-  const fetched = flags.dryRun ? undefined : await tryRepository(api, { ...spec, url }, secret, host);
+  // GitLab redirects git from the address in the browser to this one, and the hub sends no credentials after a redirect.
+  const suffixed = /^https?:/.test(url) && url !== request.fetchedUrl ? url.replace(/(\.git)?\/*$/, ".git") : url;
+  if (host?.type === "GitLab") url = suffixed;
+  const fetch = (): ReturnType<typeof tryRepository> => tryRepository(api, { ...spec, url }, secret, host);
+  const fetched = flags.dryRun ? undefined : await fetch().catch((error) => {
+    if (host || url === suffixed) throw error;
+    url = suffixed;
+    return fetch().catch(() => Promise.reject(error));
+  });
 
   const current = await checkout.read("branch", "--show-current");
   const head = fetched ? fetched.observedRef : await readRemoteHead(checkout);

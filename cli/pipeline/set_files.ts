@@ -1,6 +1,6 @@
 /** Builds the manifests of `convoy create releaseset`. @module */
 import { existsSync, statSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join, relative } from "../../shared/base/paths/mod.ts";
 import { parseDuration } from "../../shared/api/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { UsageError } from "../common/output.ts";

@@ -1,7 +1,7 @@
 /** Reads the checkout that `convoy bootstrap` and `convoy create releaseset` write into. @module */
 import { existsSync } from "node:fs";
-import { isAbsolute, join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { isAbsolute, join, relative, resolve } from "../../shared/base/paths/mod.ts";
 import { GIT_URL_CREDENTIALS } from "../../shared/api/mod.ts";
 import type { ConnectOptions } from "../common/connect.ts";
 import { UsageError } from "../common/output.ts";
@@ -35,7 +35,7 @@ export async function readRemoteUrl(checkout: Checkout): Promise<string> {
     throw new UsageError('Cannot find the remote "origin": run "git remote add origin URL", or pass --write --git URL');
   }
   const url = await checkout.read("remote", "get-url", name);
-  return /^[^/]+:/.test(url) ? url : pathToFileURL(resolve(checkout.root, url)).href;
+  return /^[^/]+:/.test(url) && !isAbsolute(url) ? url : pathToFileURL(resolve(checkout.root, url)).href;
 }
 
 /** Returns the URL without a login. An SSH URL becomes the HTTPS URL of its host, which takes a token. */

@@ -1,7 +1,7 @@
 /** Runs git in the user's checkout, with the user's configuration. @module */
 import { Buffer } from "node:buffer";
 import { execFile } from "node:child_process";
-import { resolve } from "node:path";
+import { resolve } from "../../shared/base/paths/mod.ts";
 import process from "node:process";
 
 /** Keeps git from running hooks, from writing next to the index, and from rejecting mixed line endings. */

@@ -1,6 +1,6 @@
 /** Reads the files in which a checkout differs from a commit, as `git add --all` would store them. @module */
 import { Buffer } from "node:buffer";
-import { join } from "node:path";
+import { join, relative } from "../../shared/base/paths/mod.ts";
 import { MAX_PLAN_FILES, MAX_PLAN_FILES_LENGTH, type Plan } from "../../shared/api/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { Checkout } from "./checkout.ts";
@@ -69,7 +69,9 @@ async function stageAll(checkout: Checkout, directory: string, credentials: read
   await staged.run(["add", "--update"]);
   // `convoy run` stores its keys in .convoy. A path that ends with a slash is another repository.
   const untracked = (await staged.list(["ls-files", "-z", "--others", "--exclude-standard", "--exclude=.convoy/"]))
-    .filter((path) => !path.endsWith("/") && !credentials.includes(join(checkout.root, path)));
+    .filter((path) =>
+      !path.endsWith("/") && credentials.every((file) => relative(file, join(checkout.root, path)) !== "")
+    );
   rejectUndecodable(untracked);
   await staged.run(["update-index", "--add", "--replace", "-z", "--stdin"], untracked.join("\0"));
   return staged;

@@ -1,6 +1,6 @@
 /** Compares the remotes of a checkout with the URL of a GitRepository. @module */
-import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { resolve } from "../../shared/base/paths/mod.ts";
 import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
 import type { Checkout } from "./checkout.ts";
 import { resolveSshAlias } from "./ssh_alias.ts";

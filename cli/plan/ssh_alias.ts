@@ -44,8 +44,9 @@ export async function resolveSshAlias(checkout: Checkout, remote: string): Promi
 async function readSshSettings(checkout: Checkout, url: URL): Promise<Map<string, string> | undefined> {
   const env: Environment = { ...process.env, ...checkout.env };
   const command = env["GIT_SSH_COMMAND"] || await checkout.read("config", "core.sshCommand").catch(() => "");
+  // Git has a shell on every system.
   const [program, ...args]: string[] = command
-    ? ["/bin/sh", "-c", `${command} "$@"`, "ssh"]
+    ? ["git", "-c", `alias.convoy-ssh=!${command}`, "convoy-ssh"]
     : [env["GIT_SSH"] || "ssh"];
   const login = url.username && `${decodeURIComponent(url.username)}@`;
   args.push("-G", "-T", ...url.port ? ["-p", url.port] : [], "--", login + url.hostname);
@@ -57,7 +58,7 @@ async function readSshSettings(checkout: Checkout, url: URL): Promise<Map<string
       );
       if (!error && settings.size === 3) done(settings);
       else if (error?.code !== "ENOENT") fail(new Error(`ssh -G failed: ${stderr.trim() || "it printed no host"}`));
-      else if (program === "ssh" && !existsSync(`${env["HOME"]}/.ssh/config`)) done(undefined);
+      else if (program === "ssh" && !existsSync(`${env["HOME"] ?? env["USERPROFILE"]}/.ssh/config`)) done(undefined);
       else fail(new Error(`${program} is not installed`));
     }).stdin?.on("error", () => {}).end();
   });

@@ -1,8 +1,8 @@
 /** Finds and parses the files that `convoy validate` checks. @module */
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { basename, dirname, join, resolve } from "../../shared/base/paths/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
-import { describeReadError } from "../../shared/base/text/mod.ts";
+import { describeReadError, readFileStart } from "../../shared/base/text/mod.ts";
 import { locateFields, parseDocuments, splitJsonObjects, YamlError } from "../../shared/base/yaml/mod.ts";
 import { separateDocuments } from "../../shared/render/pipeline/mod.ts";
 import { UsageError } from "../common/output.ts";
@@ -55,7 +55,7 @@ export function findChart(path: string): string | undefined {
 /** Searches a file in any encoding. One that cannot be opened may contain anything. */
 export function mayDefineConvoyObjects(path: string): boolean {
   try {
-    return mentionsConvoy(readFileSync(path, "latin1").replaceAll("\0", ""));
+    return mentionsConvoy(readFileStart(path).toString("latin1").replace(/\0+/g, ""));
   } catch {
     return true;
   }

@@ -1,6 +1,6 @@
 /** Finds and builds the kustomizations that assemble objects from bases and patches. @module */
 import { existsSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, fromDiskPath, join, resolve } from "../../shared/base/paths/mod.ts";
 import { asArray } from "../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import { readTextFileSync } from "../../shared/base/text/mod.ts";
@@ -69,7 +69,7 @@ function readFields(file: string): JsonObject {
 /** Builds a kustomization without fetching or decrypting anything. @throws RenderError */
 export async function buildKustomization({ path }: Kustomization, engines: Engines): Promise<JsonObject[]> {
   const context = { releaseName: "release-name", namespace: "default", capabilities: () => Promise.resolve({}) };
-  const job = await prepareRender(new DiskFiles(), resolve(dirname(path)).slice(1), { type: "Kustomize" }, context);
+  const job = await prepareRender(new DiskFiles(), fromDiskPath(dirname(path)), { type: "Kustomize" }, context);
   const { objects, hooks } = await renderObjects(job, { engines, limits: { timeoutMs: 120_000 } });
   return [...objects, ...hooks].map(({ object }) => object as unknown as JsonObject);
 }

@@ -1,8 +1,9 @@
 /** Validates the Convoy objects in files and folders. @module */
-import { existsSync, readFileSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { existsSync, statSync } from "node:fs";
+import { dirname, resolve } from "../../shared/base/paths/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
+import { readFileStart } from "../../shared/base/text/mod.ts";
 import { createEngines, type Engines, MissingRemoteError, RenderError } from "../../shared/render/pipeline/mod.ts";
 import { findChart, type InputFile, listManifestFiles, mayDefineConvoyObjects, readInputFile } from "./input_files.ts";
 import { buildKustomization, findKustomizations, type Kustomization } from "./kustomizations.ts";
@@ -154,7 +155,7 @@ function toFinding(path: string, object: JsonObject, { field, message }: FieldPr
 }
 
 function isEncrypted(path: string): boolean {
-  return existsSync(path) && statSync(path).isFile() && readFileSync(path).includes("ENC[AES256_GCM,");
+  return existsSync(path) && statSync(path).isFile() && readFileStart(path).includes("ENC[AES256_GCM,");
 }
 
 function nameFile(path: string): string {

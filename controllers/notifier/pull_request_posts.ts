@@ -10,7 +10,7 @@ import {
 } from "../../shared/api/plan/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { getPlanReport } from "../../shared/release/diff/mod.ts";
-import { type GitHostClient, putComment, setCommitStatus, setNewestStatus } from "../common/git_host/mod.ts";
+import { type GitHostClient, putComment, setCommitStatus, setMergeStatus } from "../common/git_host/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 import { isInPipeline, type PostUpdate } from "./pull_request_state.ts";
@@ -67,8 +67,8 @@ export async function sendPost(
   const status = buildCommitStatus(notification, { sha, ...summary, url, pipeline: running }, SUFFIXES[type]);
   const digest = sha256(JSON.stringify(summary)).slice(0, 16);
   const isSent = known?.digest === digest && isInPipeline(known, update.pipeline);
-  const setStatus = state === "Superseded" ? setCommitStatus : setNewestStatus;
-  const id = isSent ? known.id : await setStatus(host, status);
+  const setStatus = state === "Superseded" ? setCommitStatus : setMergeStatus;
+  const id = isSent ? known.id : await setStatus(host, status, update.pipeline);
   return { ...record, state: summary.state, digest, count: isSent ? count : count + 1, ...(id && { id }) };
 }
 

@@ -33,7 +33,7 @@ export interface PostUpdate {
   description: string;
   /** The finished Plan to report. */
   plan?: Plan;
-  /** The newest GitLab pipeline of the commit. */
+  /** The GitLab pipeline that decides the merge. */
   pipeline?: number | undefined;
 }
 
@@ -197,7 +197,7 @@ function addPipeline(version: string, pipeline: number | undefined): string {
   return pipeline ? `${version} ${pipeline}` : version;
 }
 
-/** Whether the status has reached this GitLab pipeline or a newer one. */
-export function isInPipeline({ id = 0 }: PullRequestPost, pipeline = 0): boolean {
-  return id >= pipeline;
+/** Whether the status has reached this GitLab pipeline. */
+export function isInPipeline({ id }: PullRequestPost, pipeline: number | undefined): boolean {
+  return pipeline === undefined || id === pipeline;
 }

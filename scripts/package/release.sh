@@ -11,7 +11,7 @@ fi
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 mkdir -p "$output"
-cp "dist/convoy-$version.tgz" dist/convoy.js dist/convoy.cdx.json "$output"
+cp "dist/convoy-$version.tgz" "dist/convoy-windows-$version.tgz" dist/convoy.js dist/convoy.cdx.json "$output"
 
 # The published chart and manifest use the published image by default.
 sed "s|localhost/convoy:dev|$image:$version|" deploy/install.yaml >"$output/install.yaml"

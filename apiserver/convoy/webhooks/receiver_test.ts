@@ -328,6 +328,13 @@ test("a registry's notification requests a fetch of the registries that use the 
   }
   await expectFetches({ action: "UPDATED", repositoryName: "a", asset: { name: "web" } }, "");
 
+  const gitea = {
+    owner: { login: "Team" },
+    name: "web",
+    html_url: "https://registry.example.com/Team/-/packages/container/web/1",
+  };
+  await expectFetches({ action: "created", package: { ...gitea, type: "container" } }, "own charts");
+  await expectFetches({ action: "created", package: { ...gitea, type: "npm" } }, "");
   const harbor = { resources: [{ tag: "1.0.0", resource_url: "registry.example.com/team/web:1.0.0" }] };
   await expectFetches({ type: "PUSH_ARTIFACT", event_data: harbor }, "own charts");
   await expectFetches({ type: "PULL_ARTIFACT", event_data: harbor }, "");

@@ -55,8 +55,12 @@ function listReferences(body: JsonObject): (JsonValue | undefined)[] | undefined
     if (!HARBOR_CHANGES.includes(body["type"] ?? "")) return [];
     return objectItems(harbor["resources"]).map((resource) => resource["resource_url"]);
   }
-  // GitHub Packages
+  // Gitea and GitHub Packages
   const published = body["package"] ?? body["registry_package"];
+  if (isObject(published) && published["type"] === "container") {
+    const host = URL.parse(getString(published, "html_url"))?.host ?? ANY_REGISTRY;
+    return [`${host}/${getString(getObject(published, "owner"), "login")}/${getString(published, "name")}`];
+  }
   if (isObject(published)) return [getObject(published, "package_version")["package_url"]];
   // Quay
   if (body["docker_url"] !== undefined) return [body["docker_url"]];

@@ -1,5 +1,5 @@
-import { relative, resolve } from "node:path";
 import { type Command, Option } from "commander";
+import { fromDiskPath, relative, resolve, toDiskPath } from "../../../shared/base/paths/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { describeReadError, readTextFile } from "../../../shared/base/text/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -122,7 +122,7 @@ export function addRender(program: Command, { print, printError, clock }: Comman
     .option("-o, --output <format>", "output format: yaml|json", "yaml")
     .action(async (dir: string, options: RenderOptions) => {
       const format = parseFormat(options.output, ["yaml", "json"]);
-      const isFolder = !dir.startsWith(RELEASE_PREFIX) && new DiskFiles().isFolder(resolve(dir).slice(1));
+      const isFolder = !dir.startsWith(RELEASE_PREFIX) && new DiskFiles().isFolder(fromDiskPath(dir));
       const { objects, notes, hooks, chart } = isFolder
         ? await renderDirectory(dir, options, clock)
         : await fetchStoredRender(dir, options, clock);
@@ -179,7 +179,7 @@ async function fetchStoredRender(argument: string, options: RenderOptions, clock
 
 async function renderDirectory(dir: string, options: RenderOptions, clock: Clock): Promise<RenderOutput> {
   const files = new DiskFiles();
-  const folder = resolve(dir).slice(1);
+  const folder = fromDiskPath(dir);
   const values = await Promise.all(options.values.map(async (name) => ({ name, text: await readValuesFile(name) })));
   const capabilities = {
     ...(options.kubeVersion ? { kubeVersion: options.kubeVersion } : {}),
@@ -296,7 +296,7 @@ async function readAgeKey(file: string): Promise<string> {
 
 /** Makes a problem's file path relative to the working directory. */
 function relativize(problem: RenderProblem): RenderProblem {
-  const path = `/${problem.file}`;
+  const path = toDiskPath(problem.file);
   const isOnDisk = new DiskFiles().file(problem.file) ?? new DiskFiles().isFolder(problem.file);
   return isOnDisk ? { ...problem, file: relative(Deno.cwd(), path) || "." } : problem;
 }

@@ -1,5 +1,5 @@
 /** Finds the objects to convert as Argo CD receives them: built by their overlays, charts and parents. @module */
-import { resolve } from "node:path";
+import { resolve } from "../../../shared/base/paths/mod.ts";
 import { asArray, getField } from "../../../shared/base/json_fields/mod.ts";
 import { canonicalJson, equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { RenderError, type RenderSettings } from "../../../shared/render/pipeline/mod.ts";

@@ -1,7 +1,7 @@
 /** Reads the files of a source that is available locally. @module */
-import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { readTextFileSync, tryDecodeText } from "../../../shared/base/text/mod.ts";
+import { readdirSync, statSync } from "node:fs";
+import { join } from "../../../shared/base/paths/mod.ts";
+import { readFileStart, readTextFileSync, tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
 import { unlessThrown } from "../../../shared/base/errors/mod.ts";
@@ -47,7 +47,7 @@ export function listFilesBelow(path: string): string[] {
 /** An unreadable file or folder counts as empty, because reading the input reports it. */
 export function readText(path: string): string {
   try {
-    const data = readFileSync(path);
+    const data = readFileStart(path);
     // A file in another encoding may still declare an Application, and reading it reports the encoding.
     return tryDecodeText(data) ?? data.toString("latin1");
   } catch {

@@ -1,5 +1,5 @@
 /** Finds the folders from which Flux starts on each cluster. @module */
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "../../../shared/base/paths/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";

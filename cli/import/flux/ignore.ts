@@ -1,5 +1,6 @@
 /** Evaluates the ignore rules of a Git source, and converts them to include and exclude patterns. @module */
 import { posix } from "node:path";
+import { fromDiskPath } from "../../../shared/base/paths/mod.ts";
 import { compileGlobs, GlobError } from "../../../shared/base/globs/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import type { Checkout } from "../checkout.ts";
@@ -50,7 +51,7 @@ export function createIgnoreCheck(checkouts: readonly Checkout[]): (path: string
   return async (path) => {
     const checkout = checkouts.find(({ root }) => path.startsWith(`${root}/`));
     if (!checkout) return false;
-    const relative = posix.relative(checkout.root, path);
+    const relative = posix.relative(`/${fromDiskPath(checkout.root)}`, `/${fromDiskPath(path)}`);
     const parts = relative.split("/");
     const suffix = checkout.isFolder(relative) ? "/" : "";
     for (let depth = parts.length - 1; depth >= 0; depth--) {

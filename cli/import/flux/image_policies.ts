@@ -1,5 +1,5 @@
 /** Reads Flux's ImageRepositories, ImagePolicies and ImageUpdateAutomations. @module */
-import { join } from "node:path";
+import { join } from "../../../shared/base/paths/mod.ts";
 import { matchesLabels } from "../../../shared/api/mod.ts";
 import { normalizeImageName } from "../../../shared/render/pipeline/mod.ts";
 import type { Checkout } from "../checkout.ts";

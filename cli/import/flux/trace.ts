@@ -3,7 +3,7 @@
  * overlays, patches and variables act on them as they do on an update.
  * @module
  */
-import { join } from "node:path";
+import { join } from "../../../shared/base/paths/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";

@@ -1,4 +1,5 @@
 /** Sends requests to a Git host. It follows no redirect and no link, so credentials go only to the configured address. @module */
+import { Buffer } from "node:buffer";
 import { LRUCache } from "lru-cache";
 import * as z from "zod";
 import type { GitHostType } from "../../../shared/api/mod.ts";
@@ -12,16 +13,18 @@ import {
   sendRequest,
   type SessionOptions,
 } from "../../../shared/base/net/mod.ts";
-import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { type Clock, redactText } from "../../../shared/base/runtime/mod.ts";
 import { describeRequestError } from "../outgoing.ts";
+import { printable } from "../remote/failure.ts";
 
 const TIMEOUT_MS = 15_000;
 const PAGE_SIZE = 100;
 const MAX_PAGES = 50;
 const MAX_BYTES = 16 * 2 ** 20;
 const MAX_VALUES = 500_000;
+const refusal = z.object({ message: z.string().optional(), error_description: z.string().optional() });
 
-/** The message contains no credentials, no address and nothing from a response body. */
+/** The message contains no credentials. Of a response body, it has only the reason for a refusal. */
 export class GitHostError extends Error {
   override readonly name = "GitHostError";
   /** @param status the HTTP status, or 0 without a usable response */
@@ -142,11 +145,25 @@ export class GitHostClient {
     const { status, text } = response;
     if (status >= 300) {
       const delay = getRequestedDelay(response, this.options.clock.now());
-      throw new GitHostError(`The ${this.type} endpoint responded with status ${status}`, status, delay);
+      throw new GitHostError(
+        `The ${this.type} endpoint responded with status ${status}${this.quoteReason(response)}`,
+        status,
+        delay,
+      );
     }
     const result = schema.safeParse(parseLimitedJson(text, MAX_VALUES));
     if (result.success) return result.data;
     throw new GitHostError(`The response of the ${this.type} endpoint is incomplete or has an unexpected format`);
+  }
+
+  /** Returns the host's own reason for a refusal as ` ("REASON")`, or "" unless the response has one in the format of a Git host. */
+  quoteReason({ status, text }: HttpResponse): string {
+    const { data } = refusal.safeParse(status >= 400 && status < 500 ? parseLimitedJson(text, 100) : undefined);
+    let reason = data?.error_description ?? data?.message ?? "";
+    const [scheme, credential = ""] = this.options.authorization?.split(" ") ?? [];
+    const password = scheme === "Basic" ? Buffer.from(credential, "base64").toString().replace(/^[^:]*:/, "") : "";
+    for (const secret of [credential, password].filter(Boolean)) reason = reason.replaceAll(secret, "[redacted]");
+    return reason && ` ("${printable(redactText(reason), 300)}")`;
   }
 
   async #getPage<T>(path: string, schema: z.ZodType<T[]>): Promise<Page<T[]>> {

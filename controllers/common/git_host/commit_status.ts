@@ -30,17 +30,24 @@ export async function setCommitStatus(client: GitHostClient, status: CommitStatu
 }
 
 /**
- * Sets the status in the newest pipeline, which decides a merge on GitLab, and returns its ID.
+ * Sets the status of a pull request's commit. On GitLab, returns the ID of the pipeline that decides the merge.
  * @param status its `pipeline` has a running status, which must end too
+ * @param head the merge request's head pipeline at the last listing. A result also goes to the newest, which may have replaced it.
  */
-export async function setNewestStatus(client: GitHostClient, status: CommitStatus): Promise<number | undefined> {
+export async function setMergeStatus(
+  client: GitHostClient,
+  status: CommitStatus,
+  head?: number,
+): Promise<number | undefined> {
   const { pipeline: running, state } = status;
-  const newest = await setCommitStatus(client, { ...status, pipeline: undefined }) ?? running;
-  if (running && running !== newest) {
-    const response = await post(client, { ...status, state: state === "Pending" ? "Superseded" : state });
+  const first = await setCommitStatus(client, { ...status, pipeline: state === "Pending" ? head : undefined }) ??
+    running;
+  for (const pipeline of new Set([head, running])) {
+    if (!pipeline || pipeline === first) continue;
+    const response = await post(client, { ...status, pipeline, state: state === "Pending" ? "Superseded" : state });
     if (response.status !== 404) client.parse(response, created);
   }
-  return newest;
+  return head ?? first;
 }
 
 function post(

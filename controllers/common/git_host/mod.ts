@@ -2,9 +2,10 @@
 export { findDefaultAddress } from "./address.ts";
 export { createResponseCache, getRequestedDelay, GitHostClient, GitHostError, type ResponseCache } from "./client.ts";
 export { putComment } from "./comments.ts";
-export { type CommitStatus, setCommitStatus, setNewestStatus } from "./commit_status.ts";
+export { type CommitStatus, setCommitStatus, setMergeStatus } from "./commit_status.ts";
 export {
   getCommitTime,
+  getHeadPipeline,
   getPullRequest,
   type HostPullRequest,
   listMergeQueue,

@@ -115,3 +115,12 @@ export async function listMergeQueue(
 export function listRecentPipelines(client: GitHostClient): Promise<{ id: number; sha: string | null }[]> {
   return client.listFirstPage(`${client.root}/pipelines`, z.object({ id: number, sha: commit }));
 }
+
+/** Returns the pipeline that decides a GitLab merge. A merge request pipeline takes precedence over any branch pipeline. */
+export async function getHeadPipeline(
+  client: GitHostClient,
+  request: number,
+): Promise<{ id: number; sha: string | null } | undefined> {
+  const schema = z.object({ head_pipeline: z.object({ id: number, sha: commit }).nullish() });
+  return (await client.request("GET", `${client.root}/merge_requests/${request}`, schema)).head_pipeline ?? undefined;
+}

@@ -12,7 +12,7 @@ import {
   RegistryClient,
   repositoryPath,
 } from "../registry/mod.ts";
-import { parseVersion } from "../../../shared/base/semver/mod.ts";
+import { findHighestVersion, parseVersion } from "../../../shared/base/semver/mod.ts";
 import { type RegistrySession, type SecretValues, SourceFailure } from "../common/mod.ts";
 import { MAX_PROVENANCE, openKeyring } from "./provenance.ts";
 
@@ -68,5 +68,18 @@ async function resolveVersion(
 ): Promise<string> {
   // Skip the tag list for an exact version, because some accounts lack permission to list tags.
   if (/^v?\d+\.\d+\.\d+/.test(reference) && parseVersion(reference)) return reference;
-  return await findVersion(client, repository, reference, signal, (tag) => tag.replaceAll("_", "+"));
+  const strict: string[] = [];
+  const highest = await findVersion(client, repository, reference, signal, (tag) => {
+    const version = tag.replaceAll("_", "+");
+    if (/^\d+\.\d+\.\d+/.test(version)) strict.push(version);
+    return version;
+  });
+  // Helm ignores tags such as v1.2.3 and 1.2, which are often those of the application's image. Here, they count if they are charts.
+  const helms = findHighestVersion(strict, reference) ?? highest;
+  if (helms === highest) return highest;
+  const digest = await client.resolve(repository, highest.replaceAll("+", "_"), signal);
+  const content = await findContentLayer(client, repository, digest, signal).catch((error) => {
+    if (!(error instanceof SourceFailure) || error.reason !== "InvalidArtifact") throw error;
+  });
+  return content?.isChart ? highest : helms;
 }

@@ -13,7 +13,7 @@ export {
 } from "./registry_reconciler.ts";
 export { registryRole } from "./registry_role.ts";
 export { type SyncRequest, SyncRequests, withHandledRequests } from "./sync_requests.ts";
-export { nextFetchDelay, withTimeLimit } from "./timing.ts";
+export { nextFetchDelay, reportProgress, withTimeLimit } from "./timing.ts";
 export type { ArtifactRequest } from "./artifact_requests.ts";
 export { cleanWorkDir, newWorkPath } from "./work_dir.ts";
 export { DependencyReports } from "./dependency_reports.ts";

@@ -1,9 +1,20 @@
 /** Poll intervals, retry delays and timeouts for source fetches. @module */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { backoffDelay, type Clock, PausableTimer } from "../../../shared/base/runtime/mod.ts";
 import { SourceFailure } from "../../common/remote/mod.ts";
 
 const RETRY_BACKOFF = { minMs: 10_000, maxMs: 300_000, jitter: 0 };
 const MIN_DELAY_MS = 1000;
+/** This much progress restarts a time limit, up to a multiple of it, so that a slow server cannot occupy a worker. */
+const PROGRESS_BYTES = 4 * 2 ** 20;
+const MAX_EXTENSION = 10;
+
+const progress = new AsyncLocalStorage<(bytes: number) => void>();
+
+/** Tells the enclosing {@link withTimeLimit} that more bytes were downloaded or stored. */
+export function reportProgress(bytes: number): void {
+  progress.getStore()?.(bytes);
+}
 
 /**
  * Returns the delay before the next fetch, in milliseconds: the interval, or a shorter backoff after a failure. A
@@ -27,7 +38,7 @@ export function nextFetchDelay(
 
 /**
  * Runs `operation` with a signal that is aborted after `ms`, but no sooner than after one second. A wait for a
- * credential helper's turn does not count.
+ * credential helper's turn does not count, and {@link reportProgress} extends the time.
  * @throws SourceFailure (Timeout) on timeout, the abort reason of `signal`, or the operation's own error.
  */
 export async function withTimeLimit<T>(
@@ -43,8 +54,16 @@ export async function withTimeLimit<T>(
     limit,
     () => timeout.abort(new DOMException("Fetch timed out", "TimeoutError")),
   );
+  const lastRestart = clock.monotonic() + (MAX_EXTENSION - 1) * limit;
+  let total = 0;
+  function extend(bytes: number): void {
+    total += bytes;
+    if (total < PROGRESS_BYTES || clock.monotonic() > lastRestart) return;
+    total = 0;
+    timer.reset(limit);
+  }
   try {
-    return await timer.run(() => operation(AbortSignal.any([signal, timeout.signal])));
+    return await timer.run(() => progress.run(extend, operation, AbortSignal.any([signal, timeout.signal])));
   } catch (error) {
     signal.throwIfAborted();
     if (!timeout.signal.aborted) throw error;

@@ -24,7 +24,7 @@ interface Clone {
 }
 
 interface CloneLimits {
-  /** The disk space of all clones. Those that were fetched longest ago are deleted first. @default 256 MiB */
+  /** The disk space of all clones. Those that were fetched longest ago are deleted first. @default 2 GiB */
   cloneBytes?: number;
   /** Each fetch adds a pack, and every git command opens all packs. @default 32 */
   fetchesPerRepack?: number;
@@ -33,9 +33,9 @@ interface CloneLimits {
 /** Allowances for the small files of a repository, and for the path of a pointer. */
 const CLONE_BYTES = 128 * 1024;
 const POINTER_BYTES = 4096;
-const REPACK_TIMEOUT_MS = 10_000;
+const REPACK_TIMEOUT_MS = 45_000;
 
-/** A clone is moved out of the cache while a fetch uses it, so a fetch that fails or is killed leaves none behind. */
+/** A clone is moved out of the cache while a fetch uses it, so a fetch that is killed leaves none behind. */
 export class CloneCache {
   readonly #clones: LRUCache<string, Clone>;
   readonly #fetchesPerRepack: number;
@@ -44,7 +44,7 @@ export class CloneCache {
 
   constructor(
     private readonly folder: string,
-    { cloneBytes = 256 * 2 ** 20, fetchesPerRepack = 32 }: CloneLimits = {},
+    { cloneBytes = 2 * 2 ** 30, fetchesPerRepack = 32 }: CloneLimits = {},
   ) {
     this.#fetchesPerRepack = fetchesPerRepack;
     this.#clones = new LRUCache({ maxSize: cloneBytes, dispose: (clone) => this.#remove(clone) });

@@ -2,7 +2,7 @@
 import type { Commit, GitRepositorySpec, Secret } from "../../../shared/api/mod.ts";
 import { type ArtifactLimits, type ArtifactStore, defaultLimits } from "../../../shared/render/artifact/mod.ts";
 import { type Address, parseAddress } from "./address.ts";
-import { type FailureReason, printable, SourceFailure } from "../common/mod.ts";
+import { asFailure, type FailureReason, printable, SourceFailure } from "../common/mod.ts";
 import type { CloneCache, StoredCommit } from "./clone_cache.ts";
 import { fetchNewCommits, type NewCommit, readCommit } from "./read_commit.ts";
 import {
@@ -12,7 +12,7 @@ import {
   type SubmoduleCheck,
   usesPartialClone,
 } from "./read_files.ts";
-import { formatRevision, parseRevision, type ResolvedRef } from "./remote_refs.ts";
+import { formatRevision, parseRevision, refPatterns, type RefSpec, type ResolvedRef } from "./remote_refs.ts";
 import { defaultFetchLimits, type FetchedCommit, type FetchLimits, RemoteRepository } from "./repository.ts";
 import { writePublicKeys } from "./signature/public_keys.ts";
 import { verifySignatures } from "./signature/verify.ts";
@@ -33,6 +33,15 @@ export interface FetchContext {
   clone?: { cache: CloneCache; key: string } | undefined;
   /** Whether a new commit is likely, as after a webhook. A branch is then fetched without listing the refs first. */
   expectsChange?: boolean;
+  memory?: PollMemory;
+}
+
+/** What the polls of one source and spec learn for the next ones. */
+export interface PollMemory {
+  /** The revision whose content cannot be stored, which is not downloaded again. */
+  rejected?: { revision: string; failure: SourceFailure };
+  /** The default branch of a remote with many refs, and the number of polls that may still rely on it. */
+  defaultBranch?: { name: string; polls: number } | undefined;
 }
 
 export interface Secrets {
@@ -77,6 +86,8 @@ export interface FetchResult {
 }
 
 const MAX_LISTED_POINTERS = 3;
+const MANY_REFS = 500;
+const POLLS_PER_FULL_LIST = 240;
 /** The failures that a damaged or grown clone can cause, or that a fetch from scratch describes more precisely. */
 const RETRIED_WITHOUT_CLONE: readonly FailureReason[] = ["FetchFailed", "NotFound", "RefNotFound", "TooLarge"];
 
@@ -88,21 +99,24 @@ export async function fetchSource(
   ctx: FetchContext,
   signal: AbortSignal,
 ): Promise<FetchResult> {
-  const { clone, artifacts } = ctx;
+  const { clone, artifacts, memory = {} } = ctx;
   const current = previous?.sameSpec && await artifacts.has(previous.digest) ? previous : undefined;
   // The files of any other artifact may have been pruned, or selected by another spec.
   if (clone && clone.cache.peek(clone.key)?.digest !== current?.digest) clone.cache.delete(clone.key);
   const { remote, options } = await openRemote(spec, secrets, ctx, signal);
   const omit = usesPartialClone(options) ? "content" : undefined;
   let base: StoredCommit | undefined;
+  let attempted: string | undefined;
   try {
     const { branch, commit: pinned } = spec.ref ?? {};
     let fetched: FetchedCommit;
     if (ctx.expectsChange && branch !== undefined) base = await clone?.cache.take(clone.key, remote);
     if (base) fetched = await remote.fetchBranch(branch!, omit);
     else {
-      const resolved = await remote.resolve(spec.ref ?? {});
-      if (current?.revision === formatRevision(resolved)) {
+      const resolved = await resolveRef(remote, spec.ref ?? {}, current?.revision, memory);
+      attempted = formatRevision(resolved);
+      if (memory.rejected?.revision === attempted) throw memory.rejected.failure;
+      if (current?.revision === attempted) {
         // If the public keys changed, verify the commit again. Its files are already stored.
         if (!current.sameKeys) await verify(remote, await fetchCommitOnly(remote, resolved), spec, secrets);
         return { ...current, ref: resolved.ref, pointers: [] };
@@ -129,12 +143,45 @@ export async function fetchSource(
     return { revision, digest, ref: fetched.ref, message, pointers, ...description };
   } catch (error) {
     const isFinal = error instanceof SourceFailure && !RETRIED_WITHOUT_CLONE.includes(error.reason);
+    const failure = asFailure(error);
+    if (
+      attempted && (!base || isFinal) && failure instanceof SourceFailure &&
+      ["TooLarge", "Unsupported"].includes(failure.reason)
+    ) {
+      memory.rejected = { revision: attempted, failure };
+    }
+    // An outage or an unsigned commit leaves the clone intact, and a large one is expensive to replace.
+    if (base && isFinal && !signal.aborted) {
+      await clone!.cache.keep(clone!.key, remote, { ...base, fetches: base.fetches + 1 });
+    }
     if (!base || isFinal || signal.aborted) throw error;
   } finally {
     await remote.close();
   }
   // The clone was deleted with the remote, so this attempt starts from scratch.
   return await fetchSource(spec, secrets, previous, ctx, signal);
+}
+
+/** A server filters its list only for branches and tags. While the default branch is unchanged, it is therefore polled by name. */
+async function resolveRef(
+  remote: RemoteRepository,
+  ref: RefSpec,
+  current: string | undefined,
+  memory: PollMemory,
+): Promise<ResolvedRef> {
+  if (refPatterns(ref)?.[0] !== "HEAD") return await remote.resolve(ref);
+  const known = memory.defaultBranch;
+  if (known && known.polls-- > 0) {
+    const named = { branch: known.name };
+    const listing = await remote.listRefs([named]);
+    const resolved = await remote.resolve(named, listing).catch(() => undefined);
+    if (resolved && formatRevision(resolved) === current) return resolved;
+  }
+  const { estimatedRefs, ...resolved } = await remote.resolveDefault();
+  memory.defaultBranch = estimatedRefs >= MANY_REFS && resolved.ref !== "HEAD"
+    ? { name: resolved.name, polls: POLLS_PER_FULL_LIST }
+    : undefined;
+  return resolved;
 }
 
 /** Stores the files of a commit as an artifact. With a `base`, it reads only those that differ. */

@@ -6,6 +6,7 @@ export {
   type FetchResult,
   fetchSource,
   formatLfsPointers,
+  type PollMemory,
   type PreviousFetch,
   type Secrets,
 } from "./fetch_source.ts";

@@ -1,6 +1,6 @@
 /** Converts a fetched commit to artifact entries, applying the path filter and expanding submodules. @module */
 import type { GitRepositorySpec, Secret } from "../../../shared/api/mod.ts";
-import { isLfsPointer, type NewEntry } from "../../../shared/render/artifact/mod.ts";
+import { isLfsPointer, type NewEntry, readOversizedBytes } from "../../../shared/render/artifact/mod.ts";
 import type { Address } from "./address.ts";
 import { SourceFailure } from "../common/mod.ts";
 import type { PathFilter } from "../../../shared/base/globs/mod.ts";
@@ -72,7 +72,7 @@ async function* readContent(
 ): AsyncGenerator<NewEntry> {
   for await (const entry of readEntries(entries, options.limits, remote.git)) {
     const path = prefix + entry.path;
-    if ("data" in entry && isLfsPointer(entry.data)) options.onPointer?.(path);
+    if ("data" in entry && isLfsPointer(entry.data) && !readOversizedBytes(entry.data)) options.onPointer?.(path);
     yield { ...entry, path };
   }
 }

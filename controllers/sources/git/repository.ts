@@ -7,7 +7,7 @@ import type { Secret } from "../../../shared/api/mod.ts";
 import { type Environment, formatByteLimit, parseRetryAfter, type PolicyProxy } from "../../../shared/base/net/mod.ts";
 import type { Address } from "./address.ts";
 import { writeConfig } from "./credentials.ts";
-import { connectionFailure, getHostLimit, SecretValues, SourceFailure } from "../common/mod.ts";
+import { connectionFailure, getHostLimit, reportProgress, SecretValues, SourceFailure } from "../common/mod.ts";
 import { classifyGitError, isGitError, webPageFailure } from "./failure.ts";
 import { pinSshAddress, startGitProxy } from "./host_limit.ts";
 import { findGitProxy, networkEnvironment } from "./network.ts";
@@ -134,8 +134,14 @@ export class RemoteRepository {
   /** Returns the output of `git ls-remote` for the refs. Commit hashes need no request. @throws SourceFailure */
   async listRefs(refs: readonly RefSpec[]): Promise<string> {
     const patterns = refs.flatMap((ref) => refPatterns(ref) ?? []);
-    if (patterns.length === 0) return "";
-    const args = ["ls-remote", "--symref", "--", "origin", ...patterns];
+    return patterns.length === 0 ? "" : await this.#list(patterns);
+  }
+
+  async #list(patterns: readonly string[]): Promise<string> {
+    // Git applies the patterns itself. Only these flags keep the server from sending the refs of all pull requests.
+    const kinds = new Set(patterns.map((pattern) => /^refs\/(heads|tags)\//.exec(pattern)?.[1]));
+    const filters = kinds.has(undefined) ? [] : [...kinds].map((kind) => `--${kind}`);
+    const args = ["ls-remote", "--symref", ...filters, "--", "origin", ...patterns];
     const result = await runGit(args, this.#git, this.options.limits.refBytes);
     this.#throwIfFailed(result);
     // Git reads a web page without tabs as an empty list of refs.
@@ -149,6 +155,12 @@ export class RemoteRepository {
     const commits = new Set(candidates.map((c) => c.commit));
     if (commits.size === 1) return candidates[0]!;
     return await this.#selectNewest(candidates);
+  }
+
+  /** Resolves the default branch, for which the server sends all refs. Every hundredth number serves to estimate their count. */
+  async resolveDefault(): Promise<ResolvedRef & { estimatedRefs: number }> {
+    const listing = await this.#list(["HEAD", "*00", "*00/*"]);
+    return { ...await this.resolve({}, listing), estimatedRefs: 100 * (listing.match(/00(\/.*)?$/gm)?.length ?? 0) };
   }
 
   /** Selects the tag with the newest commit. On equal commit times, the last candidate wins. */
@@ -304,10 +316,13 @@ export class RemoteRepository {
     const git = { ...repository, signal: AbortSignal.any([this.options.signal, tooLarge.signal]) };
     const measure = (): Promise<number> => directorySize(join(git.cwd, "objects"));
     const { packBytes } = this.options.limits;
+    let measured: number | undefined;
     let checking: Promise<void> | undefined;
     const watch = setInterval(() => {
       checking ??= measure().then((bytes) => {
         if (bytes > packBytes) tooLarge.abort();
+        reportProgress(bytes - (measured ?? bytes));
+        measured = bytes;
         checking = undefined;
       });
     }, this.options.limits.watchMs);

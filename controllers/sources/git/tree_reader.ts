@@ -4,8 +4,8 @@
  * @module
  */
 import { Buffer } from "node:buffer";
-import type { ArtifactLimits, NewEntry } from "../../../shared/render/artifact/mod.ts";
-import { SourceFailure } from "../common/mod.ts";
+import { type ArtifactLimits, createOversizedPointer, type NewEntry } from "../../../shared/render/artifact/mod.ts";
+import { reportProgress, SourceFailure } from "../common/mod.ts";
 import { collectStderr, type GitOptions, runGit, startGit, waitForExit } from "./process.ts";
 
 /** Limits of a tree, checked before any file is read. */
@@ -23,6 +23,8 @@ export interface TreeEntry {
 /** The file mode of a submodule entry, whose `oid` is the submodule's commit. */
 export const SUBMODULE = "160000";
 
+/** Storing an empty file is as much progress as downloading this. */
+const FILE_COST_BYTES = 4096;
 /** Maximum size of the `git ls-tree` output, enough for about a million files. */
 const MAX_LIST_BYTES = 256 * 2 ** 20;
 
@@ -67,7 +69,10 @@ function corruptTree(): SourceFailure {
   return new SourceFailure("FetchFailed", "Cannot read the fetched commit: its tree is corrupt");
 }
 
-/** Yields the content of files and symlinks. @throws SourceFailure (TooLarge) if the entries exceed a limit. */
+/**
+ * Yields the content of files and symlinks, and a pointer for each file above the size limit.
+ * @throws SourceFailure (TooLarge) if the other entries exceed a limit
+ */
 export async function* readEntries(
   entries: readonly TreeEntry[],
   limits: TreeLimits,
@@ -83,14 +88,17 @@ export async function* readEntries(
   collectStderr(child.stderr);
   const end = waitForExit(child);
   end.catch(() => {});
-  child.stdin.end(entries.map((e) => `${e.oid}\n`).join(""));
+  child.stdin.end(entries.filter((e) => e.size <= limits.fileBytes).map((e) => `${e.oid}\n`).join(""));
   const reader = new BatchReader(child.stdout[Symbol.asyncIterator]());
   try {
     for (const entry of entries) {
-      const data = await reader.next((size) => checkLimits([{ ...entry, size }], limits));
+      const data = entry.size > limits.fileBytes ? entry.size : await reader.next(limits.fileBytes);
       git.signal.throwIfAborted();
       if (!data) throw missingObject(entry.path);
-      if (entry.mode === "120000") yield { path: entry.path, link: data.toString("utf8") };
+      reportProgress(FILE_COST_BYTES + (typeof data === "number" ? 0 : data.length));
+      if (typeof data === "number") {
+        yield { path: entry.path, executable: false, data: createOversizedPointer(entry.oid, data) };
+      } else if (entry.mode === "120000") yield { path: entry.path, link: data.toString("utf8") };
       else yield { path: entry.path, executable: entry.mode === "100755", data };
     }
   } finally {
@@ -129,13 +137,7 @@ function checkLimits(entries: readonly TreeEntry[], limits: TreeLimits): void {
   const tooLarge = (detail: string) =>
     new SourceFailure("TooLarge", `Cannot store the commit: ${detail}; use spec.include or spec.exclude`);
   if (entries.length > limits.entries) throw tooLarge(`it has more than ${limits.entries} files`);
-  let total = 0;
-  for (const { path, size } of entries) {
-    if (size > limits.fileBytes) {
-      throw tooLarge(`the file "${path}" has ${size} bytes, but at most ${limits.fileBytes} are allowed`);
-    }
-    total += size;
-  }
+  const total = entries.reduce((sum, { size }) => size > limits.fileBytes ? sum : sum + size, 0);
   if (total > limits.totalBytes) {
     throw tooLarge(`its files have ${total} bytes, but at most ${limits.totalBytes} are allowed`);
   }
@@ -147,14 +149,16 @@ class BatchReader {
   #bytes = 0;
   constructor(private readonly source: AsyncIterator<Buffer>) {}
 
-  /** Returns the content of the next blob, or undefined if it is missing. `checkSize` runs before it is read. */
-  async next(checkSize: (size: number) => void): Promise<Buffer | undefined> {
+  /** Returns the content of the next blob, only its size if that exceeds `maxBytes`, or undefined if it is missing. */
+  async next(maxBytes: number): Promise<Buffer | number | undefined> {
     const [, type, digits] = (await this.#readLine() ?? "").split(" ");
     if (type !== "blob") return undefined;
     const size = Number(digits);
-    checkSize(size);
-    const record = await this.#take(size + 1);
-    return record?.subarray(0, size);
+    if (size <= maxBytes) return (await this.#take(size + 1))?.subarray(0, size);
+    for (let rest = size + 1; rest > 0; rest -= 2 ** 20) {
+      if (!await this.#take(Math.min(rest, 2 ** 20))) return undefined;
+    }
+    return size;
   }
 
   async #readLine(): Promise<string | undefined> {

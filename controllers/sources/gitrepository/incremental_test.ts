@@ -2,10 +2,13 @@ import assert from "node:assert/strict";
 import { ChildProcess } from "node:child_process";
 import { chmod, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { ListedFiles, prepareRender, renderObjects } from "../../../shared/render/pipeline/mod.ts";
+import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { GitFixture } from "../../../tests/support/git/fixture.ts";
 import { writeGit3Wrapper } from "../../../tests/support/git/git3.ts";
 import { GitHarness, withGitHarness } from "../../../tests/support/git/harness.ts";
 import { findProgram } from "../../../tests/support/node/run.ts";
+import { reportProgress, withTimeLimit } from "../common/mod.ts";
 import { fetchSource } from "../git/mod.ts";
 
 const MAIN = { ref: { branch: "main" } };
@@ -46,7 +49,7 @@ async function fetchAndCompare(env: GitHarness, { readsAll = false } = {}): Prom
   const commands = await listCommands(() => env.requestFetch());
   assert.equal(commands.includes("ls-tree"), readsAll, commands.join());
   const files = await env.files();
-  const ctx = { artifacts: store, workDir: join(git.folder, "scratch"), allowFile: true };
+  const ctx = { artifacts: store, workDir: join(git.folder, "scratch"), allowFile: true, limits: env.limits };
   const full = await fetchSource(api.repositories.get("t/r")!.spec, {}, undefined, ctx, new AbortController().signal);
   assert.deepEqual([api.status.artifact!.digest, api.ready.message, files], [
     full.digest,
@@ -140,7 +143,7 @@ test("a tag does not take the place of a deleted branch", async (env) => {
   assert.deepEqual(await env.files(), { a: "1" });
 });
 
-for (const [limit, value] of Object.entries({ entries: 2, totalBytes: 4, fileBytes: 2 })) {
+for (const [limit, value] of Object.entries({ entries: 2, totalBytes: 4 })) {
   test(`the limit of ${limit} applies to a later commit, with its unchanged files`, async (env) => {
     await start(env, { a: "1" });
     await env.git.commit({ b: "22" });
@@ -148,9 +151,39 @@ for (const [limit, value] of Object.entries({ entries: 2, totalBytes: 4, fileByt
     assert.equal(env.api.ready.reason, "Succeeded");
     await env.git.commit({ c: "333" });
     await env.requestFetch();
+    assert.deepEqual(await listCommands(() => env.reconcile()), ["ls-remote"], "the commit is not downloaded again");
     assert.equal(env.api.ready.reason, "TooLarge");
+    await env.git.git("rm", "-q", "c");
+    await env.git.commit({});
+    await env.reconcile();
+    assert.equal(env.api.ready.reason, "Succeeded");
   }, { [limit]: value });
 }
+
+test("an oversized file fails only a render that reads it", async (env) => {
+  const object = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}";
+  await start(env, { "app/a.yaml": object, "app/intro.mp4": "x".repeat(2000), "data/a.yaml": object });
+  await env.git.commit({ "data/a.yaml": object.padEnd(3e6), z: "after" });
+  await fetchAndCompare(env);
+  assert.deepEqual([env.api.ready.reason, (await env.files()).z], ["Succeeded", "after"]);
+  const files = new ListedFiles(await env.store.files(env.api.status.artifact!, ""));
+  const render = async (path: string) =>
+    await renderObjects(await prepareRender(files, path, {}, { releaseName: "r" }), { engines: undefined! });
+  assert.equal((await render("app")).objects.length, 1);
+  await assert.rejects(render("data"), /data\/a.yaml.*has 3000000 bytes/);
+}, { fileBytes: 1000, totalBytes: 1000 });
+
+Deno.test("progress extends the time limit of a fetch up to ten times", async () => {
+  for (const [bytes, expected] of [[1000, 2], [5 * 2 ** 20, 20]] as const) {
+    const clock = new FakeClock();
+    const halves = await withTimeLimit(60_000, clock, new AbortController().signal, async (signal) => {
+      let count = 0;
+      for (; !signal.aborted; count++) await clock.advance(30_000).then(() => reportProgress(bytes));
+      return count;
+    });
+    assert.equal(halves, expected);
+  }
+});
 
 test("a clone that exceeds the cache is not retained", async (env) => {
   await start(env, { a: "1" });

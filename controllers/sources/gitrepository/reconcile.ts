@@ -37,6 +37,7 @@ import {
   formatLfsPointers,
   GitHubApps,
   parseRevision,
+  type PollMemory,
   type PreviousFetch,
   type Secrets,
 } from "../git/mod.ts";
@@ -68,6 +69,7 @@ export class GitSourceReconciler {
   readonly #fetched = new Map<string, { generation: string; keys: string; message: string }>();
   /** The monotonic time of each source's next poll, and the requests that its last fetch has handled. */
   readonly #polls = new Map<string, { dueAt: number; handled: string; requestedAt: string }>();
+  readonly #memories = new Map<string, PollMemory & { generation: string }>();
   readonly #githubApps: GitHubApps;
   readonly #status: SourceStatusWriter<GitRepository>;
 
@@ -87,6 +89,7 @@ export class GitSourceReconciler {
     if (!repository || repository.metadata.deletionTimestamp || repository.spec.suspend) {
       this.#failures.delete(key);
       this.deps.clones?.delete(key);
+      this.#memories.delete(key);
       if (!repository) this.#fetched.delete(key);
       else if (!repository.metadata.deletionTimestamp) await this.#restore(repository, signal);
       return { await: "change" };
@@ -177,8 +180,10 @@ export class GitSourceReconciler {
       sameKeys: !spec.verify || known?.keys === keys,
     };
     if (last?.generation !== generation) clones?.delete(key);
+    if (expectsChange || this.#memories.get(key)?.generation !== generation) this.#memories.set(key, { generation });
+    const memory = this.#memories.get(key)!;
     const clone = clones && { cache: clones, key };
-    const fetched = await this.#fetchSource(spec, secrets, previous, signal, { clone, expectsChange });
+    const fetched = await this.#fetchSource(spec, secrets, previous, signal, { clone, expectsChange, memory });
     this.#fetched.set(key, { generation, keys, message: fetched.message });
     return fetched;
   }
@@ -188,7 +193,7 @@ export class GitSourceReconciler {
     secrets: Secrets,
     previous: PreviousFetch | undefined,
     signal: AbortSignal,
-    reuse: Pick<FetchContext, "clone" | "expectsChange"> = {},
+    reuse: Pick<FetchContext, "clone" | "expectsChange" | "memory"> = {},
   ): Promise<FetchResult> {
     const context = { ...this.deps.fetch, ...reuse, artifacts: this.deps.artifacts };
     return this.#githubApps.withLogin(

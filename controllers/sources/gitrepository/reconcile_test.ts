@@ -263,18 +263,6 @@ test("suspended and deleted repositories are not reconciled", async (env) => {
   assert.equal(api.writes, 0);
 });
 
-test("an oversized file is rejected with its name and the limit", async (env) => {
-  const { git, api } = env;
-  await git.commit({ "big.bin": "x".repeat(2000), a: "1" });
-  api.put({ url: git.url });
-  await env.reconcile();
-  assert.equal(api.ready.reason, "TooLarge");
-  assert.match(api.ready.message, /"big\.bin" has 2000 bytes, but at most 1000 .*spec\.exclude/);
-  api.put({ url: git.url, exclude: ["*.bin"] });
-  await env.reconcile();
-  assert.equal(api.ready.status, "True");
-}, { fileBytes: 1000 });
-
 test("an unusable data directory is reported, and the fetch succeeds once it is fixed", async (env) => {
   await env.git.commit({ a: "1" });
   await mkdir(join(env.git.folder, "data"));

@@ -199,12 +199,17 @@ test(
     await push("1.0.0");
     const digest = await push("1.1.0_build.5");
     await push("latest");
+    await registry.pushFiles("team/web", "v1.2.0", { "bin/web": "an image" });
     env.put({ url: `${registry.url}/team` });
     env.request(chart("web", "1.0.0"), chart("web", "1.x"));
     await env.reconcile();
     assert.deepEqual(env.status.artifacts!.map((a) => a.revision?.split("@")[0]), ["1.0.0", "1.1.0+build.5"]);
     assert.equal(env.status.artifacts![1]!.revision, `1.1.0+build.5@${digest}`);
     assert.deepEqual(Object.keys(await env.files(0)), ["Chart.yaml"]);
+    await push("v1.3.0");
+    env.request(chart("web", "^1"));
+    await env.reconcile();
+    assert.match(env.status.artifacts!.at(-1)!.revision!, /^v1.3.0@/);
     await registry.pushFiles("team/files", "1.0.0", { a: "1" });
     env.request(chart("files", "1.0.0"));
     await env.reconcile();

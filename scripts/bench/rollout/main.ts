@@ -10,7 +10,9 @@ const values = createCommand("bench:rollout", "Roll out many Releases and report
   .addOption(new Option("--only <PART...>", "benchmark parts to run").choices(names).default(lightParts))
   .option(
     "--releases <N>",
-    `number of Releases in each part; default: ${names.map((name) => `${name} ${PARTS[name]!.releases}`).join(", ")}`,
+    `number of Releases in each part, or of files in the part fetch; default: ${
+      names.map((name) => `${name} ${PARTS[name]!.releases}`).join(", ")
+    }`,
     integerAtLeast(1),
   )
   .option("--clusters <N>", "number of clusters in the parts simulated and dead", integerAtLeast(1), 100)

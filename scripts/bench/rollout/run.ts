@@ -2,6 +2,8 @@
 import { median } from "../apiserver/run.ts";
 import { createRow, type Row } from "../rows.ts";
 import { benchCommits, benchHelm } from "./commits.ts";
+import { benchDistant } from "./compare/distant.ts";
+import { benchFetch } from "./compare/large_repository.ts";
 import { benchCharts, benchFlux } from "./compare/rollouts.ts";
 import { benchSmallCommits, type SmallCommitOptions } from "./compare/small_commits.ts";
 import { benchFleetPlan, benchSmallPlan } from "./plans.ts";
@@ -30,6 +32,8 @@ export const PARTS: Record<string, PartDefinition> = {
   "real-fleet": { releases: 3_000, run: benchRealFleet, isHeavy: true },
   flux: { releases: 500, run: benchFlux, isHeavy: true },
   charts: { releases: 20, run: benchCharts, isHeavy: true },
+  distant: { releases: 1, run: benchDistant, isHeavy: true },
+  fetch: { releases: 30_000, run: benchFetch, isHeavy: true },
   "small-commits": { releases: 500, run: benchSmallCommits, isHeavy: true },
 };
 

@@ -39,7 +39,7 @@ const pullRequest = z.object({
   labels: atomicList(z.string()).describe("Labels of the pull request, sorted."),
   url: z.string().optional().describe("Web page of the pull request."),
   commitTime: time().optional().describe("Time from which maxAge is counted. Unset without maxAge."),
-  pipeline: int(1).optional().describe("ID of the newest GitLab pipeline of the head commit."),
+  pipeline: int(1).optional().describe("ID of the GitLab pipeline of the head commit that decides the merge."),
 });
 
 const removedPullRequest = z.object({

@@ -39,6 +39,8 @@ export class ProgramError extends Error {
   override readonly name = "ProgramError";
 }
 
+export class MissingProgramError extends ProgramError {}
+
 const MAX_OUTPUT = 1 << 20;
 /** Characters of output to retain and to log. More is retained, so that the cut cannot split a credential. */
 const RETAINED_LENGTH = 1 << 16;
@@ -64,15 +66,16 @@ async function spawnProgram(program: Program, options: RunOptions): Promise<stri
   const inherited = Object.entries(process.env).filter(([name]) => inherits(name));
   const env = { ...Object.fromEntries(inherited), ...program.env };
   // Use a separate process group, so that child processes can be killed too. Such a group has no terminal.
+  const hasGroup = !interactive && process.platform !== "win32";
   const child = spawn(command, args, {
     env,
-    detached: !interactive,
+    detached: hasGroup,
     stdio: [interactive ? "inherit" : "pipe", "pipe", logger ? "pipe" : "inherit"],
   });
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const kill = (reason: unknown) => {
     reject(reason);
-    if (interactive) return void child.kill("SIGKILL");
+    if (!hasGroup) return void child.kill("SIGKILL");
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
     } catch {
@@ -91,7 +94,11 @@ async function spawnProgram(program: Program, options: RunOptions): Promise<stri
   });
   child.stderr?.setEncoding("utf8").on("data", (chunk: string) => stderr = (stderr + chunk).slice(-RETAINED_LENGTH));
   child.once("error", ({ code }: Error & { code?: string }) => {
-    reject(new ProgramError(code === "ENOENT" ? "executable not found" : "the plugin could not be started"));
+    reject(
+      code === "ENOENT"
+        ? new MissingProgramError("executable not found")
+        : new ProgramError("the plugin could not be started"),
+    );
   });
   child.once("close", (code) => {
     if (code === 0 || output.trim() === options.acceptedOutput) resolve(output);

@@ -1,6 +1,6 @@
 /** Reads the data files that ship with Convoy, from the checkout or from a bundle. @module */
 import { readdirSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join, relative } from "../paths/mod.ts";
 import { fileURLToPath } from "node:url";
 
 /**

@@ -28,6 +28,13 @@ export class PausableTimer {
     this.#cancel();
   }
 
+  /** Replaces the remaining time. */
+  reset(ms: number): void {
+    this.pause();
+    this.#remainingMs = ms;
+    this.resume();
+  }
+
   pause(): void {
     if (this.#pauses++ > 0) return;
     this.#cancel();

@@ -21,6 +21,15 @@ export function readTextFileSync(path: string, maxBytes: number = MAX_BYTES): st
   return chunks.decode();
 }
 
+/** Reads at most the first 64 MiB of a file, which is the limit for manifests, to search its text. */
+export function readFileStart(path: string): Buffer {
+  using file = Deno.openSync(path);
+  const data = Buffer.allocUnsafe(Math.min(file.statSync().size, 64 * MIB));
+  let length = 0;
+  for (let count; (count = file.readSync(data.subarray(length)));) length += count;
+  return data.subarray(0, length);
+}
+
 /** Reads and decodes a stream, such as standard input. `name` is used in errors. @throws TextError */
 export async function readTextStream(
   stream: AsyncIterable<Uint8Array>,

@@ -78,12 +78,25 @@ function getUsage({ kind, spec }: Unstructured, resource: string): bigint {
   if (resource.endsWith("requests.storage")) return parseAmount(getField(spec, "resources", "requests", "storage"));
   if (kind !== "Pod" || resource.endsWith("pods")) return parseAmount(1);
   const [, section = "requests", name = ""] = /^(?:(requests|limits)\.)?(.*)$/.exec(resource)!;
-  const getContainerUsage = (container: unknown) =>
-    parseAmount(getField(container, "resources", section, name) ?? getField(container, "resources", "limits", name));
-  const init = getItems(spec, "initContainers");
-  const sidecars = init.filter((c) => c.restartPolicy === "Always");
-  const running = sumAmounts([...getItems(spec, "containers"), ...sidecars].map(getContainerUsage));
-  return init.map(getContainerUsage).reduce((a, b) => a > b ? a : b, running);
+  return getPodUsage(spec, section, name);
+}
+
+/** Follows `PodRequests` and `PodLimits` of k8s.io/component-helpers, with the API server's defaults for missing requests. */
+function getPodUsage(spec: Unstructured["spec"], section: string, name: string): bigint {
+  const read = (owner: unknown): bigint =>
+    parseAmount(getField(owner, "resources", section, name) ?? getField(owner, "resources", "limits", name));
+  const peaks: bigint[] = [];
+  let sidecars = 0n;
+  for (const container of getItems(spec, "initContainers")) {
+    if (container.restartPolicy === "Always") sidecars += read(container);
+    else peaks.push(sidecars + read(container));
+  }
+  const containers = peaks.reduce(
+    (a, b) => a > b ? a : b,
+    sidecars + sumAmounts(getItems(spec, "containers").map(read)),
+  );
+  const usage = parseQuantity(getField(spec, "resources", section, name)) ?? (containers || read(spec));
+  return section === "limits" && usage === 0n ? 0n : usage + parseAmount(getField(spec, "overhead", name));
 }
 
 export function parseAmount(quantity: unknown): bigint {

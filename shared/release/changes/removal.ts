@@ -39,6 +39,9 @@ import { Buffer } from "node:buffer";
 import { stringifyJson } from "../../base/json/mod.ts";
 import { listGeneratedReferences, readObjectData, removeHashSuffix } from "../../render/inputs/mod.ts";
 
+/** A removal takes several round trips. The limit of the target cluster decides how many requests run at once. */
+const CONCURRENT_REMOVALS = 64;
+
 export type RemoveContext = Uses<"release" | "target" | "signal" | "peers" | "client">;
 
 export interface RemoveOptions {
@@ -83,7 +86,7 @@ export async function* walkRemovals(
       // Later groups proceed: they may contain the workload whose Pods this object waits for.
       if (outcome.kind === "wait" || (outcome.kind === "hold" && cause === "prune")) deferred.set(entry, outcome);
       outcomes.set(entry, outcome);
-    });
+    }, { limit: CONCURRENT_REMOVALS });
     yield outcomes;
     // A guard caches what it has read.
     if (remove) guard = new DeletionGuard(scope);

@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto";
-import { statSync, utimesSync } from "node:fs";
+import { Buffer } from "node:buffer";
 import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { systemClock } from "../../base/runtime/mod.ts";
 import { ArtifactError } from "./error.ts";
 import { sha256 } from "./tree.ts";
 
-/** Reading a file of up to this size takes less time than a round trip to the thread pool. */
+/** Reading or writing a file of up to this size takes less time than a round trip to the thread pool. */
 const SMALL_BYTES = 64 * 1024;
 
 /** A folder of blobs named by the SHA-256 of their content. */
@@ -17,17 +17,30 @@ export class Blobs {
     return join(this.root, hash.slice(0, 2), hash.slice(2));
   }
 
-  /** Stores a blob. If it already exists, updates its modification time so that {@link sweep} retains it. */
+  /**
+   * Stores a blob, and updates its modification time so that {@link sweep} retains it. It is not synced to the disk: a read
+   * detects the damage of a power loss, and the fetch that follows repairs all blobs of the artifact.
+   */
   async put(hash: string, data: Uint8Array, now: Date): Promise<void> {
+    await systemClock.awaitTimeSlice!();
     const path = this.#path(hash);
+    const isSmall = data.length <= SMALL_BYTES;
+    // No stored tree has a new blob yet, so nothing reads it while it is incomplete.
     try {
-      // Most files of a revision exist already. These calls take far less time than a round trip to the thread pool.
-      if (statSync(path).size === data.length) return utimesSync(path, now, now);
+      await (isSmall ? Deno.writeFileSync : Deno.writeFile)(path, data, { createNew: true, mode: 0o600 });
     } catch (error) {
-      if (!isMissing(error)) throw error;
+      if (isMissing(error)) {
+        await mkdir(dirname(path), { recursive: true });
+        return await this.put(hash, data, now);
+      }
+      if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
+      const isIntact = await readBlob(path, data.length).then(
+        (stored) => Buffer.compare(stored, data) === 0,
+        () => false,
+      );
+      if (!isIntact) await writeAtomically(path, data, this.tempDir);
     }
-    await writeAtomically(path, data, this.tempDir);
-    utimesSync(path, now, now);
+    Deno.utimeSync(path, now, now);
   }
 
   /** Reads a blob and verifies its hash. @throws ArtifactError (Corrupt) if it is missing or corrupt */
@@ -35,7 +48,7 @@ export class Blobs {
     let data: Uint8Array;
     try {
       await systemClock.awaitTimeSlice!();
-      data = size <= SMALL_BYTES ? Deno.readFileSync(this.#path(hash)) : await Deno.readFile(this.#path(hash));
+      data = await readBlob(this.#path(hash), size);
     } catch (error) {
       if (isMissing(error)) throw corruptError("a stored file is missing");
       throw error;
@@ -56,6 +69,10 @@ export class Blobs {
       }
     }
   }
+}
+
+async function readBlob(path: string, size: number): Promise<Uint8Array> {
+  return size <= SMALL_BYTES ? Deno.readFileSync(path) : await Deno.readFile(path);
 }
 
 function corruptError(reason: string): ArtifactError {

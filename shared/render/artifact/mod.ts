@@ -3,7 +3,7 @@ export * from "./contract.ts";
 export { ACCESS_KEY_SECRET, cacheAccessKey, ensureAccessKey, ensureDigestKey, readAccessKey } from "./access_key.ts";
 export { packTarGz, unpackTar } from "./archive.ts";
 export { ArtifactError } from "./error.ts";
-export { isLfsPointer } from "./lfs.ts";
+export { createOversizedPointer, isLfsPointer, readOversizedBytes } from "./lfs.ts";
 export { type ArtifactLimits, defaultLimits } from "./limits.ts";
 export { ArtifactPendingError, ArtifactRecovery } from "./recovery.ts";
 export { artifactPath, createArtifactHandler } from "./serve.ts";

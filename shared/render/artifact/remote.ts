@@ -6,7 +6,7 @@ import { ArtifactError } from "./error.ts";
 import type { ArtifactLimits } from "./limits.ts";
 import { Tree, type TreeChanges, type TreeEntry } from "./tree.ts";
 
-const FETCH_TIMEOUT_MS = 60_000;
+const FETCH_TIMEOUT_MS = 300_000;
 /** The address of a deleted pod often drops packets instead of refusing the connection. */
 const RESPONSE_TIMEOUT_MS = 10_000;
 

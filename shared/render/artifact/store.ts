@@ -26,16 +26,13 @@ interface DiskArtifactStoreOptions extends FetchOptions {
   recovery?: ArtifactRecovery;
 }
 
-/** Files are written concurrently up to these limits, so that they share the disk's syncs. */
-const BATCH_FILES = 16;
-const BATCH_BYTES = 2 ** 20;
 /** The number of recently used trees that a download offers as its base. */
 const OFFERED_BASES = 8;
 const DIGEST = /^sha256:([0-9a-f]{64})$/;
 
 /**
  * Stores each tree as a list of entries (`trees/HEX`) that reference content-addressed files (`blobs/`). A new
- * revision needs space only for changed files. Writes are atomic, and every read is verified against its digest.
+ * revision needs space only for changed files. Every read is verified against its digest.
  */
 export class DiskArtifactStore implements ArtifactStore {
   readonly #root: string;
@@ -86,13 +83,6 @@ export class DiskArtifactStore implements ArtifactStore {
     await this.start();
     const budget = new SizeBudget(this.#limits);
     const tree: TreeEntry[] = [];
-    let batch: { hash: string; data: Uint8Array }[] = [];
-    let batchBytes = 0;
-    const writeBatch = async () => {
-      const results = await Promise.allSettled(batch.map(({ hash, data }) => this.#putBlob(hash, data)));
-      for (const result of results) if (result.status === "rejected") throw result.reason;
-      [batch, batchBytes] = [[], 0];
-    };
     for await (const entry of entries) {
       checkPath(entry.path);
       if ("link" in entry) {
@@ -103,13 +93,10 @@ export class DiskArtifactStore implements ArtifactStore {
       }
       budget.add(entry.path, entry.data.length);
       const hash = sha256(entry.data);
-      batch.push({ hash, data: entry.data });
-      batchBytes += entry.data.length;
-      if (batch.length >= BATCH_FILES || batchBytes >= BATCH_BYTES) await writeBatch();
+      await this.#putBlob(hash, entry.data);
       const mode = entry.executable ? "100755" : "100644";
       tree.push({ path: entry.path, mode, sha256: hash, size: entry.data.length });
     }
-    await writeBatch();
     if (!base) return await this.#putTree(Tree.from(tree));
     const old = await this.#loadTree(base.digest);
     if (!old) throw new ArtifactError("NotFound", `Cannot store the artifact: its base ${base.digest} is not stored`);

@@ -1,5 +1,6 @@
 /** Turns a render job into objects. @module */
 import { gunzipSync } from "node:zlib";
+import { unlessRejected } from "../../base/errors/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import { rendersSecrets } from "../../api/mod.ts";
 import { equalJson, parseJson, stringifyJson } from "../../base/json/mod.ts";
@@ -18,13 +19,14 @@ import {
   RejectedValuesError,
 } from "./engine/mod.ts";
 import { createFileError, createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./common/error.ts";
-import { findMissingTests, findUnmatchedEntries } from "./job/ignored_settings.ts";
+import { findMissingTests, findUnmatchedImages } from "./job/ignored_settings.ts";
 import { normalizeImageName } from "./images/image_name.ts";
 import { replaceImages } from "./images/replace_images.ts";
 import type { ChartJob, RenderJob } from "./job/job.ts";
 import { shortenJsonnetError } from "./jsonnet/jsonnet.ts";
 import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./helm/keep_generated.ts";
 import { isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
+import { findUnmatchedPatches } from "./kustomize/unmatched_patches.ts";
 import { finishObjects, type RenderResult } from "./manifests/manifests.ts";
 import { RENDERED_OBJECTS, SOURCE_DIR } from "./kustomize/overlay.ts";
 import { type ChartPass, type RenderTools, runChart, runChartOffline } from "./run_chart.ts";
@@ -73,7 +75,7 @@ export async function renderObjects(job: RenderJob, tools: RenderTools): Promise
     const { objects, hooks, notes: found, ...rest } = await renderFiles(job, tools);
     const { variables, settings } = job;
     const overlay = job.type === "Kustomize" || job.postRender ? settings.kustomize : undefined;
-    const unmatched = findUnmatchedEntries(overlay, [...objects, ...hooks].map(({ object }) => object));
+    const unmatched = findUnmatchedImages(overlay, [...objects, ...hooks].map(({ object }) => object));
     const substitute = (located: LocatedObject[]) =>
       variables ? substituteObjects(located, variables, settings.substitute?.strict ?? true, job.unreadable) : located;
     const substituted = substitute(objects);
@@ -225,6 +227,16 @@ async function build({ folder, settings }: RenderJob, job: KustomizeJob, tools: 
   for (const object of built) addDocument(object, { file: folder, line: 0 }, objects, problems);
   if (problems.length > 0) throw new RenderError(problems);
   notes.push(...warnings.map((message) => createProblem(folder, 0, message)));
+  const probe = async (files: EngineFile[]) =>
+    (await unlessRejected(EngineError, tools.engines.kustomize({ files, path: job.path }, tools.limits)))?.objects;
+  notes.push(
+    ...await findUnmatchedPatches(
+      settings.kustomize,
+      { files, path: job.path },
+      objects.map(({ object }) => object),
+      probe,
+    ),
+  );
   return { objects, hooks: [], notes, ...charts };
 }
 

@@ -3,7 +3,7 @@
  * `convoy diff -f` share this module.
  *
  * A chart that looks up objects or generates values is not a function of its inputs. Such a chart is rendered only when its
- * inputs change, and always against the current cluster. Until then the active Render is reused.
+ * inputs change or a user syncs it, and always against the current cluster. Until then the active Render is reused.
  *
  * @module
  */
@@ -14,11 +14,14 @@ import {
   type ReleaseStatus,
   type RenderRow,
   rendersSecrets,
+  RESTART_REQUESTED_AT,
+  SYNC_REQUESTED_AT,
 } from "../../api/mod.ts";
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
+import type { LookupRequest } from "./engine/contract.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import { EngineFailure, type Engines, type HelmOutput } from "./engine/mod.ts";
@@ -27,6 +30,7 @@ import { type InstallState, installState, newestRender, nextRevision } from "./h
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
 import { selectManagedObjects } from "./annotations/hooks.ts";
+import { checkSkipped } from "./job/skipped_links.ts";
 import { addConfigDigests } from "./manifests/config_digests.ts";
 import { applyOrder } from "./manifests/order.ts";
 import { matchesReadInputs, recordReadInputs } from "./job/read_inputs.ts";
@@ -72,7 +76,7 @@ export interface ResolveContext {
   isReapplied?: boolean;
   /** Whether `chartOutput` is needed even if the active Render is reused. */
   needsChartOutput?(sourceDigest: string): Promise<boolean>;
-  /** The objects of the active Render, if `load` withholds it. Only their namespaces affect the result. */
+  /** The objects of the active Render, if `load` withholds it. Only their identities affect the result. */
   deployed?: readonly Unstructured[] | undefined;
   /** Returns the installation's key for `render.restartOnConfigChange`. Only a server has it. */
   getDigestKey?: (() => Promise<string>) | undefined;
@@ -105,6 +109,7 @@ class Resolver {
   readonly #isPerRollout: boolean;
   #state: InstallState;
   #isRenamed = false;
+  #repeatsLookups = false;
   readonly #renders = new Map<number, Promise<RenderedRelease>>();
   readonly #offline = new Map<number, ChartPass>();
   readonly #jobs = new Map<number, RenderJob>();
@@ -187,6 +192,7 @@ class Resolver {
     const job = this.#atRevision(active.rollout);
     const recorded = active.row.inputs;
     if (this.#isSameJob(active) || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
+      if (await this.#hasNewLookups(active)) return undefined;
       const result = await this.#toResult(active, active.rollout, { recorded });
       const isNeeded = job.type === "Helm" && await this.context.needsChartOutput?.(shorten(job.sourceDigest));
       const repeated = isNeeded ? await this.#tryRender(active.rollout) : undefined;
@@ -244,6 +250,27 @@ class Resolver {
     return false;
   }
 
+  /** Whether a sync finds other results for the chart's lookups. The objects that the chart has created itself do not count. */
+  async #hasNewLookups({ objects, rollout, row }: ActiveRender): Promise<boolean> {
+    const { isReapplied, release: { metadata: { annotations = {} } } } = this.context;
+    const request = annotations[SYNC_REQUESTED_AT];
+    const isSync = isReapplied && request && request !== this.#status.handledSyncRequest &&
+      request !== annotations[RESTART_REQUESTED_AT];
+    if (!isSync || this.job.type !== "Helm" || row.inputs?.pure) return false;
+    this.#repeatsLookups = true;
+    this.#renders.clear();
+    const rendered = await this.#tryRender(rollout);
+    const lookups = rendered?.outputs[0]?.lookups ?? [];
+    const finds = ({ kind, namespace, name }: LookupRequest, object: Unstructured): boolean =>
+      kind === object.kind && name === object.metadata.name && (!namespace || namespace === object.metadata.namespace);
+    if (lookups.every((lookup) => objects.some((object) => finds(lookup, object)))) return false;
+    const select = (all: readonly Unstructured[]): Unstructured[] =>
+      applyOrder(selectManagedObjects(all)).filter((object) => !lookups.some((lookup) => finds(lookup, object))).map(
+        unmarkPrerequisite,
+      );
+    return !equalJson(select(rendered!.objects), select(objects));
+  }
+
   /** Compares different inputs without regard to lookups and generated values. */
   async #isEquivalent(job: ChartJob, active: ActiveRender): Promise<boolean> {
     const recorded = active.row.inputs;
@@ -266,6 +293,10 @@ class Resolver {
   async resolveChanged(rollout: number): Promise<ResolvedRender> {
     const rendered = await this.#render(rollout);
     const objects = applyOrder(rendered.objects);
+    const { job, context: { deployed = this.active?.objects ?? [] } } = this;
+    if (job.type === "Manifests" && job.skipped.length > 0) {
+      checkSkipped(job.skipped, deployed, objects, job.settings.kustomize !== undefined);
+    }
     const stored = await this.#findStored(rendered, rollout);
     if (stored) return stored;
     const lookedUpSecrets = await this.#findLookedUpSecrets(rendered);
@@ -409,7 +440,9 @@ class Resolver {
     if (["Retired", "ClusterReplaced", "Moved"].includes(state) || getRestoreState(this.context.release)) {
       return async (object) => await live(object) ?? stored(object);
     }
-    if (!this.job.settings.helm?.keepGenerated) return state === "Installing" || this.#isRenamed ? live : undefined;
+    if (!this.job.settings.helm?.keepGenerated && !this.#repeatsLookups) {
+      return state === "Installing" || this.#isRenamed ? live : undefined;
+    }
     return async (object) => {
       const previous = stored(object);
       if (!previous) return await live(object);

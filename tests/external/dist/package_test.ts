@@ -17,7 +17,9 @@ async function npmInstall(cwd: string, ...args: string[]): Promise<void> {
 Deno.test("the npm package has the version, the Deno and the V8 flags of the checkout", async () => {
   assert.equal(manifest.version, VERSION);
   assert.deepEqual([...new Set(Object.values(manifest.optionalDependencies))], [Deno.version.deno]);
-  assert.ok((await Deno.readTextFile(join(ROOT, manifest.bin.convoy))).includes(V8_FLAGS));
+  for (const launcher of [manifest.bin.convoy, "scripts/package/convoy.js"]) {
+    assert.ok((await Deno.readTextFile(join(ROOT, launcher))).includes(V8_FLAGS));
+  }
 });
 
 Deno.test("npm installs Convoy without warnings", (t) =>
@@ -37,6 +39,9 @@ Deno.test("npm installs Convoy without warnings", (t) =>
         await npmInstall(dir, "--global", `--prefix=${prefix}`, await ensurePackage());
         const start = (...command: string[]) =>
           startProgram(command, project, { PATH: `${prefix}/bin:${tools}`, HOME: dir });
+
+        const laptop = await start("node", join(ROOT, "tests/external/dist/laptop.mjs")).exited;
+        assert.equal(laptop.code, 0, laptop.stderr);
 
         await using demo = start("convoy", "demo");
         await demo.untilOutput(/Press Ctrl-C/);

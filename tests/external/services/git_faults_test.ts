@@ -82,11 +82,47 @@ test("a ref that points to a missing commit fails the fetch", () =>
     },
   }, (failure) => assert.match(failure, /^(RefNotFound|FetchFailed): /)));
 
-test("a small pack that expands to a huge file is rejected", () =>
-  withFault({}, (failure) => assert.match(failure, /^TooLarge: .*"zeros" has 20000000 bytes, but at most 10000000/), {
+test("a small pack that expands to huge files is rejected", () =>
+  withFault({}, (failure) => assert.match(failure, /^TooLarge: .*have 20000001 bytes, but at most 10000000/), {
     files: { zeros: "\0".repeat(20_000_000) },
-    limits: { fileBytes: 10_000_000 },
+    limits: { totalBytes: 10_000_000 },
   }));
+
+test("neither 20,000 pull requests nor an outage make a fetch download more", async () => {
+  await using git = await GitFixture.create();
+  await using stack = new AsyncDisposableStack();
+  const http = stack.adopt(await startGitHttp(git.folder), (server) => server.close());
+  const options: ProxyOptions = {};
+  const proxy = stack.use(await startProxy(http.url, options));
+  const commit = await git.commit(
+    { big: randomBytes(200_000).toString("latin1") },
+    "HEAD:main",
+    "HEAD:refs/tags/v1.0.0",
+  );
+  await Deno.writeTextFile(
+    `${git.bare}/packed-refs`,
+    Array.from({ length: 20_000 }, (_, i) => `${commit} refs/pull/${i}/head\n`).join(""),
+  );
+  const env = new GitHarness(git, {}, false);
+  async function expectSmallPoll() {
+    const before = proxy.bytes;
+    await env.reconcile();
+    assert.equal(env.api.ready.status, "True", env.api.ready.message);
+    assert.ok(proxy.bytes - before < 10_000, `${proxy.bytes - before} bytes`);
+  }
+  for (const ref of [{}, { semver: "1.x" }, { tag: "v1.0.0" }, { branch: "main" }]) {
+    env.api.put({ url: `${proxy.url}/repo.git`, ref });
+    await env.reconcile();
+    await expectSmallPoll();
+  }
+  await git.commit({ a: "2" });
+  options.before = respondWith(503);
+  await env.requestFetch();
+  assert.equal(env.api.ready.reason, "HostUnreachable");
+  delete options.before;
+  await expectSmallPoll();
+  assert.equal((await env.files()).a, "2");
+});
 
 test("a stalled download is aborted after spec.timeout", async () => {
   await using git = await GitFixture.create();

@@ -382,3 +382,24 @@ Deno.test("a pipeline on one cluster has a namespace and cluster-scoped objects 
     "web-live",
   ]);
 });
+
+Deno.test("bootstrap gives the host's reason for a refusal, and completes the address from GitLab's web page", async () => {
+  await using setup = await start("GitLab");
+  const { host, convoy, refuse } = setup;
+  const { intercept } = host;
+  const message = `Resource protected by organization SAML enforcement. ${TOKEN}`;
+  host.intercept = async () => Response.json({ message }, { status: 403, headers: { "x-github-sso": "required" } });
+  await refuse("bootstrap", /SAML enforcement.*authorize the token/);
+  host.intercept = async () =>
+    Response.json({ error: "invalid_token", error_description: "Token is expired." }, { status: 401 });
+  await refuse("bootstrap", /"Token is expired."/);
+  host.intercept = async (request, respond) =>
+    request.url.includes("/apps/info/refs")
+      ? Response.redirect(request.url.replace("/apps/", "/apps.git/"), 301)
+      : await intercept!(request, respond);
+  git(`remote set-url origin ${host.origin}/team/apps`);
+  assert.match(await convoy("bootstrap --dry-run"), /team\/apps\.git/);
+  await convoy("bootstrap --no-plans");
+  assert.match(read("hub/convoy-source.yaml"), /team\/apps\.git/);
+  await convoy("bootstrap --no-plans");
+});

@@ -135,3 +135,12 @@ Deno.test("GitLab: the newest pipeline gets the current result", async () => {
   f.host.pipelines.unshift({ id: ++f.host.pipeline, sha });
   await f.untilStatus(sha, /^failed/, 3);
 });
+
+Deno.test("GitLab: a merge request pipeline gets a failed plan although a branch pipeline is newer", async () => {
+  await using f = await start("GitLab");
+  f.host.pipeline = 2;
+  const sha = await f.open(1, { "web/broken.yaml": "a: [" });
+  await f.untilStatus(sha, /^failed/, 2);
+  f.host.pipelines.push({ id: 2, sha }, { id: 1, sha, source: "merge_request_event" });
+  await f.untilStatus(sha, /^failed/, 1);
+});

@@ -97,3 +97,22 @@ Deno.test("a plan compares a change with the quotas, or says that it cannot", as
     ["unreadable, with a new image", workload("web", 2, { image: "img:2" }), "Passed"],
   ]);
 });
+
+Deno.test("a plan counts a Pod's resources as Kubernetes does", async (t) => {
+  const cpu = (amount: string, section = "requests") => ({ resources: { [section]: { cpu: amount } } });
+  const initContainers = [{ name: "proxy", image: "a", restartPolicy: "Always", ...cpu("1") }, {
+    name: "init",
+    image: "a",
+    ...cpu("3"),
+  }];
+  await runCases(t, {
+    ...file("platform/cpu", "v1", "ResourceQuota", { spec: { hard: { cpu: "3" } } }),
+    ...workload("web", 1, {}, cpu("1")),
+  }, [
+    ["more replicas", workload("web", 5, {}, cpu("1")), "Failed", /5 of cpu/],
+    ["more replicas that fit", workload("web", 2, {}, cpu("1")), "Passed"],
+    ["a higher request", workload("web", 1, {}, cpu("4")), "Failed", /4 of cpu/],
+    ["only a limit", workload("web", 1, {}, cpu("4", "limits")), "Failed", /4 of cpu/],
+    ["an init container next to a sidecar", workload("web", 1, {}, { initContainers }), "Failed", /4 of cpu/],
+  ], []);
+});

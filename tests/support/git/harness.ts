@@ -19,7 +19,7 @@ export class GitHarness {
   readonly #createReconciler: () => GitSourceReconciler;
   #reconciler: GitSourceReconciler;
 
-  constructor(readonly git: GitFixture, limits: Record<string, number> = {}, allowFile = true) {
+  constructor(readonly git: GitFixture, readonly limits: Record<string, number> = {}, allowFile = true) {
     this.store = new DiskArtifactStore(join(git.folder, "data"), { clock: this.clock, limits });
     this.#workDir = join(git.folder, "data", "git");
     this.#createReconciler = () =>

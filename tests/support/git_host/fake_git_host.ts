@@ -42,7 +42,7 @@ export class FakeGitHost {
   /** GitLab's newest pipeline, which receives a status that names none. */
   pipeline = 1;
   /** GitLab's list of pipelines, newest first. */
-  readonly pipelines: { id: number; sha: string }[] = [];
+  readonly pipelines: { id: number; sha: string; source?: "merge_request_event" }[] = [];
   /** The commits of GitHub's branches, by name. */
   readonly branches = new Map<string, string>();
   /** Replaces or changes responses. */
@@ -149,8 +149,13 @@ export class FakeGitHost {
           .sort((a, b) => b.number - a.number).map((pull) => this.#formatPull(pull, url));
         return this.#paginate(url, pulls.filter((pull) => state === "all" || pull.state === state));
       }
-      case pick("GET pulls/ID", "GET merge_requests/ID"):
-        return pull ? Response.json(this.#formatPull(pull, url)) : notFound;
+      case pick("GET pulls/ID", "GET merge_requests/ID"): {
+        // As in GitLab's PipelinesForMergeRequestFinder.
+        const own = this.pipelines.filter(({ sha }) => sha === pull?.commit);
+        return pull
+          ? Response.json({ ...this.#formatPull(pull, url), head_pipeline: own.find(({ source }) => source) ?? own[0] })
+          : notFound;
+      }
       case pick("GET git/commits/ID", "GET repository/commits/ID"): {
         const head = this.pulls.values().find(({ commit }) => commit === id);
         const date = head && new Date(head.committedAt);

@@ -1,5 +1,5 @@
 /** Converts an Argo CD Application to the specs of Releases. @module */
-import { join } from "node:path";
+import { join } from "../../../../shared/base/paths/mod.ts";
 import { cloneJson, type JsonObject, setKey } from "../../../../shared/base/json/mod.ts";
 import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
 import { readArgoDestination } from "../../../common/argocd_destination.ts";

@@ -1,8 +1,9 @@
 /** Converts the `directory` settings of an Application's source. @module */
-import { readdirSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { readdirSync } from "node:fs";
+import { join, relative } from "../../../../shared/base/paths/mod.ts";
 import { compileGlobs, GlobError } from "../../../../shared/base/globs/mod.ts";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
+import { readFileStart } from "../../../../shared/base/text/mod.ts";
 import type { Expand } from "./build_environment.ts";
 import type { Fields } from "../../fields.ts";
 import { compact, isSet } from "../values.ts";
@@ -84,7 +85,7 @@ function listManifests(directory: Fields, folder: string, include: string[], exc
 
 /** Whether Argo CD skips a file that Convoy would read: one with the skip marker, or YAML that is not a manifest. */
 function isSkipped(path: string): boolean {
-  const text = readFileSync(path, "utf8");
+  const text = readFileStart(path).toString("utf8");
   if (text.includes("+argocd:skip-file-rendering")) return true;
   if (!/\.ya?ml$/.test(path) || text.includes("\0") || !/^\s*[^#\s]/m.test(text)) return false;
   return !["apiVersion:", "kind:", "metadata:"].every((word) => text.includes(word)) && !readYamlMap(path)?.kind;

@@ -4,7 +4,7 @@
  * @module
  */
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { join } from "../../../../shared/base/paths/mod.ts";
 import { isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
 import type { Expand } from "./build_environment.ts";
 import type { Fields } from "../../fields.ts";

@@ -1,6 +1,7 @@
 /** Converts the Git generator to `spec.items.git`, or evaluates it on a local copy of the repository. @module */
 import { readdirSync } from "node:fs";
-import { join, posix } from "node:path";
+import { posix } from "node:path";
+import { join } from "../../../../shared/base/paths/mod.ts";
 import { describeReadError, readTextFileSync, TextError } from "../../../../shared/base/text/mod.ts";
 import { compilePathPatterns, GlobError } from "../../../../shared/base/globs/mod.ts";
 import { isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";

@@ -1,5 +1,5 @@
 /** Adjusts a converted ApplicationSet to what its local directories render. @module */
-import { basename, join, relative } from "node:path";
+import { basename, join, relative } from "../../../../shared/base/paths/mod.ts";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
 import { Fields } from "../../fields.ts";
 import type { SetContext } from "./parameters.ts";

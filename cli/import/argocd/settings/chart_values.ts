@@ -1,5 +1,5 @@
 /** Finds Argo CD's settings in the values of its Helm chart. @module */
-import { join, resolve } from "node:path";
+import { join, resolve } from "../../../../shared/base/paths/mod.ts";
 import { asArray, asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import type { JsonObject, JsonValue } from "../../../../shared/base/json/mod.ts";
 import { mergePatch } from "../../../../shared/kube/patch/mod.ts";

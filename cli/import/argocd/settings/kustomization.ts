@@ -1,5 +1,5 @@
 /** Finds Argo CD's settings in the generators and patches of a kustomization, which often has a remote base. @module */
-import { basename, resolve } from "node:path";
+import { basename, resolve } from "../../../../shared/base/paths/mod.ts";
 import { asArray, asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { type JsonObject, type JsonValue, setKey } from "../../../../shared/base/json/mod.ts";
 import { describePath } from "../../checkout.ts";

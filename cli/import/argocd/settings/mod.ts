@@ -1,5 +1,5 @@
 /** Collects Argo CD's settings from every form in which it is installed. @module */
-import { resolve } from "node:path";
+import { resolve } from "../../../../shared/base/paths/mod.ts";
 import { asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { canonicalJson, equalJson } from "../../../../shared/base/json/mod.ts";
 import type { InputObject } from "../../checkout.ts";

@@ -97,7 +97,13 @@ export function mayNeedRoom(change: ObjectChange): boolean {
     if (!hasPodTemplate(key)) return SIZED_KINDS.test(`${key.group}/${key.kind}`) ? object.spec : null;
     const { spec } = buildPod(object);
     const containers = [...getItems(spec, "initContainers"), ...getItems(spec, "containers")];
-    return [spec.priorityClassName, spec.affinity, ...containers.map(({ resources }) => resources)];
+    return [
+      spec.priorityClassName,
+      spec.affinity,
+      spec.resources,
+      spec.runtimeClassName,
+      ...containers.map(({ resources, restartPolicy }) => [resources, restartPolicy]),
+    ];
   };
   return !equalJson(select(live), select(desired));
 }

@@ -9,9 +9,10 @@ import {
   type PullRequestsStatus,
   type RemovedPullRequest,
 } from "../../../../shared/api/mod.ts";
-import { rfc3339 } from "../../../../shared/base/runtime/mod.ts";
+import { mapLimit, rfc3339 } from "../../../../shared/base/runtime/mod.ts";
 import {
   getCommitTime,
+  getHeadPipeline,
   getPullRequest,
   type GitHostClient,
   GitHostError,
@@ -98,7 +99,7 @@ export async function listPullRequests(inputs: ListingInputs): Promise<Listing> 
   };
 }
 
-/** Finds where else a host looks for a required status: in GitHub's merge queue, or in GitLab's newest pipeline. */
+/** Finds where else a host looks for a required status: in GitHub's merge queue, or in GitLab's head pipeline. */
 async function readMergeTargets(
   { client, branch, previousQueue }: ListingInputs,
   items: readonly PullRequest[],
@@ -111,7 +112,12 @@ async function readMergeTargets(
     }
     const newest = new Map((await listRecentPipelines(client)).toReversed().map(({ sha, id }) => [sha, id]));
     return {
-      items: items.map((item) => newest.has(item.commit) ? { ...item, pipeline: newest.get(item.commit) } : item),
+      items: await mapLimit(items, async (item) => {
+        const latest = newest.get(item.commit);
+        if (!latest || latest === item.pipeline) return item;
+        const head = await getHeadPipeline(client, item.number);
+        return { ...item, pipeline: head?.sha === item.commit ? head.id : latest };
+      }),
     };
   } catch (error) {
     if (!(error instanceof GitHostError)) throw error;

@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import { rename, rm, writeFile } from "node:fs/promises";
 import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
 import { eventually } from "../../../../tests/support/base/mod.ts";
+import { PausableTimer } from "../../../base/runtime/mod.ts";
 import {
   KubeconfigError,
   kubeconfigFileTransport,
@@ -193,9 +194,24 @@ Deno.test("execCredentials() handles real programs that succeed, fail or do not 
   const response = JSON.stringify({ apiVersion: SPEC.apiVersion, kind: "ExecCredential", status: { token: "real" } });
   assert.deepEqual(await createSource("/bin/echo", [response]).get(), { authorization: "Bearer real" });
   await assert.rejects(createSource("/bin/sh", ["-c", "echo s3cr3t; exit 3"]).get(), (error: Error) => {
-    return /the plugin exited with code 3; Install get-token$/.test(error.message) && !error.message.includes("s3cr3t");
+    return /the plugin exited with code 3$/.test(error.message) && !error.message.includes("s3cr3t");
   });
-  await assert.rejects(createSource("/no/such/program", []).get(), /executable not found/);
+  await assert.rejects(createSource("/no/such/program", []).get(), /executable not found; Install get-token$/);
+});
+
+Deno.test("execCredentials() lets a user sign in for longer than the plugin's and the request's time limits", async () => {
+  const clock = new FakeClock();
+  const { promise, resolve } = Promise.withResolvers<string>();
+  const source = execCredentials({ ...SPEC, interactive: true }, { server: "https://h" }, {
+    clock,
+    label: "x",
+    run: () => promise,
+  });
+  const request = new AbortController();
+  const result = new PausableTimer(clock, 60_000, () => request.abort()).run(() => source.get(request.signal));
+  await clock.advance(170_000);
+  resolve(JSON.stringify({ apiVersion: SPEC.apiVersion, status: { token: "t" } }));
+  assert.deepEqual(await result, { authorization: "Bearer t" });
 });
 
 /** Reports whether the process whose PID is stored in `file` is running. */

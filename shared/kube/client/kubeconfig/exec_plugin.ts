@@ -1,6 +1,6 @@
 /** Obtains credentials from exec plugins that implement client.authentication.k8s.io v1 or v1beta1. @module */
 import { isObject, type JsonValue, stringifyJson } from "../../../base/json/mod.ts";
-import { type Program, ProgramError, runProgram } from "../../../base/programs/mod.ts";
+import { MissingProgramError, type Program, ProgramError, runProgram } from "../../../base/programs/mod.ts";
 import { type Clock, type Logger, PausableTimer, pauseTimers } from "../../../base/runtime/mod.ts";
 import { parseYaml } from "../../../base/yaml/mod.ts";
 import { orAbort } from "../abort.ts";
@@ -39,7 +39,7 @@ interface ExecOptions {
   namespace?: string | undefined;
   /** Runs the plugin. @default a child process */
   run?: typeof runProgram;
-  /** Time after which the plugin is killed. @default 60_000 */
+  /** Time after which the plugin is killed, unless a user may be signing in on the terminal. @default 60_000 */
   timeLimitMs?: number;
 }
 
@@ -65,6 +65,7 @@ export function execCredentials(spec: ExecSpec, cluster: ExecClusterInfo, option
       timeLimitMs,
       () => timeout.abort(new ProgramError(`the plugin was killed after ${timeLimitMs / 1000} s`)),
     );
+    if (spec.interactive) timer.stop();
     const signal = AbortSignal.any([closed.signal, timeout.signal]);
     try {
       return await orAbort(timer.run(() => run({ ...spec, env }, { signal, logger, namespace, onStart })), signal);
@@ -88,7 +89,7 @@ export function execCredentials(spec: ExecSpec, cluster: ExecClusterInfo, option
     try {
       output = await runWithTimeout(env);
     } catch (error) {
-      const hint = spec.installHint ? `; ${spec.installHint.trim()}` : "";
+      const hint = spec.installHint && error instanceof MissingProgramError ? `; ${spec.installHint.trim()}` : "";
       const cause = error instanceof ProgramError ? error.message : "the plugin could not be started";
       return fail(cause + hint);
     }
@@ -123,8 +124,8 @@ export function execCredentials(spec: ExecSpec, cluster: ExecClusterInfo, option
     get(signal) {
       if (cached && options.clock.now() < cached.expires) return Promise.resolve(cached.credential);
       running ??= fetch().finally(() => running = undefined);
-      // The wait for other plugins says nothing about the cluster, so it must not make the request time out.
-      pauseTimers(started);
+      // The wait for other plugins or for the user says nothing about the cluster, so it must not make the request time out.
+      pauseTimers<unknown>(spec.interactive ? running.catch(() => {}) : started);
       // Aborting one caller must not kill the plugin, because other callers may be waiting for it.
       return orAbort(running, signal);
     },

@@ -7,7 +7,7 @@ import { ParseBudget, parseDocuments, splitJsonObjects, YamlError } from "../../
 import { formatNumber } from "../../../base/format/mod.ts";
 import { createProblem, MAX_PROBLEMS, type RenderProblem } from "./error.ts";
 import { withHookName } from "../annotations/hook_names.ts";
-import { LFS_POINTER_MESSAGE } from "./lfs_pointers.ts";
+import { explainPointer } from "./lfs_pointers.ts";
 import { findAmbiguousLineBreaks } from "./line_breaks.ts";
 
 export type ManifestFile = ArtifactFile;
@@ -51,7 +51,7 @@ function readFile(
   options: ReadOptions,
 ): void {
   if (isLfsPointer(data)) {
-    problems.push(createProblem(file, 0, LFS_POINTER_MESSAGE));
+    problems.push(createProblem(file, 0, explainPointer(data)));
     return;
   }
   try {

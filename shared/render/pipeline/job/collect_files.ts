@@ -16,6 +16,7 @@ import { ParseBudget } from "../../../base/yaml/mod.ts";
 import { isManifest, type ManifestFile } from "../common/documents.ts";
 import { createJsonnetJob } from "../jsonnet/jsonnet.ts";
 import { decodeFile } from "../common/text_encoding.ts";
+import { describeSkipped, listSkippedObjects, type SkippedObject } from "./skipped_links.ts";
 
 export type RenderType = Exclude<ReleaseSpec["render"]["type"], "Auto">;
 
@@ -40,6 +41,8 @@ export interface PlainFolder {
   jsonnet: JsonnetJob | undefined;
   /** Builds the kustomizations in subdirectories and applies `render.kustomize`. The other objects are added later. */
   postRender: KustomizeJob | undefined;
+  /** The objects that are not deployed, because they are behind a link to a directory. */
+  skipped: SkippedObject[];
   /** Warnings about files and settings that have no effect. */
   notes: RenderProblem[];
 }
@@ -111,6 +114,8 @@ async function readPlainFolder(
     if (notes.length > 0 && manifests.length + bases.size === 0) throw new RenderError(notes);
   }
   notes.push(...findUnmatchedPatterns(settings, source.listFiles(path).map((file) => toRelative(file, path))));
+  const skipped = await listSkippedObjects(selectFiles(source, path, settings, true), selected);
+  notes.push(...describeSkipped(skipped));
   const usesOverlay = !ignoresOverlay || bases.size > 0;
   if (!usesOverlay && hasChanges(settings.kustomize)) {
     const message = "render.kustomize is ignored, as it was before Convoy was upgraded. The next change of the spec " +
@@ -123,6 +128,7 @@ async function readPlainFolder(
     postRender: await createPostRenderJob(source, path, usesOverlay ? settings.kustomize : undefined, decryption, [
       ...bases,
     ]),
+    skipped,
     notes,
   };
 }
@@ -132,13 +138,18 @@ export async function listKustomizedFolders(source: SourceFiles, path: string, s
   return [...await findKustomizations(selectFiles(source, path, settings), path)];
 }
 
-function selectFiles(files: SourceFiles, path: string, { include, exclude = [], recurse }: Settings): ManifestFile[] {
+function selectFiles(
+  files: SourceFiles,
+  path: string,
+  { include, exclude = [], recurse }: Settings,
+  linked = false,
+): ManifestFile[] {
   const prefix = path ? `${path}/` : "";
   // Like `kubectl apply -R`, skip directory symlinks, because following them would duplicate objects.
   const isLinked = ({ linkedAt = "" }: ManifestFile) => linkedAt.startsWith(prefix) && linkedAt !== "";
   try {
     const isSelected = compileGlobs("spec.render", include, recurse === false ? [...exclude, "/*/"] : exclude);
-    return files.listFiles(path).filter((f) => !isLinked(f) && isSelected(toRelative(f, path)));
+    return files.listFiles(path).filter((f) => isLinked(f) === linked && isSelected(toRelative(f, path)));
   } catch (error) {
     throw error instanceof GlobError ? createFileError(path || ".", error.message) : error;
   }

@@ -63,11 +63,11 @@ export function findIgnoredSettings(settings: Settings, collected: CollectedFile
 }
 
 /**
- * Returns a warning for each image and patch that left no trace in the overlay's output. Kustomize accepts them silently.
+ * Returns a warning for each image that left no trace in the overlay's output. Kustomize accepts them silently.
  * Entries whose effect cannot be recognized in the output are not reported.
  */
-export function findUnmatchedEntries(
-  { images = [], patches = [], namespace }: Overlay = {},
+export function findUnmatchedImages(
+  { images = [] }: Overlay = {},
   objects: readonly Unstructured[],
 ): RenderProblem[] {
   const notes: RenderProblem[] = [];
@@ -81,16 +81,6 @@ export function findUnmatchedEntries(
       image.includes(newTag ?? digest ?? "");
     if (isReplacedAgain || !isLiteral(result) || found.values().some(isResult)) continue;
     notes.push(createNote(`kustomize.images[${i}]`, `no container has the image "${name}"`, "correct or remove it"));
-  }
-  // The target of one patch may be an object that another one deletes or renames.
-  if (patches.some(({ patch, options }) => options || /\$patch|\/metadata\/name\b|\/kind\b/.test(patch))) return notes;
-  for (const [i, { target: { kind = "", name = "" } = {} }] of patches.entries()) {
-    // The overlay and generators add prefixes and suffixes to names.
-    const isTarget = (object: Unstructured): boolean =>
-      (!kind || !isLiteral(kind) || object.kind === kind) &&
-      (!isLiteral(name) || object.metadata.name!.includes(name) || (object.kind === "Namespace" && Boolean(namespace)));
-    if (objects.some(isTarget)) continue;
-    notes.push(createNote(`kustomize.patches[${i}]`, "its target matches no object", "correct or remove it"));
   }
   return notes;
 }
@@ -110,7 +100,7 @@ function coversAnyType({ type = "Auto", jsonnet, helm }: Settings): boolean {
   return type === "Auto" && Boolean(jsonnet && helm?.upgradeCRDs && helm.keepGenerated);
 }
 
-function createNote(field: string, cause: string, fix = "remove it"): RenderProblem {
+export function createNote(field: string, cause: string, fix = "remove it"): RenderProblem {
   return createProblem("", 0, `spec.render.${field} has no effect, because ${cause}: ${fix}`);
 }
 

@@ -1,5 +1,8 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { deployment } from "../../../../tests/harness/manifests.ts";
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { parseYaml } from "../../../base/yaml/mod.ts";
 import { createEngines, describeProblem, ListedFiles, prepareRender, renderJob, type RenderSettings } from "../mod.ts";
 
 type Files = Record<string, string | Uint8Array>;
@@ -80,6 +83,32 @@ Deno.test("input without effect", async (t) => {
     for (const files of [PLAIN, KUSTOMIZATION, CHART]) {
       const expected = ["kustomize.images[1]", "kustomize.patches[1]", "kustomize.patches[2]"];
       await check(files, { kustomize: { images, patches, namePrefix: "x-" } }, expected);
+    }
+  });
+
+  await t.step("Kustomize decides whether the target of a patch matches", async () => {
+    const targets = [{ name: "web", namespace: "shop" }, { labelSelector: "a=none" }, { name: "we" }, { name: "x.*" }, {
+      version: "v2",
+    }];
+    for (const target of targets) {
+      await check(PLAIN, { targetNamespace: "shop", kustomize: { patches: [{ target, patch: LABEL }] } }, [
+        "kustomize.patches[0]",
+      ]);
+    }
+    const rename = { target: { name: "web" }, patch: "- {op: replace, path: /metadata/name, value: api}" };
+    await check(PLAIN, { kustomize: { patches: [rename, { target: { name: "ap." }, patch: LABEL }] } }, []);
+  });
+
+  await t.step("the patches of the manual render", async () => {
+    const docs = new URL("../../../../docs/", import.meta.url);
+    const pages = readdirSync(docs, { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".md"));
+    const blocks = pages.flatMap((
+      path,
+    ) => [...readFileSync(new URL(path, docs), "utf8").matchAll(/^```yaml\n(# Release\n[^`]*patches:[^`]*)```/gm)]);
+    assert.ok(blocks.length > 0);
+    for (const [, text] of blocks) {
+      const { render } = Object(parseYaml(text!).value).spec;
+      await check({ "web.yaml": deployment("web", { image: "web:1", replicas: 1 }) }, render, []);
     }
   });
 

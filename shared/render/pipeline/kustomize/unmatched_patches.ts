@@ -1,0 +1,73 @@
+/** Finds the patches of `render.kustomize` whose target selects nothing, which Kustomize accepts silently. @module */
+import { Buffer } from "node:buffer";
+import type { ReleaseSpec } from "../../../api/mod.ts";
+import type { JsonValue } from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
+import type { Unstructured } from "../../../kube/client/mod.ts";
+import { getGroupVersionKind } from "../annotations/hooks.ts";
+import type { RenderProblem } from "../common/error.ts";
+import type { EngineFile, KustomizeJob } from "../engine/contract.ts";
+import { createNote } from "../job/ignored_settings.ts";
+
+type Overlay = NonNullable<ReleaseSpec["render"]["kustomize"]>;
+type Patch = NonNullable<Overlay["patches"]>[number];
+
+const MARKER = "convoy.kumodo.io/patch-";
+
+/**
+ * Where the output does not show a match, this builds the overlay again with patches that only mark their targets.
+ * @param build returns undefined if the files do not build
+ */
+export async function findUnmatchedPatches(
+  overlay: Overlay = {},
+  { files, path }: KustomizeJob,
+  output: readonly Unstructured[],
+  build: (files: EngineFile[]) => Promise<readonly JsonValue[] | undefined>,
+): Promise<RenderProblem[]> {
+  const { patches = [] } = overlay;
+  const file = files.find((one) => one.path === `${path}/kustomization.yaml`);
+  let open = patches.keys().filter((i) => !isEvident(patches[i]!, overlay, output)).toArray();
+  // A patch can delete its target, and an earlier one can produce it.
+  for (const withOthers of [false, true]) {
+    if (!file || open.length === 0) return [];
+    const probes = patches.flatMap((patch, i) =>
+      [open.includes(i) ? createMarker(patch, i) : [], withOthers ? patch : []].flat()
+    );
+    const data = Buffer.from(JSON.stringify({ ...JSON.parse(new TextDecoder().decode(file.data)), patches: probes }));
+    const objects = await build(files.map((one) => one === file ? { ...file, data } : one));
+    open = open.filter((i) => objects?.every((one) => !getField(one, "metadata", "annotations", MARKER + i)));
+  }
+  return open.map((i) =>
+    createNote(
+      `kustomize.patches[${i}]`,
+      "its target matches no object",
+      patches[i]!.target!.namespace
+        ? "patches run before the namespace is set, so remove target.namespace unless the manifest has it"
+        : "correct or remove it",
+    )
+  );
+}
+
+/** A patch without a target fails the build if it matches nothing. */
+function isEvident({ target }: Patch, { namePrefix, nameSuffix }: Overlay, output: readonly Unstructured[]): boolean {
+  if (!target) return true;
+  const { name, group, version, kind, ...selectors } = target;
+  if (Object.values(selectors).some(Boolean) || (name && (namePrefix || nameSuffix))) return false;
+  return output.some((object) => {
+    const own = getGroupVersionKind(object);
+    return [[name, object.metadata.name], [group, own.group], [version, own.version], [kind, own.kind]].every((
+      [wanted, actual],
+    ) => !wanted || wanted === actual);
+  });
+}
+
+function createMarker({ target }: Patch, index: number): Patch {
+  return {
+    target,
+    patch: JSON.stringify({
+      apiVersion: "v1",
+      kind: "Any",
+      metadata: { name: "any", annotations: { [MARKER + index]: "matched" } },
+    }),
+  };
+}

@@ -1,0 +1,70 @@
+/** Inputs that a render does not read, or does not read again. */
+import assert from "node:assert/strict";
+import { mkdirSync, renameSync, symlinkSync } from "node:fs";
+import { CONFIG_MAPS, type ConfigMap, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { runConvoy } from "../../harness/run_convoy.ts";
+import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { startSystem } from "../../harness/system.ts";
+
+const namespace = "default";
+const template = (name: string, value: string) => versioned(name, "VALUE").replace("VALUE", `{{ ${value} }}`);
+const lookUp = (name: string) => `(lookup "v1" "ConfigMap" "default" "${name}")`;
+
+testFleet("a sync repeats a chart's lookups, and keeps its generated values", {
+  "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0",
+  "web/templates/mode.yaml": template("mode", `empty ${lookUp("tls")} | ternary "plain" "tls"`),
+  "web/templates/key.yaml": template("key", "randAlphaNum 12"),
+  "web/templates/own.yaml": template("own", `empty ${lookUp("own")}`),
+}, async (fleet) => {
+  const sync = async () => {
+    await fleet.cli("sync", "web", "--wait");
+    await fleet.run(20);
+    const { status } = await fleet.convoy.client.get<Release>(RELEASES, { namespace, name: "web" });
+    return [status!.history!.length, await fleet.read("mode"), await fleet.read("key")];
+  };
+  await fleet.applyRelease("web", "c1", inGit("web"));
+  await fleet.expect({ mode: "plain -" }, 5);
+  const key = await fleet.read("key");
+  assert.deepEqual(await sync(), [1, "plain -", key]);
+  await fleet.platform.clusters.c1!.client.create(CONFIG_MAPS, JSON.parse(versioned("tls", "1")));
+  assert.deepEqual(await sync(), [2, "tls -", key]);
+  assert.deepEqual(await sync(), [2, "tls -", key]);
+});
+
+Deno.test("a directory link causes a warning, and what moves behind one is not pruned", async () => {
+  await using system = await startSystem({ clusters: ["c1"] });
+  const root = new URL(system.repository.url).pathname;
+  const convoy = (line: string) => runConvoy(system.ready.kubeconfig!, ...line.split(" "));
+  const client = await system.cluster("c1").client();
+  using _ = { [Symbol.dispose]: () => client.close() };
+  const listNames = async () =>
+    (await client.list<ConfigMap>(CONFIG_MAPS, { namespace })).items.flatMap(({ data, metadata }) =>
+      data?.version ? metadata.name : []
+    ).join();
+  mkdirSync(`${root}/web`, { recursive: true });
+  symlinkSync("../extra", `${root}/web/extra`);
+  await system.repository.commit({
+    "web/a.yaml": versioned("a", "1"),
+    "web/common/b.yaml": versioned("b", "1"),
+    "extra/c.yaml": versioned("c", "1"),
+  });
+  await system.addRepository();
+  await system.addRelease("web", { spec: { cluster: { name: "c1" } } });
+  await convoy("wait web");
+  assert.match(
+    (await convoy("status web")).out,
+    /web\/extra: the manifests behind this directory link are not deployed/,
+  );
+  await system.repository.commit({ "web/a.yaml": versioned("d", "1") });
+  await convoy("sync web --wait");
+  assert.equal(await listNames(), "b,d");
+
+  renameSync(`${root}/web/common`, `${root}/common`);
+  symlinkSync("../common", `${root}/web/common`);
+  await system.repository.commit({});
+  assert.match((await convoy("sync web --wait")).err, /web\/common: a deployed ConfigMap would be deleted/);
+  assert.equal(await listNames(), "b,d");
+  await system.addRelease("web", { spec: { cluster: { name: "c1" }, render: { exclude: ["common"] } } });
+  await convoy("wait web");
+  assert.equal(await listNames(), "d");
+});
