@@ -15,7 +15,6 @@ import {
   type SourceFiles,
 } from "../../shared/render/pipeline/mod.ts";
 import { DiskFiles } from "../local/disk_files.ts";
-import type { Kustomization } from "../validate/kustomizations.ts";
 import { removeCredentials } from "./credentials.ts";
 import { type Omissions, toLocalKustomization } from "./local_kustomization.ts";
 import { findMissingTarget } from "../../shared/render/pipeline/engine/mod.ts";

@@ -1,5 +1,4 @@
 /** Reports what the import assumes, and where Convoy's defaults differ from Argo CD's. Each text is printed once. @module */
-import type { GitRepository, HelmRegistry } from "../../../shared/api/mod.ts";
 import { join } from "../../../shared/base/paths/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";

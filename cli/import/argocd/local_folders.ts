@@ -2,8 +2,6 @@
 import { existsSync } from "node:fs";
 import { join, relative, resolve } from "../../../shared/base/paths/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import type { Application } from "../../../shared/relations/mod.ts";
-import type { ApplicationSet } from "../../switch/argocd/application.ts";
 import { type Checkout, isWithin, normalizeGitUrl } from "../checkout.ts";
 import { findKustomizationPath, isFile, listEntries, listFilesBelow, readText, readYamlMap } from "./local_files.ts";
 

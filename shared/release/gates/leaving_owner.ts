@@ -27,6 +27,7 @@ export async function checkLeavingOwners(
   if (applied.length >= selectManagedObjects(objects).filter((object) => !isContainerKind(object)).length) {
     return undefined;
   }
+  if (!peers.listAll(release).some((other) => sets.findSet(other))) return undefined;
   for (const { release: owner, entries, isHeld } of peers.list(release)) {
     const set = sets.findSet(owner);
     const key = set && set !== sets.findSet(release) && entries().map(entryKey).find(find);

@@ -26,7 +26,7 @@ import type { ChartJob, RenderJob } from "./job/job.ts";
 import { shortenJsonnetError } from "./jsonnet/jsonnet.ts";
 import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./helm/keep_generated.ts";
 import { isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
-import { findUnmatchedPatches } from "./kustomize/unmatched_patches.ts";
+import { findUnmatchedPatches } from "./job/unmatched_patches.ts";
 import { finishObjects, type RenderResult } from "./manifests/manifests.ts";
 import { RENDERED_OBJECTS, SOURCE_DIR } from "./kustomize/overlay.ts";
 import { type ChartPass, type RenderTools, runChart, runChartOffline } from "./run_chart.ts";

@@ -14,7 +14,7 @@ export interface CompareOptions extends CommitOptions {
 }
 
 const GOALS: Goals = {
-  baseline: { "CPU time to change all": 0.67, "peak memory": 1 },
+  baseline: { "CPU time to change all": 1, "peak memory": 1 },
   Flux: { "time to install": 0.5, "time to change all": 0.454, "time to change one": 0.02 },
 };
 

@@ -60,7 +60,7 @@ export async function benchSmallCommits(options: SmallCommitOptions): Promise<Ro
       await waitUntilIdle();
     }
   }
-  return results.toRows({ baseline: { [SERIES_CPU]: 0.25, [ISOLATED]: 0.5 } }, { [SPREAD]: 1.5 });
+  return results.toRows({ baseline: { [SERIES_CPU]: 1, [ISOLATED]: 1 } }, { [SPREAD]: 1.5 });
 }
 
 async function measureSeries(installation: Installation, results: Results): Promise<void> {

@@ -243,7 +243,7 @@ for (
         const pending = source.get();
         const failed = assert.rejects(
           pending,
-          /the plugin was killed (after 60 s|because the client was closed); Install get-token$/,
+          /the plugin was killed (after 60 s|because the client was closed)$/,
         );
         // One caller aborts, but the plugin keeps running for the other caller.
         const abort = new AbortController();

@@ -7,7 +7,7 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 import { getGroupVersionKind } from "../annotations/hooks.ts";
 import type { RenderProblem } from "../common/error.ts";
 import type { EngineFile, KustomizeJob } from "../engine/contract.ts";
-import { createNote } from "../job/ignored_settings.ts";
+import { createNote } from "./ignored_settings.ts";
 
 type Overlay = NonNullable<ReleaseSpec["render"]["kustomize"]>;
 type Patch = NonNullable<Overlay["patches"]>[number];
