@@ -68,6 +68,8 @@ jobs:
     timeout-minutes: 20
     permissions:
       packages: write
+      id-token: write
+      attestations: write
     steps:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
@@ -79,11 +81,19 @@ jobs:
           username: ${{ github.actor }}
           password: ${{ github.token }}
       - name: Push the image
+        id: push
         run: |
           image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           skopeo copy --all --preserve-digests oci-archive:image-amd64.tar "docker://$image-amd64"
           skopeo copy --all --preserve-digests oci-archive:image-arm64.tar "docker://$image-arm64"
           docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+          digest=$(docker buildx imagetools inspect "$image" --format '{{json .Manifest}}' | jq -er .digest)
+          printf 'name=%s\ndigest=%s\n' "${image%:*}" "$digest" >> "$GITHUB_OUTPUT"
+      - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+        with:
+          subject-name: ${{ steps.push.outputs.name }}
+          subject-digest: ${{ steps.push.outputs.digest }}
+          push-to-registry: true
 
   publish:
     needs: image
@@ -91,16 +101,22 @@ jobs:
     timeout-minutes: 15
     permissions:
       contents: write
+      id-token: write
+      attestations: write
     steps:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
           pattern: release-*
           merge-multiple: true
       - run: sha256sum convoy* install.yaml > checksums.txt
+      - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+        with:
+          subject-path: "*"
       - name: Create the release
         env:
           GH_TOKEN: ${{ github.token }}
           PRERELEASE: ${{ contains(github.ref_name, '-') }}
         run: |
           gh release create "$GITHUB_REF_NAME" ./* --repo "$GITHUB_REPOSITORY" \
-            --verify-tag --generate-notes --prerelease="$PRERELEASE"
+            --verify-tag --prerelease="$PRERELEASE" \
+            --notes "See the [release notes]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/release-notes.md)."

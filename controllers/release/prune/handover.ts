@@ -66,7 +66,7 @@ export async function handOver(
     if (!to) {
       return void result.handoverErrors.set(
         id,
-        `${formatObjectRef(entry)} was claimed by Release ${name}, which is gone`,
+        `${formatObjectRef(entry)} was moving to Release ${name}, which is gone`,
       );
     }
     try {

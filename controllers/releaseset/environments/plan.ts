@@ -143,7 +143,7 @@ export function planEndedRemoval(
     const wait = (reason: Wait["reason"], cause: string): void =>
       void waits.push({ reason, message: `The deletion of ${release.metadata.name} waits ${cause}` });
     if (release.spec.suspend || activePin(release, now)) {
-      wait("ReleaseHeld", "because it is suspended or pinned: resume or unpin it");
+      wait("ReleaseHeld", "because it is paused or pinned: unpause or unpin it");
     } else if (spec.suspend) wait("DeletionPaused", "while the set is suspended");
     else if (!isWindowOpen) wait("DeletionPaused", "for a window in spec.strategy.windows");
     else if (cluster && (cluster.spec.suspend || readFreeze(cluster, now))) {

@@ -149,7 +149,7 @@ export class RemovedItems {
     const releases = this.#byCluster.get(cluster)!.filter(({ metadata }) => !metadata.deletionTimestamp);
     const held = releases.find((release) => release.spec.suspend || activePin(release, this.now));
     if (held) {
-      const message = `waits because ${held.metadata.name} is suspended or pinned: resume or unpin it`;
+      const message = `waits because ${held.metadata.name} is paused or pinned: unpause or unpin it`;
       return { reason: "ReleaseHeld", message, needsUser: true };
     }
     if (releases.every(({ spec }) => spec.observeOnly)) return undefined;

@@ -174,7 +174,7 @@ const passedContent = z.object({
 
 const record = z.object({
   clusters: z.record(z.string(), z.string()).describe(
-    "The clusters that share this record, each with the digests of the Renders, idle workloads and held deletions that passed on it last.",
+    "The clusters that share this record, each with the digests of the Renders, idle workloads and postponed deletions that passed on it last.",
   ),
   step: int(1).optional().describe("The step that they belong to. They stay in it while it is pinned."),
   joined: int(0).optional().describe("Sequence number of the first revision that was compared with them."),

@@ -150,9 +150,9 @@ export const releaseStatus = z.object({
   interruptedBy: z.enum(["Suspend", "Retirement", "Remediation"]).optional().describe(
     "Why the rollout has to start again when the Release continues.",
   ),
-  unpruned: z.string().optional().describe("The objects whose deletion is held, and what each waits for."),
+  unpruned: z.string().optional().describe("The objects that are not pruned yet, and what each waits for."),
   deferredPrune: z.string().optional().describe(
-    "A digest of the held deletions that a ReleaseSet's later steps must not carry out first. Without heldBy, they keep the step from passing.",
+    "A digest of the postponed deletions that a ReleaseSet's later steps must not carry out first. Without heldBy, they keep the step from passing.",
   ),
   heldBy: atomicList(z.string()).optional().describe(
     "The first 10 Releases and ReleaseSets that those objects wait for, as KIND NAMESPACE/NAME.",

@@ -141,7 +141,9 @@ function checkExpected(
   }
   const why = source?.object.spec.suspend ? `${source.title} is suspended` : describe(applied);
   const isIndirect = !use.spec.source.git && listSuppliers(release).length > 0;
-  const hint = isIndirect ? ". For a commit of its values, wait for their supplier, and then omit --revision" : "";
+  const hint = isIndirect
+    ? ". For a commit of its values, wait for the Release that applies them, and then omit --revision"
+    : "";
   return {
     pending: `revision ${revision} has not reached the Release, which is at ${
       selected ?? "no revision"

@@ -65,7 +65,7 @@ export function describeWithdrawn({ context, clusters, isPinned, targets }: Step
   const affected = clusters.own.filter(findWithdrawn);
   if (affected.length === 0) return undefined;
   const revision = findWithdrawn(affected[0]!);
-  return `The withdrawn revision ${revision} is already on ${formatClusters(affected)}: ` +
+  return `The stopped revision ${revision} is already on ${formatClusters(affected)}: ` +
     `convoy rollback releaseset/${input.name} --step ${index + 1} undoes that`;
 }
 

@@ -7,6 +7,7 @@ import { type Lease, LEASES } from "../../../shared/kube/controller/mod.ts";
 import { eventually } from "../../support/base/eventually.ts";
 import type { Pod } from "../../support/node/pod_cluster.ts";
 import { Application } from "./application.ts";
+import { ETCD_MEMBERS, installEtcd } from "./example_etcd.ts";
 import { Installation, waitFor } from "./installation.ts";
 import type { Tools } from "./tools.ts";
 
@@ -24,6 +25,7 @@ rules:
 
 export async function testHighAvailability(t: Deno.TestContext, tools: Tools): Promise<void> {
   const { cluster } = tools;
+  await using cleanup = new AsyncDisposableStack();
   await using convoy = await Installation.prepare(t, cluster, "fleet", "e2e-ha");
   await using app = new Application(tools, convoy.namespace, cluster.client);
   let servers: Pod[] = [];
@@ -74,8 +76,7 @@ export async function testHighAvailability(t: Deno.TestContext, tools: Tools): P
   await convoy.step("two replicas of each process deploy a workload, with etcd over mutual TLS", async () => {
     await cluster.kubectl("create -f -", DEPLOYER_ROLE);
     await convoy.helm("install", {
-      highAvailability: { enabled: true },
-      etcd: await tools.etcdValues(convoy.namespace),
+      ...await installEtcd(tools, convoy.namespace, cleanup),
       localCluster: { clusterRole: "e2e-deployer" },
     });
     servers = await convoy.readyPods("apiserver", 2);
@@ -87,6 +88,14 @@ export async function testHighAvailability(t: Deno.TestContext, tools: Tools): P
     await convoy.step(`losing API server ${index + 1}`, async () => {
       await losePods(servers[index]!);
       await convoy.readyPods("apiserver", 2);
+    });
+  }
+
+  for (const name of ETCD_MEMBERS) {
+    await convoy.step(`losing ${name}`, async () => {
+      await losePods(JSON.parse(await cluster.kubectl(`-n convoy-etcd get pod ${name} -o json`)));
+      await cluster.kubectl(`-n convoy-etcd wait pod/${name} --for=create`);
+      await cluster.kubectl(`-n convoy-etcd wait pod/${name} --for=condition=Ready --timeout=2m`);
     });
   }
 

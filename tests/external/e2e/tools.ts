@@ -1,7 +1,6 @@
 /** Controls the pod in tools.yaml. @module */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type CertAndKey, createTestCa, type TestCa } from "../../support/base/certs.ts";
 import type { Pod, PodCluster } from "../../support/node/pod_cluster.ts";
 import { kubernetesProgram, run } from "../../support/node/run.ts";
 
@@ -12,7 +11,7 @@ export class Tools implements AsyncDisposable {
   /** The pod's IP address. */
   address = "";
 
-  private constructor(readonly cluster: PodCluster, private readonly authority: TestCa) {}
+  private constructor(readonly cluster: PodCluster) {}
 
   static async start(cluster: PodCluster): Promise<Tools> {
     const gitCore = await run("git", ["--exec-path"]);
@@ -21,9 +20,8 @@ export class Tools implements AsyncDisposable {
       "git-http-backend": join(gitCore, "git-http-backend"),
       etcd: await kubernetesProgram("etcd"),
     });
-    const tools = new Tools(cluster, await createTestCa());
+    const tools = new Tools(cluster);
     await cluster.kubectl(`create namespace ${NAMESPACE}`);
-    await tools.#createTlsSecret(NAMESPACE, await tools.authority.server("etcd"));
     await cluster.kubectl(`-n ${NAMESPACE} wait serviceaccount/default --for=create`);
     await cluster.kubectl(["-n", NAMESPACE, "create", "-f", join(import.meta.dirname!, "tools.yaml")]);
     await cluster.kubectl(`-n ${NAMESPACE} wait pod/tools --for=condition=Ready --timeout=2m`);
@@ -44,26 +42,17 @@ export class Tools implements AsyncDisposable {
     );
   }
 
-  /** Creates a Secret with a client certificate for etcd, and returns the chart's `etcd` values. */
-  async etcdValues(namespace: string): Promise<object> {
-    await this.#createTlsSecret(namespace, await this.authority.client("convoy"));
-    return {
-      endpoints: [`https://${this.address}:2379`],
-      tls: { caSecret: "etcd-tls", clientSecret: "etcd-tls", serverName: "etcd" },
-    };
-  }
-
-  /** Reserves the directory that this pod sees as /volume for a claim. */
-  async provideVolume(namespace: string, claim: string): Promise<void> {
+  /** Reserves a directory for a claim, by default the one that this pod sees as /volume. */
+  async provideVolume(namespace: string, claim: string, name = "e2e", path = "/var/lib/convoy-e2e"): Promise<void> {
     const volume = `
 apiVersion: v1
 kind: PersistentVolume
-metadata: {name: e2e}
+metadata: {name: ${name}}
 spec:
   capacity: {storage: 8Gi}
   accessModes: [ReadWriteOnce]
   claimRef: {namespace: ${namespace}, name: ${claim}}
-  local: {path: /var/lib/convoy-e2e}
+  local: {path: ${path}}
   nodeAffinity:
     required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}`;
     await this.cluster.kubectl("create -f -", volume);
@@ -80,11 +69,5 @@ spec:
       done
       exit 1`);
     await this.cluster.kubectl(`-n ${metadata.namespace} delete pod ${metadata.name} --force`);
-  }
-
-  async #createTlsSecret(namespace: string, { cert, key }: CertAndKey): Promise<void> {
-    const stringData = { "ca.crt": this.authority.ca, "tls.crt": cert, "tls.key": key };
-    const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "etcd-tls", namespace }, stringData };
-    await this.cluster.kubectl("create -f -", JSON.stringify(secret));
   }
 }

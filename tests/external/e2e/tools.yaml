@@ -1,4 +1,4 @@
-# A pod that serves Git repositories and files, runs etcd, and gives tests access to the node.
+# A pod that serves Git repositories and files, and gives tests access to the node.
 apiVersion: v1
 kind: Pod
 metadata: { name: tools }
@@ -26,18 +26,7 @@ spec:
             chmod +x /www/cgi-bin/*
             exec httpd -f -p 80 -h /www
       readinessProbe: { tcpSocket: { port: 80 }, periodSeconds: 1 }
-      volumeMounts: [{ name: volume, mountPath: /volume }]
-    - name: etcd
-      image: localhost/convoy-tools:test
-      command:
-        - etcd
-        - --listen-client-urls=https://0.0.0.0:2379
-        - --advertise-client-urls=https://127.0.0.1:2379
-        - --cert-file=/tls/tls.crt
-        - --key-file=/tls/tls.key
-        - --trusted-ca-file=/tls/ca.crt
-        - --client-cert-auth
-      volumeMounts: [{ name: tls, mountPath: /tls }]
+      volumeMounts: [{ name: volume, mountPath: /volume }, { name: etcd, mountPath: /etcd }]
   volumes:
     - { name: volume, hostPath: { path: /var/lib/convoy-e2e, type: DirectoryOrCreate } }
-    - { name: tls, secret: { secretName: etcd-tls } }
+    - { name: etcd, hostPath: { path: /var/lib/convoy-e2e-etcd, type: DirectoryOrCreate } }

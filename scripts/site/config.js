@@ -1,0 +1,81 @@
+/** VitePress configuration. The pages are written for GitHub, so links, anchors and text mean the same as there. */
+import { existsSync, readFileSync } from "node:fs";
+import { posix } from "node:path";
+import process from "node:process";
+
+const { GITHUB_SERVER_URL, GITHUB_REPOSITORY, GITHUB_SHA } = process.env;
+const repository = GITHUB_REPOSITORY && `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
+const read = (page) => readFileSync(`docs/${page}`, "utf8");
+
+/** The manual's index is the only list of pages. */
+const sidebar = read("README.md").split(/^## /m).map((section) => ({
+  text: /^(?:# )?(.*)/.exec(section)[1],
+  collapsed: !section.startsWith("#"),
+  items: [...new Set(section.match(/(?<=\]\()[\w./-]+\.md(?=\))/g))]
+    .map((page) => ({ text: /^# (.*)/m.exec(read(page))[1].replaceAll("`", ""), link: posix.join("/docs", page) })),
+}));
+
+/** A link to a source file leads to the repository, or becomes plain text if that is unknown. */
+function rewriteLinks({ tokens, env }) {
+  const inline = tokens.flatMap(({ children }) => children ?? []);
+  for (const [index, token] of inline.entries()) {
+    if (token.type === "code_inline") token.attrSet("v-pre", "");
+    const [, file, anchor] = /^([\w./-]+)(#.*|)$/.exec(token.attrGet("href") ?? "") ?? [];
+    if (!file) continue;
+    const path = posix.join(posix.dirname(env.relativePath), file);
+    if (path === "README.md") token.attrSet("href", `/${anchor}`);
+    else if (path.endsWith(".md") && existsSync(path)) continue;
+    else if (repository) token.attrSet("href", `${repository}/blob/${GITHUB_SHA}/${path}${anchor}`);
+    else for (const end of [token, inline.slice(index).find(({ type }) => type === "link_close")]) end.type = "text";
+  }
+}
+
+export default {
+  title: "Convoy",
+  description: "A release controller for many Kubernetes clusters",
+  head: [["style", {}, ":root { --vp-code-color: var(--vp-c-text-1) !important }"]],
+  markdown: {
+    attrs: { disable: true },
+    anchor: { slugify: (title) => title.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-") },
+    config(markdown) {
+      markdown.core.ruler.push("convoy", rewriteLinks);
+      // Vue would evaluate the expressions that the manual describes.
+      markdown.renderer.rules.text = (tokens, i) =>
+        markdown.utils.escapeHtml(tokens[i].content).replaceAll("{{", "{<!---->{");
+    },
+  },
+  themeConfig: {
+    sidebar,
+    outline: [2, 3],
+    nav: [{ text: "Manual", link: "/docs/README" }, { text: "Questions", link: "/docs/faq" }, {
+      text: "Release notes",
+      link: "/docs/release-notes",
+    }],
+    search: {
+      provider: "local",
+      // The browser gets these functions as text, so they can use nothing from this file.
+      options: {
+        miniSearch: {
+          options: {
+            processTerm: (term) =>
+              /^(an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|the|to|what|why|with)$/i.test(term)
+                ? null
+                : term.toLowerCase().replace(/(?<=\w{3})(ing|ed|es|e|s)$/, ""),
+          },
+          searchOptions: {
+            fuzzy: (term) => term.length > 5 && 1,
+            boostDocument: (id) =>
+              /\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id)
+                ? 0.3
+                : /\/migration\/|\/(switch|reasons|cli)\b/.test(id)
+                ? 0.6
+                : id.includes("/faq.")
+                ? 2
+                : 1,
+            boost: { title: 3, text: 2, titles: 0.5 },
+          },
+        },
+      },
+    },
+  },
+};
