@@ -33,7 +33,11 @@ function rewriteLinks({ tokens, env }) {
 export default {
   title: "Convoy",
   description: "A release controller for many Kubernetes clusters",
-  head: [["style", {}, ":root { --vp-code-color: var(--vp-c-text-1) !important }"]],
+  head: [[
+    "style",
+    {},
+    ":root { --vp-code-color: var(--vp-c-text-1) !important } ::-webkit-search-cancel-button { display: none }",
+  ]],
   markdown: {
     attrs: { disable: true },
     anchor: { slugify: (title) => title.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-") },
@@ -63,6 +67,7 @@ export default {
                 : term.toLowerCase().replace(/(?<=\w{3})(ing|ed|es|e|s)$/, ""),
           },
           searchOptions: {
+            prefix: (term) => term.length > 2,
             fuzzy: (term) => term.length > 5 && 1,
             boostDocument: (id) =>
               /\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id)
