@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, type Stats, statSync } from "node:fs";
+import { lstatSync, readdirSync, readFileSync, type Stats, statSync } from "node:fs";
 import { posix } from "node:path";
 import { toDiskPath } from "../../shared/base/paths/mod.ts";
 import { createOversizedPointer, defaultLimits } from "../../shared/render/artifact/mod.ts";
@@ -40,7 +40,13 @@ export class DiskFiles implements SourceFiles {
     const isFolder = new Set(names.filter((path) => this.isFolder(path)));
     const sortKey = (path: string) => isFolder.has(path) ? `${path}/` : path;
     return names.sort((a, b) => sortKey(a) < sortKey(b) ? -1 : 1)
-      .flatMap((path) => isFolder.has(path) ? this.#listRecursively(path, depth + 1) : this.file(path) ?? []);
+      .flatMap((path) => isFolder.has(path) ? this.#listFolder(path, depth + 1) : this.file(path) ?? []);
+  }
+
+  /** Marks the files behind a link, so that a render skips the same ones as in an artifact. */
+  #listFolder(path: string, depth: number): ManifestFile[] {
+    const files = this.#listRecursively(path, depth);
+    return lstatSync(toDiskPath(path)).isSymbolicLink() ? files.map((file) => ({ linkedAt: path, ...file })) : files;
   }
 
   /** As in an artifact, a pointer stands for a file above the limit. */

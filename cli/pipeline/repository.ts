@@ -64,11 +64,11 @@ export async function checkRepository(api: ApiConnection, request: RepositoryReq
   // GitLab redirects git from the address in the browser to this one, and the hub sends no credentials after a redirect.
   const suffixed = /^https?:/.test(url) && url !== request.fetchedUrl ? url.replace(/(\.git)?\/*$/, ".git") : url;
   if (host?.type === "GitLab") url = suffixed;
-  const fetch = (): ReturnType<typeof tryRepository> => tryRepository(api, { ...spec, url }, secret, host);
-  const fetched = flags.dryRun ? undefined : await fetch().catch((error) => {
+  const check = (): ReturnType<typeof tryRepository> => tryRepository(api, { ...spec, url }, secret, host);
+  const fetched = flags.dryRun ? undefined : await check().catch((error) => {
     if (host || url === suffixed) throw error;
     url = suffixed;
-    return fetch().catch(() => Promise.reject(error));
+    return check().catch(() => Promise.reject(error));
   });
 
   const current = await checkout.read("branch", "--show-current");

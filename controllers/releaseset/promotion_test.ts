@@ -341,7 +341,11 @@ Deno.test("ReleaseSet: onFailure: Rollback returns the step, and only a sync or 
   await set.fail("a");
   await set.settle();
   await set.assertState("False RolledBack", "a:v1 p:v1 q:v1");
-  assert.match((await set.read()).status!.steps![0]!.message!, /Failed on 1 cluster: a; ApplyFailed: set by the test/);
+  assert.match((await set.read()).status!.steps![0]!.message!, /failed \(set by the test\)/);
+  assert.match(
+    JSON.stringify((await set.read()).status!.history),
+    /Failed on 1 cluster: a; ApplyFailed: set by the test/,
+  );
   await set.patch({ metadata: { annotations: { [SYNC_REQUESTED_AT]: "1" } } });
   assert.equal(await set.paths(), "a:bad p:v1 q:v1");
   await set.fail("a");

@@ -84,6 +84,7 @@ export async function predict(
       ctx.findings.isDoubtful = read !== undefined || sides.doubts.length > 0;
       ctx.findings.lacksInputs = read !== undefined || sides.lacksInputs;
       await predictUpdate(ctx, change, sides, merged);
+      for (const warning of merged.warnings) ctx.findings.add("Note", undefined, `the render warns: ${warning}`);
     }
   }
   if (sides.encryptedFiles.has("Unverified")) {

@@ -59,6 +59,8 @@ export interface MergedRender extends Pick<ResolvedRender, "action">, Pick<Relea
   isChanged: boolean;
   /** Whether the deployed Render is not that of the base and may have generated values, whose locations are unknown. */
   replacesUnknownChart: boolean;
+  /** The warnings of the render that the base does not have. */
+  warnings: string[];
 }
 
 export interface RenderedSides {
@@ -217,6 +219,7 @@ async function renderMerged(
       ? new RenderFailure(placeholders.lacksInputs ? "Limitation" : "Failure", empty.message)
       : RenderFailure.from(empty);
   }
+  const known = [...base?.resolved.notes ?? [], ...release.status?.warnings ?? []];
   const isHidden = base !== undefined && base.real !== base.shown;
   const candidate = isHidden
     ? replaceGuesses(replaceGuesses(next, base.shown, base.real), base.shown, base.current)
@@ -233,6 +236,7 @@ async function renderMerged(
       equalJson(result.fresh, result.shown),
     isChanged,
     replacesUnknownChart,
+    warnings: base?.job.digest === job.digest ? [] : result.notes?.filter((note) => !known.includes(note)) ?? [],
   };
 }
 
@@ -251,7 +255,9 @@ async function resolveMerged(
   job: RenderJob,
   base: PreparedBase | undefined,
   { isProbe, replacesUnknownChart }: MergeOptions,
-): Promise<Record<"shown" | "fresh" | "next", Objects> & { action: ResolvedRender["action"] }> {
+): Promise<
+  Record<"shown" | "fresh" | "next", Objects> & { action: ResolvedRender["action"] } & Pick<ResolvedRender, "notes">
+> {
   const { release } = renderer.side;
   const state = installState(release.status);
   const keepsValues = !isProbe && state !== "New" && (release.spec.render.helm?.keepGenerated || state !== "Installed");
@@ -269,15 +275,15 @@ async function resolveMerged(
   const active = activeRender(release.status);
   const deployed = active && await loadStoredObjects(active.renderRef, release, ctx.client);
   const options = { release: standIn?.release ?? release, load, deployed };
-  const { objects, rollout, action } = await renderer.render(job, keepsValues ? "Fixed" : "Fresh", options);
-  if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action };
+  const { objects, rollout, action, notes } = await renderer.render(job, keepsValues ? "Fixed" : "Fresh", options);
+  if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action, notes };
   // A stored Render may have real generated values.
   const mayBeRandom = renderer.hasGenerated || stored.has(objects);
   const shown = mayBeRandom ? (await renderer.render(job, "Fixed", { rollout })).objects : objects;
   const fresh = keepsValues && base?.real === base?.shown
     ? (await renderer.render(job, "Fresh", { rollout })).objects
     : objects;
-  return { shown, fresh, next: objects, action };
+  return { shown, fresh, next: objects, action, notes };
 }
 
 /**

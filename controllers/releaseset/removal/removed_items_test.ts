@@ -167,7 +167,7 @@ Deno.test("ReleaseSet: a held or observe-only Release delays a deletion, but not
     const overrides = [{ clusters: { names: ["a"] }, items: ["x"], spec: { observeOnly: !name } }];
     await set.setItems("wx", { overrides });
     await set.settle();
-    await set.expect("w-a w-b x-a x-b y-a", name ? /suspended/ : /web-x-a.*only observes/);
+    await set.expect("w-a w-b x-a x-b y-a", name ? /paused/ : /web-x-a.*only observes/);
     if (name) await patch(set, name, { suspend: false });
     await set.setItems("wx");
     await set.settle();

@@ -29,7 +29,7 @@ export function checkSuccessor(
   { live, content, current, excluded, problem }: ObservedMember,
   repositories: Pick<Informer<GitRepository>, "get">,
 ): string | undefined {
-  if (excluded === "Held") return "is suspended, pinned, scaled down, retired or being deleted";
+  if (excluded === "Held") return "is paused, pinned, scaled down, retired or being deleted";
   if (excluded === "Observing") return "only observes";
   if (excluded) return `cannot be updated (${problem?.reason})`;
   if (!live) return "does not exist yet";

@@ -15,12 +15,13 @@ const PAGE = "docs/tutorial/pipeline.md";
 const until = (read: () => Promise<unknown>, expected: unknown) =>
   eventually(async () => (assert.deepEqual(await read(), expected), true), { timeout: 180_000, every: 500 });
 
-Deno.test("the README has the tutorial's four commands before the push", () => {
+Deno.test("the README has the tutorial's commands before the push, for one cluster", () => {
   const listSetup = (page: string): string[] =>
     codeBlocks(readPage(page), "sh").join("\n").split("git push")[0]!.match(/^(convoy|kubectl) .*/gm)!;
   const commands = listSetup(PAGE).map((line) => line.replace(/ --(soak|notification-hosts).*/, ""));
   assert.equal(commands.length, 4);
-  assert.deepEqual(listSetup("README.md"), commands);
+  const clusters = ["staging", "prod"].map((name) => `convoy cluster add kind-kind --name ${name}`);
+  assert.deepEqual(listSetup("README.md"), commands.toSpliced(1, 1, ...clusters));
 });
 
 Deno.test(ownControlPlane.options("tutorial: a pipeline from Git (needs micromamba)", !hasMicromamba), async () => {

@@ -62,7 +62,7 @@ Deno.test("the Fleet page shows and filters flags, and lists a ReleaseSet that w
     await checkAccessibility(page, "release-flags");
 
     await page.goto(new URL("/ui/?state=ok&view=list", page.url()).href);
-    await page.getByRole("button", { name: "2 Ready", pressed: true }).waitFor();
+    await page.getByRole("button", { name: "1 Ready", pressed: true }).waitFor();
   }));
 
 Deno.test("Resume, Fetch and a rollback from the history reach the cluster, and no page overflows a phone", async (t) => {

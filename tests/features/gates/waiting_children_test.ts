@@ -196,7 +196,11 @@ Deno.test("a failed child fails its parent, and its cause is reported once", asy
   assert.equal(await readVersion(system, "staging", "other"), "v1");
   const status = await convoy(system, "status");
   assert.equal(status.match(/img:broken/g)?.length, 1, status);
-  assert.match(status, /Failing: Release fleet .*\n +It manages 1 failing object of this list\n/);
+  assert.doesNotMatch(status, /Failing: Release fleet/);
+  assert.match(
+    await convoy(system, "status -o wide"),
+    /Failing: Release fleet .*\n +It manages 1 failing object of this list\n/,
+  );
 });
 
 Deno.test("a commit that edits a set of another source succeeds only once production has it", async () => {
@@ -225,7 +229,7 @@ Deno.test("the parent and the commit status name a set's approval, and a failed 
       ...set("web", "v2", { ...APPROVAL, template: { timeout: "10s" } }),
     }, "Update");
   const sha = await commit("img:1");
-  const sentence = `Step 2 waits for approval of ${sha.slice(0, 7)} "Update"`;
+  const sentence = `Step 2 waits for approval of ${sha.slice(0, 7)} "Update" by test`;
   assert.match(await convoy(system, "sync fleet --wait"), new RegExp(`still waits: ${sentence}$`, "m"));
   const readTexts = () =>
     receiver.requests.filter(({ path }) => path.endsWith(sha)).map(({ body }) => body.description);
@@ -238,16 +242,19 @@ Deno.test("the parent and the commit status name a set's approval, and a failed 
   ]);
 
   const broken = await commit("img:broken");
-  const cause = "Timed out after 10s: Deployment default/web is not ready: container \\w+ cannot pull image img:broken";
+  const cause = "Deployment default/web is not ready: container \\w+ cannot pull image img:broken";
   await eventually(async () => {
-    assert.match(await convoy(system, "get release fleet -o json"), new RegExp(`Step 1 failed on staging: ${cause}`));
+    assert.match(
+      await convoy(system, "get release fleet -o json"),
+      new RegExp(`Step 1 failed on staging with ${broken.slice(0, 7)} .*: ${cause}`),
+    );
     return true;
   }, WAIT);
   await convoy(system, `pin releaseset/web --step 2 --revision ${broken} --reason test --wait`, 1);
   for (const command of ["status", "history"]) {
     assert.match(
       await convoy(system, `${command} releaseset/web`),
-      new RegExp(`failed on 1 cluster: prod \\(${cause}`),
+      new RegExp(`failed on 1 cluster: prod \\(Timed out after 10s: ${cause}`),
     );
   }
 });
@@ -321,7 +328,7 @@ Deno.test("a stuck step is named before a later approval, and does not keep a re
   await untilMatch(() => convoy(system, "events fleet"), /Deleted 1 object: ReleaseSet\S* default\/db/);
   assert.equal(await readVersion(system, "prod", "db"), "v1");
   const status = await convoy(system, "status releaseset/web");
-  assert.match(status, /State: +Progressing: step 1 of 2.* is queued behind/);
+  assert.match(status, /State: +Progressing: Step 1 is still rolling out .* is queued/);
   assert.match(status, /convoy approve web/);
   await convoy(system, `${/^ +convoy (pin .*?) +#/m.exec(status)![1]} --wait`);
   await convoy(system, /^ +convoy (unpin .*?) +#/m.exec(status)![1]!);

@@ -202,3 +202,14 @@ Deno.test("a child that is deleted or retired runs its delete hooks, and a renam
   assertPlan(settings, "Changed", []);
   assert.match(readText(settings), /Changed settings: spec.timeout$/m);
 });
+
+Deno.test("a plan shows the warnings that its change causes, and not the earlier ones", async () => {
+  await using system = await startWithFiles(APP);
+  const patch = "{kind: Any, metadata: {name: any, labels: {a: b}}}";
+  await deploy(system, "web", {
+    render: { kustomize: { patches: ["old", "typo"].map((name) => ({ target: { name }, patch })) } },
+  });
+  assert.deepEqual(readText(await planChange(system, { "web/old.yaml": null })).match(/patches\[\d\]/g), [
+    "patches[0]",
+  ]);
+});

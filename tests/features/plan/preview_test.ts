@@ -347,7 +347,8 @@ Deno.test("a rollback's preview lists the hooks that it then runs", async () => 
 
   const hooks = ({ out }: CommandResult): string[] => out.split("\n").filter((line) => line.startsWith("# Hook"));
   const preview = await convoy("rollback", "web", "--dry-run");
-  assert.deepEqual([preview.code, preview.err], [0, ""]);
+  assert.equal(preview.code, 0);
+  assert.match(preview.err, /^Undoes: +\w{7} "change" by test$/);
   assert.match(preview.out, /^- +value: "2"\n\+ +value: "1"$/m);
   assert.deepEqual(hooks(preview), ["# Hook Job/undo will run (PostApply)"]);
   const path = `/apis/convoy.kumodo.io/v1alpha1/namespaces/${NS}/releases/web/diff?from=latest&to=previous&pin=true`;

@@ -51,7 +51,7 @@ function assertUpgrade(text: string): void {
     "    - Deployment default/web",
     "    - Deployment default/worker",
   ], text);
-  assert.match(text, /^Commit \w{8}: .+ \(.+\)$/m);
+  assert.match(text, /^(Commit \w{8}: .+ \(.+\)|Commits: +\w{7} ".+" by .+)$/m);
   assert.match(
     text,
     /^# Version labels change on 3 objects \(helm.sh\/chart: web-1.0.0 -> web-2.0.0, .*default\/worker$/m,
@@ -117,7 +117,10 @@ Deno.test("a set of a published chart has the same report in its plan and its ap
   await t.step("a revision names the commit that has edited its values, and no other", async () => {
     const commit = await system.repository.commit(files("2.x", "fast"), "Go fast");
     await untilWaiting(system, 3);
-    assert.match(await run(system, `approve web --revision ${commit} --wait`), /^Commit \w{8}: Go fast \(.+\)$/m);
+    assert.match(
+      await run(system, `approve web --revision ${commit} --wait`),
+      /^Commits: +\w{7} "Go fast" by .+\nReplaces:/m,
+    );
     assert.match(await run(system, "history releaseset/web"), new RegExp(`${commit.slice(0, 7)}, 2.0.0 .*Go fast`));
     await charts.add("web", "2.1.0", createTemplates(2));
     await untilWaiting(system, 4);

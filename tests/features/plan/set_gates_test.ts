@@ -95,7 +95,7 @@ Deno.test("a plan shows the waiting revision that an edit of a set lets through"
   await untilSet(system, "WaitingForApproval");
 
   await t.step("the approval names the range of its commits", async () => {
-    const range = `git log ${deployed.slice(0, 8)}..${head.slice(0, 8)}`;
+    const range = `Commits: +${head.slice(0, 7)} .*\nReplaces: .*${deployed.slice(0, 7)}`;
     assert.match(await run(system, "approve web --dry-run"), new RegExp(range));
   });
   await t.step("the approval remains", async () => {

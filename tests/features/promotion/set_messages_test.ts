@@ -37,7 +37,7 @@ Deno.test("a ReleaseSet reports what the expiry of a pin does", async () => {
   assert.match(await system.run("-n default statsu", 2), /unknown command 'statsu'/);
 
   for (const line of ["restart web --workload deployment/web", "render web --show notes"]) {
-    assert.match(await system.run(line, 1), /That is a ReleaseSet: name one of its Releases, such as web-prod/);
+    assert.match(await system.run(line, 1), /is a ReleaseSet, .* Name one of its Releases: web-prod/);
   }
   assert.match(await system.run("render releaseset/web", 2), /name one of its Releases/);
 

@@ -55,6 +55,9 @@ Deno.test("a directory link causes a warning, and what moves behind one is not p
     (await convoy("status web")).out,
     /web\/extra: the manifests behind this directory link are not deployed/,
   );
+  const local = await convoy(`render ${root}/web`);
+  assert.deepEqual(local.out.match(/(?<= name: )\w/g), ["a", "b"]);
+  assert.match(local.err, /directory link/);
   await system.repository.commit({ "web/a.yaml": versioned("d", "1") });
   await convoy("sync web --wait");
   assert.equal(await listNames(), "b,d");

@@ -159,3 +159,14 @@ testShop("an earlier commit keeps its place and its blame when others follow", G
     new RegExp(`from ${short(innocent)}, and has failed since ${short(broken)}: Cannot render`),
   );
 });
+
+testShop("a commit lists no application that was added later, and names its revert", {}, async (shop, fleet) => {
+  const first = /sha1:(\w{40})/.exec(await shop.run("get gitrepositories apps -o json"))![1];
+  await shop.push({ ...pipeline("blog"), ...folder("blog", "1") });
+  await shop.expect("blog/app", "1 1");
+  assert.deepEqual((await shop.run(`status --revision ${first}`)).match(/^\w+(?=: )/gm)!.sort(), ["cart", "pay"]);
+  const [change] = await shop.push(folder("blog", "2"));
+  await shop.expect("blog/app", "2 2");
+  const [, revert] = await shop.push(folder("blog", "3"), folder("blog", "1"));
+  await fleet.until(() => fleet.output(`status --revision ${change}`), new RegExp(`replaced by ${short(revert)}`));
+});

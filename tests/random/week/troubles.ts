@@ -41,7 +41,7 @@ export const TROUBLES = {
     cluster: "edge",
   },
   "was rolled back": { edit: { image: "broken" }, shown: /RolledBack/, isBroken: true },
-  "does not render": { edit: { mistake: "files" }, shown: /RenderFailed/, isBroken: true },
+  "does not render": { edit: { mistake: "files" }, shown: /Cannot render/, isBroken: true },
   "has a syntax error in hub": { edit: { mistake: "manifest" }, shown: /RenderFailed/, isBroken: true },
 } satisfies Record<string, Trouble>;
 export type TroubleName = keyof typeof TROUBLES;

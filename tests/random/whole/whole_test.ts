@@ -23,6 +23,7 @@ Deno.test("the oracle reads the successes of every reporter", async () => {
       ...["images", "live Pods", "live diff", "live log", "live object"],
       "rollout span",
       "status",
+      "status --revision",
       "status releaseset",
       "sync --wait",
       "tree",

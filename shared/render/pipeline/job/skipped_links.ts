@@ -14,7 +14,9 @@ export interface SkippedObject {
   mayBeRenamed: boolean;
 }
 
-const FIX = "link its files instead, list it in a kustomization, or add it to render.exclude";
+function suggestFix(link: string): string {
+  return `link each of its files instead, or add "${posix.basename(link)}" to render.exclude to do without its objects`;
+}
 
 /** Omits the files that are also `selected` under their own path, and those that do not parse. */
 export async function listSkippedObjects(
@@ -47,7 +49,7 @@ export async function listSkippedObjects(
 
 export function describeSkipped(skipped: readonly SkippedObject[]): RenderProblem[] {
   return [...new Set(skipped.map(({ link }) => link))].map((link) =>
-    createProblem(link, 0, `the manifests behind this directory link are not deployed: ${FIX}`)
+    createProblem(link, 0, `the manifests behind this directory link are not deployed: ${suggestFix(link)}`)
   );
 }
 
@@ -68,7 +70,7 @@ export function checkSkipped(
     if (link) {
       throw createFileError(
         link,
-        `a deployed ${object.kind} would be deleted, because this directory link is not followed: ${FIX}`,
+        `a deployed ${object.kind} would be deleted, because this directory link is not followed: ${suggestFix(link)}`,
       );
     }
   }
