@@ -58,7 +58,7 @@ const used = new Set<protobuf.ReflectionObject>();
 
 /** Returns the content of the generated file, for the etcd version of the test control plane. */
 export async function generate(): Promise<string> {
-  const goSum = await Deno.readTextFile(join(ROOT, "tests/external/kube/controlplane/go.sum"));
+  const goSum = await Deno.readTextFile(join(ROOT, "tests/external/kube/reference/go.sum"));
   const version = /^go\.etcd\.io\/etcd\/api\/v3 (v\S+) h1:/m.exec(goSum)![1]!;
   const directory = await downloadModule(`go.etcd.io/etcd/api/v3@${version}`);
   const root = new protobuf.Root();

@@ -14,12 +14,13 @@ import { condaBin, hasMicromamba } from "../../support/programs/conda.ts";
 export { cacheDir };
 
 const HERE = dirname(fileURLToPath(import.meta.url));
-const VERSION_FLAGS = ["gitVersion=v1.36.3", "gitMajor=1", "gitMinor=36"]
-  .map((value) => `-X k8s.io/component-base/version.${value}`).join(" ");
+const versionFlags = (minor: number, patch: number): string =>
+  [`gitVersion=v1.${minor}.${patch}`, "gitMajor=1", `gitMinor=${minor}`]
+    .map((value) => `-X k8s.io/component-base/version.${value}`).join(" ");
 const FLAGS: Record<string, string> = {
-  controlplane: VERSION_FLAGS,
-  "kube-apiserver": VERSION_FLAGS,
-  kubectl: VERSION_FLAGS,
+  controlplane: versionFlags(37, 2),
+  "kube-apiserver": versionFlags(36, 3),
+  kubectl: versionFlags(36, 3),
 };
 /** Programs from another module. Their folder only pins the version. */
 const PACKAGES: Record<string, string> = {
@@ -32,8 +33,8 @@ const PACKAGES: Record<string, string> = {
 };
 /** Programs that are not built in `tests/external/kube/<name>`. */
 const FOLDERS: Record<string, string> = {
-  "etcd-3.6": "controlplane",
-  "kube-apiserver": "controlplane",
+  "etcd-3.6": "reference",
+  "kube-apiserver": "reference",
   clientgo: "../clients/clientgo",
   h2spec: "../clients/h2spec",
   "source-controller": "flux",
@@ -119,11 +120,15 @@ export async function pinnedProgram(name: "kubectl" | "helm" | "kustomize"): Pro
   return kubernetesVersion() === "newest" ? await goProgram(name) : join(await condaBin("clients"), name);
 }
 
-/** Returns the path of a control plane component, which must be run through a link that has the component's name. */
+/**
+ * Returns the path of a control plane component, which must be run through a link that has the component's name.
+ * @param version `reference` is the kube-apiserver whose behavior Convoy's API server follows, without controllers
+ */
 export async function controlPlaneProgram(
   name: "kube-apiserver" | "kube-controller-manager" | "kube-scheduler",
-  version: KubernetesVersion = kubernetesVersion(),
+  version: KubernetesVersion | "reference" = kubernetesVersion(),
 ): Promise<string> {
-  if (version === "newest") return await goProgram(name === "kube-apiserver" ? name : "controlplane");
+  if (version === "reference") return await goProgram("kube-apiserver");
+  if (version === "newest") return await goProgram("controlplane");
   return join(await condaBin(version === "oldest" ? "oldestKubernetes" : "kubernetes"), name);
 }

@@ -32,7 +32,7 @@ ownControlPlane.test("deno task cluster: up is persistent and idempotent and rep
     const transport = await kubeconfigFileTransport(up.out);
     const client = createKubeClient(transport);
     const response = await transport.request({ method: "GET", path: "/version", headers: {} });
-    const versions = { oldest: "v1.30.3", prebuilt: "v1.34.3", newest: "v1.36.3" };
+    const versions = { oldest: "v1.30.3", prebuilt: "v1.34.3", newest: "v1.37.2" };
     assert.equal(JSON.parse(await response.text()).gitVersion, versions[kubernetesVersion()]);
     client.close();
 

@@ -38,7 +38,7 @@ export interface ClusterState {
 
 export interface ControlPlaneOptions {
   /** Which supported version of Kubernetes to run. @default kubernetesVersion() */
-  version?: KubernetesVersion;
+  version?: KubernetesVersion | "reference";
   /** Directory for data and logs. It must be empty or not exist. @default a new temporary directory */
   dir?: string;
   /** Keeps the control plane running after this process exits. @default false */
@@ -178,11 +178,11 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
 }
 
 /**
- * Starts the kube-apiserver whose responses Convoy's API server reproduces, without controllers. It is always the newest
- * version, because older ones word their errors differently.
+ * Starts the kube-apiserver whose responses Convoy's API server reproduces, without controllers. It is always the same
+ * version, because others word their errors differently.
  */
 export function startReferencePlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
-  return startControlPlane({ version: "newest", controllers: false, ...options });
+  return startControlPlane({ version: "reference", controllers: false, ...options });
 }
 
 /** Reads the state file of the control plane in `dir`. Returns undefined if the file does not exist. */

@@ -163,9 +163,9 @@ async function testOpenShift({ kubectl, install, admitPod }: Cluster): Promise<v
   }
 }
 
-const [, oldest, newest] = /supports Kubernetes (1\.\d+) to (1\.\d+)/.exec(readPage(PAGE))!;
-
-const [, prebuilt] = /control plane of 1\.\d+ and of (1\.\d+)/.exec(readPage(PAGE))!;
+const compatibility = readPage("docs/operations/compatibility.md");
+const [, oldest, newest] = /supports Kubernetes (1\.\d+) to (1\.\d+)/.exec(compatibility)!;
+const [, prebuilt] = /\| (1\.\d+) \| All tests with a real control plane/.exec(compatibility)!;
 
 for (const version of new Set(["oldest", kubernetesVersion()] as const)) {
   const documented = { oldest, prebuilt, newest }[version];

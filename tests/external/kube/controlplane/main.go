@@ -1,4 +1,4 @@
-// Command controlplane is kube-apiserver, kube-controller-manager, kube-scheduler and etcd in one file:
+// Command controlplane is kube-apiserver, kube-controller-manager and kube-scheduler in one file:
 // the name it is called by decides which one runs.
 package main
 
@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"go.etcd.io/etcd/server/v3/etcdmain"
 	"k8s.io/component-base/cli"
 	apiserver "k8s.io/kubernetes/cmd/kube-apiserver/app"
 	manager "k8s.io/kubernetes/cmd/kube-controller-manager/app"
@@ -22,10 +21,8 @@ func main() {
 		os.Exit(cli.Run(manager.NewControllerManagerCommand()))
 	case "kube-scheduler":
 		os.Exit(cli.Run(scheduler.NewSchedulerCommand()))
-	case "etcd":
-		etcdmain.Main(os.Args)
 	default:
-		fmt.Fprintf(os.Stderr, "%s: call me kube-apiserver, kube-controller-manager, kube-scheduler or etcd\n", name)
+		fmt.Fprintf(os.Stderr, "%s: call me kube-apiserver, kube-controller-manager or kube-scheduler\n", name)
 		os.Exit(2)
 	}
 }
