@@ -5,6 +5,7 @@
  * if no plain input contains it. Unlike a second render with placeholders, this runs no engine and cannot fail.
  * @module
  */
+import { listImages } from "../api/preview/mod.ts";
 import type { Unstructured } from "../kube/client/mod.ts";
 import { collectStrings, listLines, listSecretValues, splitLines } from "./manifests.ts";
 import {
@@ -39,6 +40,7 @@ const NAME = /[\w.-]+/g;
 const TOKEN = /[^\s"',:@=]+(?:=+$)?/g;
 const ESCAPE = /\\(?:[nrt]|u00\w\w)/g;
 const SECRET_MANIFEST = /^(?:\{[^{\n]*| {0,4}")?kind"?: *["']?Secret\b|^secretGenerator:/m;
+const IMAGE_NAME = /\b(?:image|repository)"?: ?["']?([\w./-]+)/g;
 const CREDENTIAL_KEY = /pass|pw|key|token|secret|credential|auth/i;
 /** Shorter values occur by chance in text without its separators. */
 const MIN_JOINED_LENGTH = 8;
@@ -84,7 +86,7 @@ export function createSpanFinder(
   lines: readonly string[],
   { secrets, lookedUp = [], hasUnknownText, listPlainTexts }: RenderOrigin,
 ): (line: string) => Span[] {
-  const { names, words, wordsOutsideSecrets, secretManifests } = indexPlainTexts(objects, listPlainTexts());
+  const { names, imageNames, words, wordsOutsideSecrets, secretManifests } = indexPlainTexts(objects, listPlainTexts());
   // A chart's Secret often holds plain settings too, such as the name of a database.
   const isSetting = (value: string): boolean =>
     value.search(WORD) >= 0 && listWords(value).every((word) => wordsOutsideSecrets.has(word));
@@ -101,6 +103,15 @@ export function createSpanFinder(
   const searched = [...rareWords].filter(({ length }) => length <= 100).slice(0, 2_000);
   const parts = new Set([...values.flatMap(listWords), ...findFragments(searched, values)]).intersection(rareWords);
 
+  const images = new Set(listImages(objects));
+
+  /** Returns the span of an image's name, if the plain inputs have an image of that name. */
+  function findPlainImageName(line: string): Span {
+    const end = images.has(line) ? line.search(/[:@][^/]*$/) : -1;
+    const name = end > 0 && imageNames.values().find((one) => `/${line.slice(0, end)}`.endsWith(`/${one}`));
+    return name ? [end - name.length, end] : [0, 0];
+  }
+
   function isSecretWord(word: string): boolean {
     // A template may add a prefix or a unit, as in `v1.2` and `512Mi`.
     const bare = word.replace(/^v(?=\d)|(?<=\d)(?:[kmgt][ib]?|m?s|h)$/, "");
@@ -109,15 +120,16 @@ export function createSpanFinder(
   }
 
   return (line) => {
-    // The value `postgres` must not hide the plain name `postgres-password`, which would also reveal the value.
+    // The value `postgres` must not hide the plain name `postgres-password` or that image, which would also reveal the value.
     const blankName = (name: string): string => {
       const isLonger = !shortValues.has(name.toLowerCase()) && !isForm(name, forms);
       return names.has(name) && isLonger ? " ".repeat(name.length) : name;
     };
     const unexplained = line.replace(NAME, blankName);
+    const [start, end] = findPlainImageName(line);
     const found = findForms(line, forms).filter((span) => {
       const isInsideName = /^[\w.-]+$/.test(line.slice(...span)) && unexplained.slice(...span).trim() === "";
-      return !isInsideName;
+      return !isInsideName && !(start <= span[0] && span[1] <= end);
     });
     for (const pattern of symbols.size > 0 ? [TOKEN, /\S+/g] : []) {
       for (const { 0: text, index } of line.matchAll(pattern)) {
@@ -140,9 +152,14 @@ export function createSpanFinder(
 function indexPlainTexts(
   objects: readonly Unstructured[],
   texts: Iterable<string>,
-): Record<"names" | "words" | "wordsOutsideSecrets", Set<string>> & { secretManifests: string } {
+): Record<"names" | "imageNames" | "words" | "wordsOutsideSecrets", Set<string>> & { secretManifests: string } {
   let secretManifests = "";
-  const index = { names: new Set<string>(), words: new Set<string>(), wordsOutsideSecrets: new Set<string>() };
+  const index = {
+    names: new Set<string>(),
+    imageNames: new Set<string>(),
+    words: new Set<string>(),
+    wordsOutsideSecrets: new Set<string>(),
+  };
   for (const text of [...texts, ...collectStrings(objects).identities]) {
     // Zeros separate the files of a tar archive. The ciphertext of SOPS has short words by chance.
     for (const document of text.replace(/ENC\[[\w+/=:,]*/g, "").split(/^---|\0+/m)) {
@@ -154,6 +171,7 @@ function indexPlainTexts(
       }
       for (const word of words) index.wordsOutsideSecrets.add(word);
       for (const name of document.match(NAME) ?? []) index.names.add(name);
+      for (const [, name] of document.matchAll(IMAGE_NAME)) index.imageNames.add(name!);
     }
   }
   return { ...index, secretManifests };

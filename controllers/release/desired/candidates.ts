@@ -1,7 +1,13 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
 import { activeRender, appliedRender } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { Blocked, conditionStatus, getTarget, mayRunUnrecorded } from "../../../shared/release/common/mod.ts";
+import {
+  Blocked,
+  conditionStatus,
+  getTarget,
+  isReapplyRequested,
+  mayRunUnrecorded,
+} from "../../../shared/release/common/mod.ts";
 import { activePin, haveSameRevisions, pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
@@ -17,7 +23,7 @@ export type CandidateContext =
   & SourceContext
   & ParentContext
   & Pick<ReadOptions, "onRead">
-  & Uses<"status" | "now" | "wallTime" | "renderer" | "targets" | "peers" | "waitingForCharts">;
+  & Uses<"status" | "syncRequest" | "now" | "wallTime" | "renderer" | "targets" | "peers" | "waitingForCharts">;
 
 /** Returns the pinned Render if there is a pin, otherwise the source's. `refresh` bypasses cached values. */
 export async function preferredCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
@@ -60,7 +66,13 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
     inputs: renderInputs(release, source, inputs),
     source: { ...getRevisions(source), digest, ...reads && { reads } },
     async load(cluster) {
-      const options = { inputs, target, isClusterReplaced: cluster === "Replaced", isReapplied: refresh };
+      const options = {
+        inputs,
+        target,
+        isClusterReplaced: cluster === "Replaced",
+        isReapplied: refresh,
+        isSynced: refresh && isReapplyRequested(ctx),
+      };
       const rendered = await renderer.render({ ...release, status }, source, options);
       if (rendered instanceof Blocked && rendered.reason === "EmptyRender") {
         // An empty render claims no objects, so peers need not wait for this Release.

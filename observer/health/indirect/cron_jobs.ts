@@ -1,5 +1,5 @@
 /** Judges a changed CronJob by the Jobs that it starts while its revision is promoted. @module */
-import { getField, getNumber } from "../../../shared/base/json_fields/mod.ts";
+import { getField, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
 import { type KubeClient, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
@@ -46,12 +46,18 @@ export async function followCronJob(
     const advice = error.code === 403
       ? "allow Convoy's identity on the cluster to list jobs in its namespace"
       : `listing jobs failed with ${error.code}`;
-    facts.unknown = `its Jobs cannot be read; ${advice}`;
+    if (error.code !== 403 || hasOpenRun(cronJob, readyAt)) facts.unknown = `its Jobs cannot be read; ${advice}`;
   }
   // A Job that starts or ends changes the CronJob's status. Its failing Pods do not.
   const untilLastRead = state.soakEndsAt === undefined ? Infinity : state.soakEndsAt - LAST_READ_MS - state.now;
   const interval = facts.unknown ? AWAIT_POLL_MS : state.soakEndsAt === undefined ? Infinity : POLL_MS;
   return [facts, untilLastRead > 0 ? Math.min(untilLastRead, interval) : interval];
+}
+
+/** Whether the CronJob's own status shows a run since the change that has not succeeded. */
+function hasOpenRun(cronJob: LiveObject, changedAt: string): boolean {
+  const read = (field: string): number => Date.parse(getString(cronJob, "status", field) ?? "") || 0;
+  return read("lastScheduleTime") > Math.max(Date.parse(changedAt), read("lastSuccessfulTime"));
 }
 
 /** The newest result decides. A failure outlasts its Job, which the history limit may delete. */

@@ -63,7 +63,7 @@ export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
   mask: Redact;
 }
 
-interface RendererOptions extends Pick<RenderOptions, "isClusterReplaced" | "isReapplied"> {
+interface RendererOptions extends Pick<RenderOptions, "isClusterReplaced" | "isReapplied" | "isSynced"> {
   inputs: RenderInputs;
   target(): Promise<Target>;
   signal?: AbortSignal;
@@ -203,7 +203,8 @@ export class Renderer {
    * @throws NotReadyError if the Release is deleted meanwhile, or the reason of `signal`
    */
   async render(release: Release, source: Source, options: RendererOptions): Promise<Rendered | Blocked> {
-    const { inputs: values, target, isClusterReplaced = false, isReapplied = false, signal } = options;
+    const { inputs: values, target, isClusterReplaced = false, isReapplied = false, isSynced = false, signal } =
+      options;
     const { status = {}, metadata: { namespace = "", name, uid = "" } } = release;
     const inputs = renderInputs(release, source, values);
     const state = installState(status, isClusterReplaced);
@@ -255,6 +256,7 @@ export class Renderer {
         getDigestKey: this.#getDigestKey,
         isClusterReplaced,
         isReapplied,
+        isSynced,
         // Earlier versions stored no values. Adding them only on request spares an upgrade one render for each Release.
         needsChartOutput: async (digest) =>
           isReapplied && await readChartRecord(this.#client, { namespace, name: active }, name, digest) === "Missing",

@@ -14,14 +14,12 @@ import {
   type ReleaseStatus,
   type RenderRow,
   rendersSecrets,
-  RESTART_REQUESTED_AT,
-  SYNC_REQUESTED_AT,
 } from "../../api/mod.ts";
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
-import type { LookupRequest } from "./engine/contract.ts";
+import { compareLookups, type LookupChange } from "./repeated_lookups.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import { EngineFailure, type Engines, type HelmOutput } from "./engine/mod.ts";
@@ -74,6 +72,8 @@ export interface ResolveContext {
   artifactDigest?: string;
   /** Whether the active Render is about to be applied again, because of a sync request or a spec change. */
   isReapplied?: boolean;
+  /** Whether that is because of a sync request, which repeats the lookups of a chart. */
+  isSynced?: boolean;
   /** Whether `chartOutput` is needed even if the active Render is reused. */
   needsChartOutput?(sourceDigest: string): Promise<boolean>;
   /** The objects of the active Render, if `load` withholds it. Only their identities affect the result. */
@@ -192,11 +192,15 @@ class Resolver {
     const job = this.#atRevision(active.rollout);
     const recorded = active.row.inputs;
     if (this.#isSameJob(active) || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
-      if (await this.#hasNewLookups(active)) return undefined;
+      const change = await this.#repeatLookups(active);
+      if (change.type === "Deploy") return undefined;
       const result = await this.#toResult(active, active.rollout, { recorded });
       const isNeeded = job.type === "Helm" && await this.context.needsChartOutput?.(shorten(job.sourceDigest));
       const repeated = isNeeded ? await this.#tryRender(active.rollout) : undefined;
-      return { ...result, notes: await this.#findNotes(active), chartOutput: repeated?.outputs[0] };
+      const notes = change.type === "Withhold"
+        ? [...(await this.#render(active.rollout)).notes.map(describeProblem), change.warning]
+        : await this.#findNotes(active);
+      return { ...result, notes, chartOutput: repeated?.outputs[0] };
     }
     // Rendered with the same revision, because a higher revision alone is not a change.
     const rendered = await this.#tryRender(active.rollout);
@@ -250,25 +254,11 @@ class Resolver {
     return false;
   }
 
-  /** Whether a sync finds other results for the chart's lookups. The objects that the chart has created itself do not count. */
-  async #hasNewLookups({ objects, rollout, row }: ActiveRender): Promise<boolean> {
-    const { isReapplied, release: { metadata: { annotations = {} } } } = this.context;
-    const request = annotations[SYNC_REQUESTED_AT];
-    const isSync = isReapplied && request && request !== this.#status.handledSyncRequest &&
-      request !== annotations[RESTART_REQUESTED_AT];
-    if (!isSync || this.job.type !== "Helm" || row.inputs?.pure) return false;
+  async #repeatLookups({ objects, rollout, row }: ActiveRender): Promise<LookupChange> {
+    if (!this.context.isSynced || this.job.type !== "Helm" || row.inputs?.pure) return { type: "None" };
     this.#repeatsLookups = true;
     this.#renders.clear();
-    const rendered = await this.#tryRender(rollout);
-    const lookups = rendered?.outputs[0]?.lookups ?? [];
-    const finds = ({ kind, namespace, name }: LookupRequest, object: Unstructured): boolean =>
-      kind === object.kind && name === object.metadata.name && (!namespace || namespace === object.metadata.namespace);
-    if (lookups.every((lookup) => objects.some((object) => finds(lookup, object)))) return false;
-    const select = (all: readonly Unstructured[]): Unstructured[] =>
-      applyOrder(selectManagedObjects(all)).filter((object) => !lookups.some((lookup) => finds(lookup, object))).map(
-        unmarkPrerequisite,
-      );
-    return !equalJson(select(rendered!.objects), select(objects));
+    return compareLookups(await this.#tryRender(rollout), objects);
   }
 
   /** Compares different inputs without regard to lookups and generated values. */
@@ -399,11 +389,9 @@ class Resolver {
     // Neither another tenant nor the author of a plan may obtain the digest of a guessed value.
     const isHidden = !hasPlaceholders && (rendersSecrets(release) || rendered.looksUpSecrets);
     const getKey = getDigestKey && (async () => `${await getDigestKey()} ${keyOf(release)} ${isHidden}`);
-    const objects = await addConfigDigests(rendered.objects, {
-      namespace,
-      getKey,
-      deployed: this.active?.objects ?? [],
-    });
+    const { objects: active = [], secretInputs, lookedUpSecrets } = this.active ?? {};
+    const deployed = hasPlaceholders && (secretInputs || lookedUpSecrets) ? [] : active;
+    const objects = await addConfigDigests(rendered.objects, { namespace, getKey, deployed });
     return { ...rendered, objects };
   }
 

@@ -31,6 +31,31 @@ testFleet("a sync repeats a chart's lookups, and keeps its generated values", {
   assert.deepEqual(await sync(), [2, "tls -", key]);
 });
 
+for (const isKept of [false, true]) {
+  const annotations = isKept ? "{helm.sh/resource-policy: keep}" : "{}";
+  testFleet(
+    `a sync does not prune what a chart renders only while it is missing, with the annotations ${annotations}`,
+    {
+      "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0",
+      "web/templates/mode.yaml": template("mode", `empty ${lookUp("tls")} | ternary "plain" "tls"`),
+      "web/templates/key.yaml": `{{ if not ${lookUp("key")} }}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: key, annotations: ${annotations} }, data: {version: first} }
+{{ end }}`,
+    },
+    async (fleet) => {
+      await fleet.applyRelease("web", "c1", inGit("web"));
+      await fleet.expect({ mode: "plain -" }, 5);
+      await fleet.platform.clusters.c1!.client.create(CONFIG_MAPS, JSON.parse(versioned("tls", "1")));
+      assert.equal(/warning: .*would delete ConfigMap "key"/.test(await fleet.output("sync web --wait")), !isKept);
+      await fleet.expect({ key: "first -", mode: isKept ? "tls -" : "plain -" }, 20);
+      const body = { metadata: { annotations: { "helm.sh/resource-policy": "keep" } } };
+      await fleet.platform.clusters.c1!.client.patch(CONFIG_MAPS, { namespace, name: "key" }, { type: "merge", body });
+      await fleet.commit({ "web/values.yaml": "changed: true" });
+      await fleet.expect({ key: "first -", mode: "tls -" }, 20);
+    },
+  );
+}
+
 Deno.test("a directory link causes a warning, and what moves behind one is not pruned", async () => {
   await using system = await startSystem({ clusters: ["c1"] });
   const root = new URL(system.repository.url).pathname;

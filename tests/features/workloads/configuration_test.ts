@@ -85,9 +85,45 @@ for (const hasSecret of [false, true]) {
 
       // The data alone does not determine a digest.
       await fleet.convoy.client.delete(SECRETS, { namespace: "convoy-system", name: "convoy-config-digests" });
-      await fleet.commit(workload("exempt", "2"));
-      await fleet.run(10);
-      assert.deepEqual(await listRestarted(), ["db", "other-key", "web"]);
+      for (const id of ["2", "1"]) {
+        await fleet.commit(version(id));
+        await fleet.expect({ web: `${id} -` }, 5);
+      }
+      assert.deepEqual(await listRestarted(), hasSecret ? ["db", "web"] : ["web"]);
     },
   );
 }
+
+testFleet("the first Secret input restarts only the workload that gets its value", FILES, async (fleet) => {
+  const apply = (render: object) =>
+    fleet.applyRelease("web", "c1", { ...inGit("web"), render: { restartOnConfigChange: true, ...render } });
+  await apply({});
+  await fleet.expect({ web: "1 -" }, 10);
+  const { db, ...others } = await readDigests(fleet);
+  await fleet.apply(SECRETS, "vars", { stringData: { PASSWORD: "hunter2" } });
+  await apply({ substitute: { variablesFrom: [{ kind: "Secret", name: "vars" }] } });
+  await fleet.run(10);
+  const { db: changed, ...same } = await readDigests(fleet);
+  assert.notEqual(changed, db);
+  assert.deepEqual(same, others);
+  assert.deepEqual(await planEffects(fleet, version("2")), ["Restart web"]);
+});
+
+testFleet("a password that is also the name of a plain image does not hide that image", {
+  ...version("1"),
+  ...password("${PASSWORD}"),
+  ...workload("db", "1", { container: { image: "postgres:18", args: ["--password=${PASSWORD}"] } }),
+  ...workload("web", "1", { container: { image: "${IMAGE}:1" } }),
+}, async (fleet) => {
+  await fleet.apply(SECRETS, "vars", { stringData: { PASSWORD: "postgres", IMAGE: "zebra" } });
+  await fleet.applyRelease("web", "c1", {
+    ...inGit("web"),
+    render: { substitute: { variablesFrom: [{ kind: "Secret", name: "vars" }] } },
+  });
+  await fleet.expect({ web: "1 -" }, 10);
+  const plan = JSON.stringify(await fleet.plan({ "web/Deployment-db.yaml": undefined }));
+  assert.doesNotMatch(plan, /=postgres/);
+  const output = await fleet.output("status web");
+  assert.match(output, /postgres:18/);
+  assert.doesNotMatch(output, /zebra/);
+});

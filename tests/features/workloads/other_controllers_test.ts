@@ -1,9 +1,10 @@
 /** Tests promotions of Pods that another controller runs. The tests write what Flagger 1.44 and Argo Rollouts write. */
 import assert from "node:assert/strict";
-import { RELEASES } from "../../../shared/api/mod.ts";
+import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts";
-import { type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import { type SimulatedFleet, startFleet, testFleet } from "../../harness/simulated_fleet.ts";
 import { DEPLOYMENTS, targetResource } from "../../harness/system.ts";
 import { expectVerdict, file, installSet, KEY, staging, version, workload } from "./pipeline.ts";
 
@@ -176,6 +177,50 @@ for (
     },
   );
 }
+
+Deno.test("without access to Jobs, a changed CronJob waits only for a run that has not succeeded", async () => {
+  await using stack = new AsyncDisposableStack();
+  const denial = {
+    apiVersion: "v1",
+    kind: "Status",
+    status: "Failure",
+    code: 403,
+    reason: "Forbidden",
+    message: "jobs is forbidden",
+  };
+  const fleet = await startFleet(stack, ["c1", "c2"], {
+    tamper: (inner) => ({
+      close: () => inner.close(),
+      request: (request) =>
+        /\/jobs(\?|$)/.test(request.path)
+          ? Promise.resolve({
+            status: 403,
+            headers: { "content-type": "application/json" },
+            text: () => Promise.resolve(JSON.stringify(denial)),
+            async *lines() {},
+          })
+          : inner.request(request),
+    }),
+  });
+  await fleet.commit({ ...version("1"), ...cronJob("1") });
+  await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
+  await installSet(fleet, { soak: "30s" });
+  await fleet.commit({ ...version("2"), ...cronJob("2") });
+  await expectVerdict(fleet, "promoted");
+  const record = (field: string) =>
+    staging(fleet).client.patch(CRON_JOBS, KEY, {
+      type: "merge",
+      body: { status: { [field]: rfc3339(fleet.platform.clock.now()) } },
+    }, {
+      subresource: "status",
+    });
+  await fleet.commit({ ...version("3"), ...cronJob("3") });
+  await fleet.expect({ web: "3 2" }, 10);
+  await record("lastScheduleTime");
+  await fleet.expect({ web: "3 2" }, 60);
+  await record("lastSuccessfulTime");
+  await fleet.expect({ web: "3 3" });
+});
 
 testFleet("a worker that KEDA keeps at zero everywhere is promoted", web("1", 1), async (fleet) => {
   await install(fleet, SCALED_OBJECTS, { scaleTargetRef: { name: "web" }, minReplicaCount: 0 }, READY);

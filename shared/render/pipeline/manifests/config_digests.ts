@@ -83,8 +83,9 @@ function readAnnotation(object: Unstructured, name: string): string {
 
 interface DigestOptions {
   namespace: string;
-  /** Unset on a user's machine. A digest is then that of `deployed` if the data is the same, and otherwise "unknown". */
+  /** Unset on a user's machine, where a new digest is "unknown". */
   getKey: (() => Promise<string>) | undefined;
+  /** A workload keeps its digest while its data is the same, so that a new key restarts nothing. */
   deployed: readonly Unstructured[];
 }
 
@@ -95,12 +96,12 @@ export async function addConfigDigests(
 ): Promise<Unstructured[]> {
   const readers = [...readConfigs(objects, namespace)].filter(([, { config }]) => Object.keys(config).length > 0);
   const key = readers.length > 0 ? await getKey?.() : undefined;
-  const earlier = readConfigs(key ? [] : deployed, namespace);
+  const earlier = readConfigs(deployed, namespace);
   const annotated = new Map(readers.map(([id, { workload, config }]) => {
     const old = earlier.get(id);
-    const digest = key
-      ? createHmac("sha256", key).update(canonicalJson([id, config])).digest("hex").slice(0, 16)
-      : old && equalJson(old.config, config) && readAnnotation(old.workload, DIGEST_ANNOTATION) || "unknown";
+    const kept = old && equalJson(old.config, config) && readAnnotation(old.workload, DIGEST_ANNOTATION);
+    const digest = kept ||
+      (key ? createHmac("sha256", key).update(canonicalJson([id, config])).digest("hex").slice(0, 16) : "unknown");
     return [workload, withDigest(workload, digest)];
   }));
   return objects.map((object) => annotated.get(object) ?? object);
