@@ -361,6 +361,7 @@ function inspectSource(source: HelmRegistry): Finding[] {
   const ready = requireTrue(source, "Ready");
   // A ReleaseSet's copies of a repository are not the user's to resume or wait for.
   if (source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return ready.filter((f) => f.state === "Failing");
+  if (ready[0]?.reason === "RefNotFound") return [{ ...ready[0], next: `convoy sync gitrepo/${source.metadata.name}` }];
   if (ready.length > 0) return ready;
   const failed = [...source.status?.artifacts ?? [], ...source.status?.dependencies ?? []].find((a) => a.reason);
   if (failed) return [{ state: "Failing", reason: failed.reason!, message: `${failed.name}: ${failed.message}` }];

@@ -79,13 +79,17 @@ export function formatPipeline(
 ): string {
   const hasVersions = steps.some(({ versions }) => versions);
   // The details of a step follow below.
-  const headline = state !== "Outdated" && readSetHeadline(set).step ? formatShortHeadline(set) : message;
+  const headline = state !== "Outdated" && (set.spec.suspend || readSetHeadline(set).step)
+    ? formatShortHeadline(set)
+    : message;
   const rows = steps.map((step) => [
     formatStepName(set, step),
     formatStepState(step),
     `${step.ownClusters ?? step.clusters}`,
     ...hasVersions ? [step.versions] : [],
-    step.revision ?? "<none>",
+    `${step.revision ?? "<none>"}${
+      step.outdated && step.state !== "Progressing" ? ` (${step.outdated.count} behind)` : ""
+    }`,
     step.version,
     step.subject,
   ]);

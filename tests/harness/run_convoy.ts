@@ -1,7 +1,12 @@
 /** Runs CLI commands in the test's process. @module */
-import { runCommandLine } from "../../cli/program.ts";
+import { loadCommands } from "../../cli/load_commands.ts";
+import { runCommands } from "../../cli/run_commands.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { getTestTime } from "../support/base/test_time.ts";
+
+const ALL_COMMANDS = await loadCommands();
+/** Simulations run these thousands of times. As in the binary, they then define no other command. */
+const POLLED_COMMANDS = new Map([["wait", await loadCommands(["wait"])], ["status", await loadCommands(["status"])]]);
 
 /** The exit code, standard output and standard error of a command. */
 export interface CommandResult {
@@ -18,7 +23,7 @@ export function runConvoy(kubeconfig: string, ...args: string[]): Promise<Comman
 export async function runWithClock(clock: Clock, args: string[], answer?: boolean): Promise<CommandResult> {
   const out: string[] = [];
   const err: string[] = [];
-  const code = await runCommandLine(args, {
+  const code = await runCommands(POLLED_COMMANDS.get(args[0]!) ?? ALL_COMMANDS, args, {
     clock,
     // With an answer, the command runs as on a terminal.
     ...answer !== undefined && { confirm: (question: string) => (err.push(question), Promise.resolve(answer)) },

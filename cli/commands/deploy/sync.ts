@@ -160,6 +160,13 @@ export function addSync(program: Command, io: CommandIo): void {
               newest: options.fetch,
               skipsValues: !options.fetch,
               allowScaledDown: true,
+            }).catch((error) => {
+              if (requested.spec.hub && requested.spec.source.git) {
+                io.printError(
+                  `note: a sync waits for all children. For only those of your commit, run "convoy wait ${requested.metadata.name} --revision COMMIT"`,
+                );
+              }
+              throw error;
             });
           },
           describe: ({ status }, title) =>

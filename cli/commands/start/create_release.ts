@@ -56,7 +56,10 @@ export async function createRelease(
   const isCorrection = existing !== undefined && await checkExisting(api, request, existing, release);
   const onWarning = (text: string): void => {
     // A dry run has not created the source.
-    if (!dryRun || reused || !text.includes(`"${sourceName}" does not exist`)) io.printError(`warning: ${text}`);
+    if (
+      !dryRun || reused ||
+      !text.includes(`"${sourceName ?? (request.prepare && getSourceRef(release).name)}" does not exist`)
+    ) io.printError(`warning: ${text}`);
   };
   const write = (isDryRun: boolean): Promise<Release> => {
     const common = { fieldManager: FIELD_MANAGER, dryRun: isDryRun, ...isDryRun === dryRun && { onWarning } };

@@ -135,7 +135,7 @@ async function writeSet(
   if (options.dryRun) return io.print(files.flatMap(({ text }) => text ?? []).join("---\n").trimEnd());
   if (set.text) {
     io.printError(
-      `Next: commit and push. "convoy sync ${root.metadata.name} --wait" then fetches the commit, and "convoy status ${name}" shows the rollout.`,
+      `Next: commit and push. "convoy sync ${root.metadata.name}" then fetches the commit, and "convoy status ${name}" shows the rollout.`,
     );
   }
 }

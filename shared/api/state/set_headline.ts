@@ -1,6 +1,7 @@
 /** Says in one sentence what a ReleaseSet does or waits for. Its condition adds counts and commands. @module */
 import { parseRootCause, parseVerdict } from "./stored_text.ts";
 import { formatNames, shortenCommits, shortenMessage } from "../../base/format/mod.ts";
+import { describePauseRequest } from "../history/mod.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
 import { type DesignedWait, SET_HOLDS } from "./designed_wait.ts";
@@ -45,8 +46,10 @@ export function selectHeadlineStep(steps: readonly StepStatus[], newest: string 
 /** @param number the step to describe instead of the most urgent one, unless the whole set is held */
 export function readSetHeadline(set: ReleaseSet, number?: number): SetHeadline {
   const { reason, message = "Not reported yet" } = getRolloutCondition(set) ?? {};
-  if (reason === "Suspended") return { summary: "The rollout is paused" };
-  if (reason === "Succeeded" && set.spec.suspend) return { summary: `${message}, and further updates are paused` };
+  if (reason === "Suspended") return { summary: `The rollout is paused${describePauseRequest(set)}` };
+  if (reason === "Succeeded" && set.spec.suspend) {
+    return { summary: `${message}, and further updates are paused${describePauseRequest(set)}` };
+  }
   const step = selectHeadlineStep(listSteps(set), set.status?.revision);
   if (!step || step.reason !== reason) return { summary: message };
   const shown = listSteps(set).find((one) => one.step === number && one.reason && one.state !== "Done") ?? step;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { decodeText, readTextFile, readTextFileSync } from "./mod.ts";
+import { decodeText, readFileStart, readTextFile, readTextFileSync } from "./mod.ts";
 
 const TEXT = "a: 1\nb: Grüße\n";
 const utf16 = (text: string) => Buffer.from(text, "utf16le");
@@ -38,4 +38,13 @@ Deno.test("files are decoded, and are read only up to the limit", async () => {
     await Deno.remove(path);
   }
   await assert.rejects(readTextFile(path), Deno.errors.NotFound);
+});
+
+Deno.test("a search of a huge file reads only its start", async () => {
+  const path = await Deno.makeTempFile();
+  using _ = { [Symbol.dispose]: () => Deno.removeSync(path) };
+  await Deno.writeTextFile(path, TEXT);
+  assert.equal(readFileStart(path).toString(), TEXT);
+  await Deno.truncate(path, 650 * 2 ** 20);
+  assert.equal(readFileStart(path).length, 64 * 2 ** 20);
 });

@@ -158,7 +158,9 @@ Deno.test("a pipeline on GitHub", async (t) => {
     await refuse("bootstrap --path ignored", /Git ignores it/);
     await refuse("bootstrap --path taken", /taken\/convoy-plans.yaml has other content/);
     const before = await snapshot();
-    assert.match(await convoy("bootstrap --dry-run"), /convoy-plans.yaml written \(dry run\)/);
+    const preview = await convoy("bootstrap --dry-run");
+    assert.match(preview, /convoy-plans.yaml written \(dry run\)/);
+    assert.doesNotMatch(preview, /does not exist/);
     assert.deepEqual(await snapshot(), before);
   });
 

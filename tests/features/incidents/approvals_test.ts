@@ -129,3 +129,20 @@ testIncident("one workload that crashes during the soak stops the step, although
   await team.expectState(/^RolledBack/);
   await team.expect("1 1");
 });
+
+testIncident("the status of a paused set says who paused it and why", {}, async (team) => {
+  await team.run("pause web --reason incident-42");
+  await team.push(version("2"));
+  for (const command of ["status", "status web"]) {
+    assert.match(await team.run(command), /paused by \S+ \(incident-42\)/);
+  }
+});
+
+testIncident("a step says that its stopped cluster lacks the step's revision", {}, async (team) => {
+  await team.run("suspend web-c1 --wait");
+  await team.push(version("2"));
+  await team.expect("1 1", 10);
+  const status = await team.run("status web");
+  assert.match(status, /^1 staging .* \(1 behind\) /m);
+  assert.match(status, /Behind: .*web-c1/);
+});

@@ -1,6 +1,7 @@
 /** Builds the files and the specs of the applications. `expected.ts` states separately what they render to. @module */
 import { API_VERSION } from "../../../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../../../shared/kube/client/mod.ts";
+import { createOversizedPointer } from "../../../../shared/render/artifact/mod.ts";
 import { type App, type Content, type Draft, getFolder, type Settings } from "./app.ts";
 import { DEFECT_TAGS } from "./expected.ts";
 import { buildRelay } from "./relay.ts";
@@ -178,7 +179,9 @@ function buildFolder(app: App, content: Content, chartVersion: string, cluster: 
       ...override && { [`${shared}-override/lib.libsonnet`]: json(override) },
     };
   }
-  if (!app.has("kustomize")) return { [`${path}all.yaml`]: documents };
+  // A file above the size limit has no effect unless a render reads it.
+  const video = new TextDecoder().decode(createOversizedPointer("video", 2 ** 27));
+  if (!app.has("kustomize")) return { [`${path}all.yaml`]: documents, [`${path}intro.mp4`]: video };
   const patch = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: `${app.name}-config` }, data: { lib } };
   return {
     [`${path}all.yaml`]: documents,

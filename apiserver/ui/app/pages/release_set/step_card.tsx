@@ -12,6 +12,7 @@ import {
   type StepPin,
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
+import { formatNames } from "../../../../../shared/base/format/mod.ts";
 import { Badge, conditionTone, type Tone } from "../../components/mod.ts";
 import { ActionButtons } from "../actions/action_bar.tsx";
 import { Bar, Fields } from "../common/layout.tsx";
@@ -88,6 +89,8 @@ export function StepCard(
       <Fields
         values={{
           Clusters: ownClusters > 0 ? formatClusterNames(clusterNames, ownClusters) : "None of its own",
+          Behind: state !== "Progressing" && step.outdated &&
+            formatNames(step.outdated.releases, 5, step.outdated.count),
           Selects: (spec?.clusters?.selector || ownClusters === 0) && selection,
           "Up to": spec?.upTo !== "100%" && spec?.upTo,
           Soak: state !== "Soaking" && spec?.soak,
