@@ -67,7 +67,7 @@ export default {
                 : term.toLowerCase().replace(/(?<=\w{3})(ing|ed|es|e|s)$/, ""),
           },
           searchOptions: {
-            prefix: (term) => term.length > 2,
+            prefix: (term) => term.length > 3,
             fuzzy: (term) => term.length > 5 && 1,
             boostDocument: (id) =>
               /\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id)

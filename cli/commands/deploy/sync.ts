@@ -73,7 +73,7 @@ export function addSync(program: Command, io: CommandIo): void {
     )
     .option(
       "--confirm-prune",
-      "confirm a prune that exceeds spec.maxPrune, deleting the objects and their data (PruneBlocked)",
+      "confirm a prune that exceeds spec.maxPrune or spec.hub.maxDelete, deleting the objects and their data (PruneBlocked)",
     )
     .option("--prune-held", "delete the removed objects that another Release may take over, and their data")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")

@@ -151,7 +151,7 @@ function describeApplication(
   const common = { kind, namespace, name, state, clusters, undo: findUndo(application, clusters, scope.now) } as const;
   const repair = EFFECTS[row.state].status === "Failure" && state !== "Failed" &&
     clusters.find(({ state }) => state === "Deployed")?.laterCommit;
-  const note = repair ? "It failed by itself, and a later commit has repaired or undone it" : "";
+  const note = repair ? "Its rollout failed, and a later commit has removed the cause" : "";
   if (state === "Deployed" || state === "Unchanged") return { ...common, message: note };
   const { branch } = scope.changes!;
   const successor = branch.findAge(scope.locate(application).replacedBy);
