@@ -167,7 +167,10 @@ export async function probeCommit(world: World): Promise<Claim[]> {
   const { applications = [] }: Partial<CommitReport> = code === 0 ? JSON.parse(out) : {};
   return applications.flatMap(({ name, clusters }) => {
     const deployed = clusters.flatMap(({ state, names }) => state === "Deployed" ? names : []);
-    return commit.affected.filter(({ app, cluster }) => app.name === name && deployed.includes(cluster))
+    // A renamed item gets a new Release, which the oracle does not follow.
+    return commit.affected.filter(({ app, cluster }) =>
+      app.name === name && !app.isRenamed && deployed.includes(cluster)
+    )
       .map((release): Claim => ({
         reporter: "status --revision",
         release,
