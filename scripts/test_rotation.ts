@@ -1,9 +1,9 @@
-/** Decides which tests of outside programs run in each turn of CI. All other tests run in every turn. @module */
+/** Decides which of the expensive tests run in each turn of CI. All other tests run in every turn. @module */
 import { listSlowBuilds } from "../tests/support/programs/install.ts";
 import { findFiles } from "./repository.ts";
 import { estimateSeconds, findServiceSuite } from "./test_suites.ts";
 
-export const TURNS = 4;
+export const TURNS = 6;
 
 /** The main path of each suite, and the deletions on a real cluster. */
 export const MAIN_PATHS: readonly string[] = [
@@ -25,21 +25,28 @@ export const MAIN_PATHS: readonly string[] = [
   "ui/release_set_page_test.ts",
 ].map((file) => `tests/external/${file}`);
 
-/**
- * Returns the rotating files of each turn. The files that need a slow build have the first turn to themselves, and
- * the other turns get similar shares of each suite.
- */
-export function listTurns(): string[][] {
-  const files = findFiles(/_test\.tsx?$/).filter((file) => !MAIN_PATHS.includes(file));
-  const bySuite = Map.groupBy(files, findServiceSuite);
-  const rotating = [...new Set(MAIN_PATHS.map(findServiceSuite))]
-    .flatMap((suite) => bySuite.get(suite)?.sort((a, b) => estimateSeconds(b) - estimateSeconds(a)) ?? []);
-  const withBuilds = rotating.filter((file) => listSlowBuilds([file]).length > 0);
-  const others = rotating.filter((file) => !withBuilds.includes(file));
-  return [withBuilds, ...Map.groupBy(others, (_, position) => position % (TURNS - 1)).values()];
-}
+/** The largest tables of cases that need no outside program. Other files have scenarios of the same features. */
+export const LARGE_TABLES: readonly string[] = [
+  "features/prune/removed_child_test.ts",
+  "features/reporting/new_suppliers_test.ts",
+  "features/reporting/supplied_values_test.ts",
+  "features/reporting/uncertain_suppliers_test.ts",
+  "features/sources/monorepo_test.ts",
+  "random/sequences/safety_test.ts",
+  "random/whole/oracle_test.ts",
+  "random/whole/regressions_test.ts",
+].map((file) => `tests/${file}`);
 
-/** Returns the files that CI omits in this turn. */
+/** Returns the files that CI omits in this turn. The turns get similar shares, and none has time for a slow build. */
 export function listRotatedOut(turn: number): string[] {
-  return listTurns().toSpliced(turn % TURNS, 1).flat();
+  const suites = new Set(MAIN_PATHS.map(findServiceSuite));
+  const external = findFiles(/_test\.tsx?$/).filter((file) =>
+    suites.has(findServiceSuite(file)) && !MAIN_PATHS.includes(file)
+  );
+  const files = [...external, ...LARGE_TABLES].sort((a, b) => estimateSeconds(b) - estimateSeconds(a));
+  const turns = Array.from({ length: TURNS }, (): string[] => []);
+  for (const file of files.filter((one) => listSlowBuilds([one]).length === 0)) {
+    turns.reduce((a, b) => estimateSeconds(...b) < estimateSeconds(...a) ? b : a).push(file);
+  }
+  return files.filter((file) => !turns[turn % TURNS]!.includes(file));
 }

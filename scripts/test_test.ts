@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { listSlowBuilds } from "../tests/support/programs/install.ts";
 import { findFiles } from "./repository.ts";
 import { isolateEnvironment, parseSummary, runGroup } from "./test_process.ts";
-import { listRotatedOut, listTurns, MAIN_PATHS, TURNS } from "./test_rotation.ts";
+import { LARGE_TABLES, listRotatedOut, MAIN_PATHS, TURNS } from "./test_rotation.ts";
 import { groupTestFiles, listRestartModes, selectPart, SUITES } from "./test_suites.ts";
 
 const FILES = findFiles(/_test\.tsx?$/);
@@ -29,20 +29,16 @@ Deno.test("consecutive parts run each file of a suite exactly once", () => {
   assert.deepEqual(selectPart(files, 0, 1), files);
 });
 
-Deno.test("each rotating file runs once in consecutive turns, and only tests of outside programs rotate", () => {
+Deno.test("each rotating file runs once in consecutive turns, unless it compiles Kubernetes", () => {
   const omitted = Map.groupBy(Array.from({ length: TURNS }, (_, i) => listRotatedOut(7 + i)).flat(), (file) => file);
   assert.ok(omitted.size > 0);
   for (const [file, turns] of omitted) {
-    assert.deepEqual([FILES.includes(file), turns.length], [true, TURNS - 1], file);
-    assert.match(file, /^tests\/(external|guides)\//);
+    const runs = listSlowBuilds([file]).length > 0 ? 0 : 1;
+    assert.deepEqual([FILES.includes(file), turns.length], [true, TURNS - runs], file);
+    if (!LARGE_TABLES.includes(file)) assert.match(file, /^tests\/(external|guides)\//);
   }
   assert.deepEqual(MAIN_PATHS.filter((file) => omitted.has(file) || !FILES.includes(file)), []);
-});
-
-Deno.test("only the first turn compiles Kubernetes", () => {
-  const [first, ...others] = listTurns();
-  assert.deepEqual(listSlowBuilds(first!), ["kube-apiserver", "etcd-3.6", "clientgo"]);
-  assert.deepEqual(listSlowBuilds([...MAIN_PATHS, ...others.flat()]), []);
+  assert.deepEqual(listSlowBuilds(MAIN_PATHS), []);
 });
 
 Deno.test("a file with test hooks does not share its isolate", () => {
