@@ -61,10 +61,34 @@ export default {
       options: {
         miniSearch: {
           options: {
-            processTerm: (term) =>
-              /^(an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|the|to|what|why|with)$/i.test(term)
-                ? null
-                : term.toLowerCase().replace(/(?<=\w{3})(ing|ed|es|e|s)$/, ""),
+            // These phrases count as one word, because their parts are too common to find them.
+            tokenize: (text) =>
+              text.replace(/\b(in(?=-cluster)|read(?=.only)|auto(?=.sync)|multi(?=.tenan)|add(?=-on))[ -]/gi, "$1")
+                .replace(/\b(?:log|sign)(?:s|g?ed|g?ing)?(?: me)?[ -]out\b/gi, "logout")
+                .split(/[\s\p{P}]+/u),
+            processTerm: (term) => {
+              const stopWords = /^(an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|or|the|there|to|what|why|with)$/;
+              const synonyms = [
+                [/^apps?$/, "application"],
+                [/^auth(enticate[sd]?)?$/, "authentication"],
+                [/^certs?$/, "certificate"],
+                [/^creds$/, "credential"],
+                [/^folders?$/, "directory"],
+                [/^k8s$/, "kubernetes"],
+                [/^(big|huge)$/, "large"],
+                [/^notif(y|ies|ied)$/, "notification"],
+                [/^pvcs?$/, "persistentvolumeclaim"],
+                [/^prod$/, "production"],
+                [/^(de|un)register$/, "remove"],
+                [/^repos?$/, "repository"],
+                [/^ssl$/, "tls"],
+                [/^(gui|webui)$/, "ui"],
+              ];
+              const word = term.toLowerCase();
+              if (stopWords.test(word)) return null;
+              return (synonyms.find(([pattern]) => pattern.test(word))?.[1] ?? word)
+                .replace(/(?<=\w{3})ie[sd]$/, "y").replace(/(?<=\w{3})(ing|ed|es|e|s)$/, "");
+            },
           },
           searchOptions: {
             prefix: (term) => term.length > 3,
