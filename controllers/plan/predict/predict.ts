@@ -8,7 +8,7 @@ import { selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { computeRenderRef, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
-import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { entryKey, managedEntries, toEntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { PlanContext, PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
 import { getTarget, isOrphaned } from "../../../shared/release/common/mod.ts";
 import type { ClusterContext } from "./cluster/cluster_context.ts";
@@ -85,6 +85,13 @@ export async function predict(
       ctx.findings.lacksInputs = read !== undefined || sides.lacksInputs;
       await predictUpdate(ctx, change, sides, merged);
       for (const warning of merged.warnings) ctx.findings.add("Note", undefined, `the render warns: ${warning}`);
+      for (const secret of merged.regenerated) {
+        ctx.findings.add(
+          "Note",
+          toEntryKey(secret),
+          "the chart replaces its random data, such as a password: supply fixed values or set helm.keepGenerated",
+        );
+      }
     }
   }
   if (sides.encryptedFiles.has("Unverified")) {

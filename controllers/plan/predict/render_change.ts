@@ -2,9 +2,11 @@
 import { activeRender, type Release, type ReleaseVersion, rendersSecrets } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isSecret } from "../../../shared/masking/mod.ts";
 import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
 import {
   computeRenderRef,
+  createCounterpartFinder,
   hasCharts,
   installState,
   readChartVersion,
@@ -12,6 +14,8 @@ import {
   type RenderContent,
   type RenderJob,
   type ResolvedRender,
+  secretData,
+  selectManagedObjects,
   tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import { hasPlaceholder } from "./placeholders/placeholder.ts";
@@ -61,6 +65,8 @@ export interface MergedRender extends Pick<ResolvedRender, "action">, Pick<Relea
   replacesUnknownChart: boolean;
   /** The warnings of the render that the base does not have. */
   warnings: string[];
+  /** The existing Secrets that get new random data, which the diff does not show. */
+  regenerated: Objects;
 }
 
 export interface RenderedSides {
@@ -237,7 +243,21 @@ async function renderMerged(
     isChanged,
     replacesUnknownChart,
     warnings: base?.job.digest === job.digest ? [] : result.notes?.filter((note) => !known.includes(note)) ?? [],
+    regenerated:
+      base && isChanged && !release.spec.render.helm?.keepGenerated && installState(release.status) === "Installed"
+        ? listRegenerated(base.shown, shown, next)
+        : [],
   };
+}
+
+function listRegenerated(base: Objects, shown: Objects, next: Objects): Objects {
+  const findBefore = createCounterpartFinder(base);
+  const findShown = createCounterpartFinder(shown);
+  return selectManagedObjects(next).filter(isSecret).filter((secret) => {
+    const before = secretData(findBefore(secret));
+    const fixed = secretData(findShown(secret));
+    return secretData(secret).entries().some(([key, value]) => before.has(key) && fixed.get(key) !== value);
+  });
 }
 
 /** A stored Render does not record which of its values a chart has generated or looked up. */

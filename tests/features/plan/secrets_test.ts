@@ -138,12 +138,18 @@ Deno.test("generated values are equal in the diff, and restart Pods unless the R
   await using system = await startWithFiles({
     "web/Chart.yaml": CHART,
     "web/templates/web.yaml": withEnv("{{ randAlphaNum 9 }}"),
+    "web/templates/db.yaml":
+      'apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData:\n  password: "{{ randAlphaNum 9 }}"',
+    "web/templates/reused.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: reused}\ndata:\n  password: " +
+      '{{ lookup "v1" "Secret" "default" "reused" | dig "data" "password" (randAlphaNum 9 | b64enc) }}',
     ...config("red"),
   });
   for (const keepGenerated of [false, true]) {
     await deploy(system, "web", { render: { helm: { keepGenerated } } });
     const plan = await planChange(system, config("blue"));
     assertPlan(plan, "Changed", keepGenerated ? [] : ["Restart Deployment/web"]);
+    const notes = plan.releases[0]!.consequences.filter(({ message }) => message?.includes("random data"));
+    assert.deepEqual(notes.map(({ object }) => object?.name), keepGenerated ? [] : ["db"]);
     assert.deepEqual(plan.diffs[0]!.text.match(/^[-+] .*/gm), ["-  color: red", "+  color: blue"]);
     const { data } = await (await system.cluster().client()).get<Unstructured>(CONFIG_MAPS, {
       namespace: "apps",
