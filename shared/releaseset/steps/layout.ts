@@ -17,7 +17,8 @@ export function divideClusters(set: ReleaseSet, clusters: readonly Cluster[]): S
   const taken = new Set<Cluster>();
   return [...set.spec.strategy.steps ?? [], FINAL_STEP].map((step) => {
     const selected = clusters.filter((cluster) => selectsCluster(step.clusters, cluster));
-    const own = selected.slice(0, resolveCount(step.upTo, selected.length)).filter((cluster) => !taken.has(cluster));
+    const free = selected.filter((cluster) => !taken.has(cluster));
+    const own = free.slice(0, Math.max(0, resolveCount(step.upTo, selected.length) - (selected.length - free.length)));
     for (const cluster of own) taken.add(cluster);
     return { step, selected, own };
   });
