@@ -115,6 +115,8 @@ function findProblem(world: World, pull: PullRequestModel): string | undefined {
   if (head.defect === "syntax") return checkState("plan", "failure") ?? checkState("preview", "failure");
   if (["config", "web"].some((suffix) => objects.get(suffix)?.head !== head)) return "it does not run its head commit";
   const comment = comments.find(({ number }) => number === pull.number)?.body;
+  // A forbidden host is no outage, so the plan fails until the next push.
+  if (world.has("limited") && comment?.includes("sourceHosts")) return checkState("plan", "failure");
   if (!comment?.includes(`own: ${head.token}\n`)) return `its comment lacks the diff of ${head.token}: ${comment}`;
   const plan = checkState("plan", "success") ?? checkState("plan", "success", head.queued);
   return plan ? `${plan}\n${comment}` : checkState("preview", head.defect ? "failure" : "success");
