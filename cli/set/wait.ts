@@ -169,7 +169,7 @@ function waitForPass(
       if (!("done" in progress) || revision === undefined || !mayGetLaterValues(set)) return { progress };
       return {
         progress: {
-          failed: `Cannot check the suppliers of the values of ${
+          failed: `Cannot check the Releases that apply the values of ${
             formatSet(set)
           } without the permission to list Releases. Ask for the role view`,
         },

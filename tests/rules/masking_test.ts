@@ -72,12 +72,12 @@ const INPUTS: Record<Exclude<Origin, PlainOrigin> | "clusterNamespace", Input> =
   valuesFrom: inChart(".Values.p", { helm: { valuesFrom: [VALUE] } }),
   /** A Secret in `variablesFrom` */
   variablesFrom: { uses: VARIABLES, render: { substitute: { variablesFrom: [FROM] } } },
-  /** Such a Secret on the target cluster (`clusterNamespace`) */
+  /** A referenced Secret on the target cluster (`clusterNamespace`) */
   clusterNamespace: {
     uses: VARIABLES,
     render: { substitute: { variablesFrom: [{ ...FROM, clusterNamespace: "apps" }] } },
   },
-  /** Such a variable in `helm.values` */
+  /** A variable from a Secret in `helm.values` */
   target: inChart(".Values.p", {
     helm: { values: { p: "${p}" } },
     substitute: { target: "Values", variablesFrom: [FROM] },

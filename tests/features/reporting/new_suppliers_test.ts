@@ -358,7 +358,7 @@ testFleet("a wait covers a supplier that the user may not read", SUPPLIED, async
   const withoutServer = /\/source|renders|v1alpha1\/releases/;
   assert.match(await wait(withoutServer, "bad"), /not supported/);
   assert.equal(await wait(withoutServer, "three"), "passed");
-  assert.match(await wait(/\/source|releases(\/config|\?|$)/, "four"), /Cannot check the suppliers .* role view/);
+  assert.match(await wait(/\/source|releases(\/config|\?|$)/, "four"), /Cannot check the Releases .* role view/);
 });
 
 testFleet("a wait without a revision covers the values of the fetched commit", SUPPLIED, async (fleet) => {
@@ -382,12 +382,12 @@ testFleet("a narrow role fails a wait only if the values can come from the commi
 }, async (fleet) => {
   await installRoot(fleet);
   const denied = /\/source|releases(\?|$)/;
-  assert.match(await waitWithout(fleet, denied, await fleet.commit(notes("1")), "chart"), /Cannot check the suppliers/);
+  assert.match(await waitWithout(fleet, denied, await fleet.commit(notes("1")), "chart"), /Cannot check the Releases/);
   await createValues(fleet);
   assert.match(await waitWithout(fleet, denied, await fleet.commit(notes("2")), "chart"), /^passed: warning/);
 });
 
-for (const [reference, expected] of [[ON_CLUSTER, /Cannot check the suppliers/], [{}, /^passed$/]] as const) {
+for (const [reference, expected] of [[ON_CLUSTER, /Cannot check the Releases/], [{}, /^passed$/]] as const) {
   const files = {
     ...FILES,
     ...CHART,
