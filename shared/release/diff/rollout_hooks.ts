@@ -84,7 +84,8 @@ function isRestoring({ history = [], renders = [] }: ReleaseStatus, target: Roll
       ? attempts.some(({ result }) => result === "Succeeded")
       : renders.some((row) => row.renderRef === renderRef);
   }
-  if (isSetRollback) return true;
+  // A cluster whose first installation has failed may have no schema yet.
+  if (isSetRollback) return history.some(({ action, result }) => action !== "Install" || result === "Succeeded");
   const success = history.findLast(({ result }) => result === "Succeeded");
   const row = renders.find((one) => one.renderRef === success?.renderRef);
   if (!row || row.renderRef === history.at(-1)!.renderRef) return false;
