@@ -3,7 +3,8 @@ import type { World } from "../world.ts";
 
 export function checkIsolation(world: World): void {
   if (!world.has("neighbor")) return;
-  for (const release of world.releases) {
+  // A recreated Release does not know which commit has removed an orphan, so any commit may have moved it.
+  for (const release of world.releases.filter(({ hasOrphans }) => !hasOrphans)) {
     const { unpruned = "" } = world.readRelease(release)?.status ?? {};
     const message = unpruned.split("--prune-held").find((part) =>
       part.includes("/neighbor-") && !part.includes("may be data")
