@@ -119,6 +119,8 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
       `--secure-port=${port}`,
       "--bind-address=127.0.0.1",
       "--advertise-address=127.0.0.1",
+      // Endpoints cannot have a loopback address, and Kubernetes 1.37 checks that when it starts.
+      "--endpoint-reconciler-type=none",
       `--service-account-issuer=${url}`,
       `--service-account-key-file=${key}`,
       `--service-account-signing-key-file=${key}`,
