@@ -76,13 +76,17 @@ function selectRevision(context: StepContext): StepResult {
   if (verdict) return { ...result, waiting: { revision, verdict, clusters } };
 
   recordHotfix(context, revision, clusters.own);
+  // A retry also ends the failure of a substitute, which leaves the step once the usual cluster is back.
+  const substitutes = status.retrying
+    ? clusters.later.filter(({ cluster }) => records.get(cluster).failure?.step === status.step)
+    : [];
   // The approval of an equal revision is recorded only once a cluster needs it.
   record.start(
     revision,
     asksForApproval(context) && approval?.revision === revision ? approval : undefined,
     clusters.own.length > 0,
   );
-  for (const { cluster } of clusters.own) {
+  for (const { cluster } of [...clusters.own, ...substitutes]) {
     if (records.get(cluster).failure?.rolledBack) records.get(cluster).failure = undefined;
   }
   // A failed check stands if the new revision changes nothing on the clusters.

@@ -195,3 +195,18 @@ testFleet("a Release's rollback names the Secrets that go back", WITH_SECRETS, a
   await team.run("unpause web --wait");
   await expectSecretsNamed(team, "rollback web");
 });
+
+testIncident("a sync retries a revision that failed on a substitute, once the canary is back", {
+  strategy: { steps: [{ upTo: 1, soak: "2s" }] },
+}, async (team) => {
+  await team.run("pause web-c1");
+  await team.push(version("broken"));
+  await team.expectState(/^RolledBack/);
+  await team.expect("1 1", 10);
+  await team.run("unpause web-c1");
+  await team.expect("1 1", 10);
+  await team.run("sync web");
+  await team.expect("broken 1");
+  await team.expectState(/^RolledBack/);
+  await team.expect("1 1", 30);
+});
