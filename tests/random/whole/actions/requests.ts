@@ -59,7 +59,12 @@ export async function sync(world: World, release: ReleaseModel, flags: readonly 
   const result = await request(world, release, ["sync", ...args], () => {
     // Without a name, the request approves what is newest when the controller can handle it.
     if (approves) {
-      release.approvedStep = args.includes("--revision") || world.isResponsive(release) ? world.step : Infinity;
+      const isReconnecting = world.readRelease(release)?.status?.conditions?.some(({ reason }) =>
+        reason === "ClusterUnreachable"
+      );
+      release.approvedStep = args.includes("--revision") || world.isResponsive(release) && !isReconnecting
+        ? world.step
+        : Infinity;
     }
     const newest = world.findNewest(app);
     const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child") || app.has("sibling");
