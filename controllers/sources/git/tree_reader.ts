@@ -145,50 +145,51 @@ function checkLimits(entries: readonly TreeEntry[], limits: TreeLimits): void {
 
 /** Reads `OID TYPE SIZE LF content LF` records. */
 class BatchReader {
-  #parts: Buffer[] = [];
-  #bytes = 0;
+  #buffer: Buffer = Buffer.alloc(0);
+  #offset = 0;
   constructor(private readonly source: AsyncIterator<Buffer>) {}
 
   /** Returns the content of the next blob, only its size if that exceeds `maxBytes`, or undefined if it is missing. */
   async next(maxBytes: number): Promise<Buffer | number | undefined> {
-    const [, type, digits] = (await this.#readLine() ?? "").split(" ");
+    let end: number;
+    while ((end = this.#buffer.indexOf(10, this.#offset)) < 0) {
+      if (!await this.#fill(this.#unread + 1)) return undefined;
+    }
+    const [, type, digits] = this.#buffer.toString("latin1", this.#offset, end).split(" ");
     if (type !== "blob") return undefined;
+    this.#offset = end + 1;
     const size = Number(digits);
-    if (size <= maxBytes) return (await this.#take(size + 1))?.subarray(0, size);
-    for (let rest = size + 1; rest > 0; rest -= 2 ** 20) {
-      if (!await this.#take(Math.min(rest, 2 ** 20))) return undefined;
+    if (size > maxBytes) return await this.#skip(size + 1) ? size : undefined;
+    if (this.#unread <= size && !await this.#fill(size + 1)) return undefined;
+    const start = this.#offset;
+    this.#offset += size + 1;
+    return this.#buffer.subarray(start, start + size);
+  }
+
+  get #unread(): number {
+    return this.#buffer.length - this.#offset;
+  }
+
+  async #skip(count: number): Promise<boolean> {
+    while (count > this.#unread) {
+      count -= this.#unread;
+      this.#offset = this.#buffer.length;
+      if (!await this.#fill(1)) return false;
     }
-    return size;
-  }
-
-  async #readLine(): Promise<string | undefined> {
-    for (let seen = 0;;) {
-      const joined = this.#join();
-      const end = joined.indexOf(10, seen);
-      if (end >= 0) return (await this.#take(end + 1))!.toString("latin1", 0, end);
-      seen = joined.length;
-      if (!await this.#readChunk()) return undefined;
-    }
-  }
-
-  async #take(count: number): Promise<Buffer | undefined> {
-    while (this.#bytes < count) if (!await this.#readChunk()) return undefined;
-    const joined = this.#join();
-    this.#parts = [joined.subarray(count)];
-    this.#bytes -= count;
-    return joined.subarray(0, count);
-  }
-
-  async #readChunk(): Promise<boolean> {
-    const { value, done } = await this.source.next();
-    if (done) return false;
-    this.#parts.push(value);
-    this.#bytes += value.length;
+    this.#offset += count;
     return true;
   }
 
-  #join(): Buffer {
-    if (this.#parts.length !== 1) this.#parts = [Buffer.concat(this.#parts)];
-    return this.#parts[0]!;
+  /** Reads until `count` bytes are unread. Returns false if the output ends first. */
+  async #fill(count: number): Promise<boolean> {
+    const parts = [this.#buffer.subarray(this.#offset)];
+    for (let bytes = this.#unread; bytes < count; bytes += parts.at(-1)!.length) {
+      const { value, done } = await this.source.next();
+      if (done) return false;
+      parts.push(value);
+    }
+    this.#buffer = Buffer.concat(parts);
+    this.#offset = 0;
+    return true;
   }
 }

@@ -3,15 +3,27 @@ import { Buffer } from "node:buffer";
 import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { systemClock } from "../../base/runtime/mod.ts";
-import { ArtifactError } from "./error.ts";
+import { ArtifactError, isMissing } from "./error.ts";
+import { Packs } from "./packs.ts";
 import { sha256 } from "./tree.ts";
 
 /** Reading or writing a file of up to this size takes less time than a round trip to the thread pool. */
 const SMALL_BYTES = 64 * 1024;
+const BLOBS_PER_PACK = 256;
 
-/** A folder of blobs named by the SHA-256 of their content. */
+export interface BlobBatch {
+  put(hash: string, data: Uint8Array): Promise<void>;
+  /** The blobs can be read only after this. */
+  finish(): Promise<void>;
+}
+
+/** Blobs named by the SHA-256 of their content. Each has its own file, or is in a pack. */
 export class Blobs {
-  constructor(private readonly root: string, private readonly tempDir: string) {}
+  readonly #packs: Packs;
+
+  constructor(private readonly root: string, packsDir: string, private readonly tempDir: string) {
+    this.#packs = new Packs(packsDir);
+  }
 
   #path(hash: string): string {
     return join(this.root, hash.slice(0, 2), hash.slice(2));
@@ -43,16 +55,52 @@ export class Blobs {
     Deno.utimeSync(path, now, now);
   }
 
+  /** Like {@link put}, for the blobs of one artifact. If many are small and new, they go into packs. */
+  async startBatch(now: () => Date): Promise<BlobBatch> {
+    const packs = this.#packs;
+    let pending = new Map<string, Uint8Array>();
+    let writing: Promise<void> | undefined;
+    await packs.refresh();
+    return {
+      put: async (hash, data) => {
+        await systemClock.awaitTimeSlice!();
+        if (data.length > SMALL_BYTES || packs.has(hash)) {
+          const packed = packs.read(hash, now());
+          if (!packed || Buffer.compare(packed, data) !== 0) await this.put(hash, data, now());
+          return;
+        }
+        // A view would keep its whole buffer in memory.
+        pending.set(hash, data.buffer.byteLength > 2 * SMALL_BYTES ? new Uint8Array(data) : data);
+        if (pending.size < BLOBS_PER_PACK) return;
+        await writing;
+        writing = packs.write(pending, now());
+        // The next pack or `finish` reports a failure.
+        writing.catch(() => {});
+        pending = new Map();
+      },
+      finish: async () => {
+        await writing;
+        for (const [hash, data] of pending) await this.put(hash, data, now());
+      },
+    };
+  }
+
   /** Reads a blob and verifies its hash. @throws ArtifactError (Corrupt) if it is missing or corrupt */
-  async get(hash: string, size = Infinity): Promise<Uint8Array> {
-    let data: Uint8Array;
-    try {
-      await systemClock.awaitTimeSlice!();
-      data = await readBlob(this.#path(hash), size);
-    } catch (error) {
-      if (isMissing(error)) throw corruptError("a stored file is missing");
-      throw error;
-    }
+  get(hash: string, size = Infinity): Promise<Uint8Array> {
+    return this.#read(hash, size).catch(async (error) => {
+      await this.#packs.refresh();
+      if (!this.#packs.has(hash)) throw error;
+      return await this.#read(hash, size);
+    });
+  }
+
+  async #read(hash: string, size: number): Promise<Uint8Array> {
+    await systemClock.awaitTimeSlice!();
+    const packed = this.#packs.read(hash);
+    if (packed && sha256(packed) === hash) return packed;
+    const data = await readBlob(this.#path(hash), size).catch((error) => {
+      throw isMissing(error) ? corruptError("a stored file is missing") : error;
+    });
     if (sha256(data) === hash) return data;
     await rm(this.#path(hash), { force: true });
     throw corruptError("a stored file does not match its digest");
@@ -60,6 +108,12 @@ export class Blobs {
 
   /** Deletes the blobs that are not in `keep` and were last stored earlier than `before`. */
   async sweep(keep: ReadonlySet<string>, before: Date): Promise<void> {
+    await this.#packs.sweep(keep, before, async (hash, data) => {
+      if (sha256(data) !== hash) return;
+      // This may be the only copy, so it must reach the disk before the pack is deleted.
+      await writeAtomically(this.#path(hash), data, this.tempDir);
+      Deno.utimeSync(this.#path(hash), before, before);
+    });
     for (const folder of await readdir(this.root).catch(() => [])) {
       for (const name of await readdir(join(this.root, folder)).catch(() => [])) {
         if (keep.has(folder + name)) continue;
@@ -94,8 +148,4 @@ export async function writeAtomically(path: string, data: Uint8Array | string, t
   }
   await mkdir(dirname(path), { recursive: true });
   await rename(temporary, path);
-}
-
-export function isMissing(error: unknown): boolean {
-  return error instanceof Error && (error as { code?: string }).code === "ENOENT";
 }

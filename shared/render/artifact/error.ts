@@ -13,3 +13,7 @@ export class ArtifactError extends Error {
     return ["FetchFailed", "NotFound", "Corrupt"].includes(this.problem);
   }
 }
+
+export function isMissing(error: unknown): boolean {
+  return error instanceof Error && (error as { code?: string }).code === "ENOENT";
+}

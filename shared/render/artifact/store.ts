@@ -5,9 +5,9 @@ import process from "node:process";
 import { LRUCache } from "lru-cache";
 import { type Clock, systemClock } from "../../base/runtime/mod.ts";
 import { packTarGz, unpackTar } from "./archive.ts";
-import { Blobs, isMissing, writeAtomically } from "./blobs.ts";
+import { Blobs, writeAtomically } from "./blobs.ts";
 import type { ArtifactFile, ArtifactIndex, ArtifactRef, ArtifactStore, BaseArtifact, NewEntry } from "./contract.ts";
-import { ArtifactError } from "./error.ts";
+import { ArtifactError, isMissing } from "./error.ts";
 import { type ArtifactLimits, defaultLimits, SizeBudget } from "./limits.ts";
 import { type FetchOptions, fetchTree, toChangeEntries } from "./remote.ts";
 import type { ArtifactRecovery } from "./recovery.ts";
@@ -31,7 +31,7 @@ const OFFERED_BASES = 8;
 const DIGEST = /^sha256:([0-9a-f]{64})$/;
 
 /**
- * Stores each tree as a list of entries (`trees/HEX`) that reference content-addressed files (`blobs/`). A new
+ * Stores each tree as a list of entries (`trees/HEX`) that reference content-addressed files (`blobs/`, `packs/`). A new
  * revision needs space only for changed files. Every read is verified against its digest.
  */
 export class DiskArtifactStore implements ArtifactStore {
@@ -52,7 +52,7 @@ export class DiskArtifactStore implements ArtifactStore {
   constructor(dataDir: string, options: DiskArtifactStoreOptions = {}) {
     this.#root = join(dataDir, "artifacts");
     this.#tempDir = join(this.#root, "tmp");
-    this.#blobs = new Blobs(join(this.#root, "blobs"), this.#tempDir);
+    this.#blobs = new Blobs(join(this.#root, "blobs"), join(this.#root, "packs"), this.#tempDir);
     this.#limits = { ...defaultLimits, ...options.limits };
     this.#clock = options.clock ?? systemClock;
     this.#options = options;
@@ -83,6 +83,7 @@ export class DiskArtifactStore implements ArtifactStore {
     await this.start();
     const budget = new SizeBudget(this.#limits);
     const tree: TreeEntry[] = [];
+    const blobs = await this.#blobs.startBatch(() => new Date(this.#clock.now()));
     for await (const entry of entries) {
       checkPath(entry.path);
       if ("link" in entry) {
@@ -93,10 +94,11 @@ export class DiskArtifactStore implements ArtifactStore {
       }
       budget.add(entry.path, entry.data.length);
       const hash = sha256(entry.data);
-      await this.#putBlob(hash, entry.data);
+      await blobs.put(hash, entry.data);
       const mode = entry.executable ? "100755" : "100644";
       tree.push({ path: entry.path, mode, sha256: hash, size: entry.data.length });
     }
+    await blobs.finish();
     if (!base) return await this.#putTree(Tree.from(tree));
     const old = await this.#loadTree(base.digest);
     if (!old) throw new ArtifactError("NotFound", `Cannot store the artifact: its base ${base.digest} is not stored`);

@@ -59,9 +59,7 @@ export function treeDigest(sorted: readonly TreeEntry[]): string {
 
 /** Validates an entry's path. @throws ArtifactError if it is absolute, contains `..` or is malformed */
 export function checkPath(path: string): void {
-  const bad = path === "" || path.length > 4096 || path.includes("\0") ||
-    path.split("/").some((part) => part === "" || part === "." || part === "..");
-  if (bad) {
+  if (path.length > 4096 || path.includes("\0") || /(^|\/)\.{0,2}(\/|$)/.test(path)) {
     throw new ArtifactError(
       "Unsafe",
       `Cannot store the artifact: the entry "${path.slice(0, 200)}" points outside the root`,
@@ -133,18 +131,22 @@ export class Tree {
     }
     copyUntil(this.entries.length);
     const tree = new Tree(entries);
-    for (const { path } of written) tree.#checkConflicts(path);
+    const folders = new Set<string>();
+    for (const { path } of written) tree.#checkConflicts(path, folders);
     return tree;
   }
 
-  #checkConflicts(path: string): void {
+  /** @param folders the directories that have already been checked */
+  #checkConflicts(path: string, folders: Set<string>): void {
     const conflict = (entry: string, problem: string): ArtifactError =>
       new ArtifactError("Unsafe", `Cannot store the artifact: the entry "${entry}" ${problem}`);
     const nested = "is nested under a file or symlink";
     if (this.entries[this.#countBefore(path) + 1]?.path === path) throw conflict(path, "occurs twice");
     if (this.isFolder(path)) throw conflict(this.listEntries(path)[0]!.path, nested);
     for (let at = path.indexOf("/"); at >= 0; at = path.indexOf("/", at + 1)) {
-      if (this.find(path.slice(0, at))) throw conflict(path, nested);
+      const folder = path.slice(0, at);
+      if (!folders.has(folder) && this.find(folder)) throw conflict(path, nested);
+      folders.add(folder);
     }
   }
 
