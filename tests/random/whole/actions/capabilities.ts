@@ -1,9 +1,11 @@
-/** New CRDs on a cluster, and charts that ask for them with `.Capabilities.APIVersions.Has`. @module */
+/** Charts that depend on their cluster, through `.Capabilities.APIVersions.Has` or `lookup`. @module */
+import { CONFIG_MAPS, NAMESPACES } from "../../../../shared/api/mod.ts";
 import { buildDefinition, DEFINITIONS } from "../model/fixtures.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
 import type { World } from "../world.ts";
 import { type Action, isWritable, onRelease } from "./action.ts";
+import { sync } from "./requests.ts";
 import { draftCommit, publishDraft } from "./changes.ts";
 
 /** Enough for the rollouts of a Release and of those before it. */
@@ -71,6 +73,33 @@ export const CAPABILITIES: Record<string, Action> = {
         world.report({ rule: "progress/crd", message: `${release.name} does not reflect its new CRD`, release });
       }
       world.count(`CRDs of a ${provider ? "dependency" : "user"} detected`);
+    },
+  }),
+
+  /** Publishes a chart that looks up a Namespace, which a user creates after the rollout. A sync must notice it. */
+  lookup: onRelease({
+    weight: 10,
+    followers: ["rollback", "plan", "kill"],
+    suits: isFreeChart,
+    async run(world, release) {
+      if (!isFreeChart(release, world)) return;
+      const { app } = release;
+      const { client } = world.platform.clusters[release.cluster]!;
+      const expectFound = async (expected: string): Promise<void> => {
+        await world.runUntil(() => false, ROLLOUTS_MS);
+        const { items } = await client.list(CONFIG_MAPS, { fieldSelector: `metadata.name=${app.name}-config` });
+        if (items[0]?.metadata.annotations?.["found"] === expected) return;
+        world.report({ rule: "progress/lookup", message: `The lookup of ${release.name} is not ${expected}`, release });
+      };
+      const draft = draftCommit(world, [`${app.name}:own`]);
+      const { own: name } = draft.contents.get(app)!;
+      app.lookups.add(name);
+      await publishDraft(world, draft, false);
+      await expectFound("false");
+      await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
+      await sync(world, release, []);
+      await expectFound("true");
+      world.count("lookups repeated");
     },
   }),
 

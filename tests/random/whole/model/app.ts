@@ -217,6 +217,8 @@ export class App {
   readonly tags: Entry<string>[] = [];
   /** The tokens that its chart renders only if the cluster has their CRD, each with the token that it renders otherwise. */
   readonly fallbacks = new Map<string, string>();
+  /** The tokens with which its chart looks up the Namespace of that name, and reports the result in an annotation. */
+  readonly lookups = new Set<string>();
   /** The tokens whose CRDs are among its manifests. */
   readonly definitions: string[] = [];
   readonly dependency: App | undefined;

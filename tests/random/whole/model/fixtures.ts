@@ -106,8 +106,9 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
     app.has("reloads") ? { volumes: [{ name: "config", configMap: { name: `${prefix}-config` } }] } : {},
   );
   const replicas = !app.has("scaled") && { replicas: 1 };
+  const found = `{{ lookup \`v1\` \`Namespace\` \`\` \`${own}\` | empty | not }}`;
   const manifests = [
-    object("v1", "ConfigMap", "config", { data }),
+    object("v1", "ConfigMap", "config", { data }, app.lookups.has(own) ? { annotations: { found } } : {}),
     object("apps/v1", "Deployment", "web", { spec: { ...replicas, selector: { matchLabels: labels }, template } }),
   ];
   if (hasExtra) {
