@@ -19,6 +19,7 @@ import {
   SOURCE_RESOURCES,
 } from "../../shared/api/mod.ts";
 import {
+  awaitsFirstPush,
   explainHolds,
   type Flag,
   formatSetVersions,
@@ -26,6 +27,7 @@ import {
   formatVersionChange,
   isCurrent,
   isExplainedBySet,
+  isNewRootSource,
   listStateWords,
   type OverallState,
   type Overview,
@@ -281,7 +283,7 @@ function inspectRelease(state: ReleaseState, { overall, cause }: Overview): { pr
       reason,
       message,
       summary: overall === "Failing" ? shortenCause(message) : undefined,
-      next: hold?.next ?? `convoy status ${name}`,
+      next: hold?.next ?? (awaitsFirstPush(state.release) ? `convoy sync ${name} --wait` : `convoy status ${name}`),
     }],
     holds: holds.filter((finding) => finding !== hold),
   };
@@ -361,7 +363,10 @@ function inspectSource(source: HelmRegistry): Finding[] {
   const ready = requireTrue(source, "Ready");
   // A ReleaseSet's copies of a repository are not the user's to resume or wait for.
   if (source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return ready.filter((f) => f.state === "Failing");
-  if (ready[0]?.reason === "RefNotFound") return [{ ...ready[0], next: `convoy sync gitrepo/${source.metadata.name}` }];
+  if (ready[0]?.reason === "RefNotFound") {
+    const state = isNewRootSource(source) ? "Waiting" : ready[0].state;
+    return [{ ...ready[0], state, next: `convoy sync gitrepo/${source.metadata.name}` }];
+  }
   if (ready.length > 0) return ready;
   const failed = [...source.status?.artifacts ?? [], ...source.status?.dependencies ?? []].find((a) => a.reason);
   if (failed) return [{ state: "Failing", reason: failed.reason!, message: `${failed.name}: ${failed.message}` }];

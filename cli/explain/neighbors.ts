@@ -1,6 +1,8 @@
 /** Describes what an application has to do with other teams' work. @module */
 import { type Release, RELEASES, shortenRevisions } from "../../shared/api/mod.ts";
 import {
+  awaitsFirstPush,
+  describeFirstPush,
   findRenderError,
   getRolloutCondition,
   hasRolledOut,
@@ -30,6 +32,7 @@ export async function describeWaiting(client: KubeClient, application: Applicati
 
 /** Names the first commit with the Release's render error, because its conditions describe the newest commit of any team. */
 export async function describeFirstFailure(client: KubeClient, release: Release): Promise<string[]> {
+  if (awaitsFirstPush(release)) return [describeFirstPush(release)];
   const { attemptedRevision = "", source } = release.status ?? {};
   const first = findRenderError(release, attemptedRevision) && listNewFailures(release).at(-1);
   if (!first || first.revision === source?.revision) return [];

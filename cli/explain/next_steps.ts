@@ -8,8 +8,10 @@ import {
   SET_ROLLOUT,
 } from "../../shared/api/mod.ts";
 import {
+  awaitsFirstPush,
   describeTakeover,
   isMissingPath,
+  needsSync,
   type NextStep,
   parsePodDeletions,
   parseStepRevision,
@@ -30,7 +32,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     purpose,
   });
   // Under manual sync, a sync that names no Render would also approve whatever is newest.
-  const isManual = release.spec.syncPolicy === "Manual";
+  const isManual = needsSync(release);
   const next = release.status?.next;
   const sync = (
     purpose: string,
@@ -74,6 +76,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
         },
       ];
     case "SourceFailed":
+      if (awaitsFirstPush(release)) return [sync("fetch the directory after you have pushed it", " --wait")];
       if (isMissingPath(condition.message)) {
         const set = release.metadata.labels?.[RELEASE_SET];
         const field = `source.${release.spec.source.git ? "git" : "oci"}.path`;

@@ -1,6 +1,6 @@
 /** Stores the Render that a held Release would apply, for `status.next`, and deletes expired Renders. @module */
 import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../shared/api/mod.ts";
-import { activePin, pickRevisions, reasonHas } from "../../shared/api/state/mod.ts";
+import { activePin, needsSync, pickRevisions, reasonHas } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
@@ -29,7 +29,7 @@ export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | u
   const { release, status, wallTime, peers } = ctx;
   const reason = blocked?.reason;
   // Keep `status.next` while the target cluster is unavailable, so that users can still review it for a manual sync.
-  const isReviewed = release.spec.syncPolicy === "Manual" && reasonHas(reason, "targetUnavailable");
+  const isReviewed = needsSync(release) && reasonHas(reason, "targetUnavailable");
   if (status.observedSince || isReviewed) return {};
   const isHeld = reasonHas(reason, "holdsRender");
   const isPinned = (!blocked || reason === "Retired") && activePin(release, wallTime);

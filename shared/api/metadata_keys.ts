@@ -1,4 +1,4 @@
-/** Annotations and labels of Convoy's own objects. The web UI uses them, so this file imports nothing. @module */
+/** Convoy's annotations and labels. The web UI uses them, so this file imports nothing. @module */
 
 /** Changing this Release annotation triggers a reconcile. /sync, /pin, /mutations and /lifecycle set it. */
 export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
@@ -30,3 +30,7 @@ export const SET_ROLLOUT = "convoy.kumodo.io/release-set-rollout";
 export const SET_ROLLBACK = "convoy.kumodo.io/release-set-rollback";
 /** Release annotation `REVISION/STEP`: the revision of its ReleaseSet that it waits for, and the step that will bring it. */
 export const SET_NEXT = "convoy.kumodo.io/release-set-next";
+/** Holds the UID of the owning Release. Shared watches select objects by this label. */
+export const OWNER_LABEL = "convoy.kumodo.io/release-uid";
+/** Holds the `namespace/name` of the owning Release. */
+export const OWNER_ANNOTATION = "convoy.kumodo.io/release";

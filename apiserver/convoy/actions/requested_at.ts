@@ -38,7 +38,7 @@ export function nextRequestTime(nowMs: number, before: string | undefined): stri
 
 /**
  * Records a sync request on a Release. With `fetch`, its source is fetched first.
- * @param approves what the request approves under `syncPolicy: Manual`; without a `target`, the newest revision
+ * @param approves what the request approves, if a Render needs a sync; without a `target`, the newest revision
  */
 export function requestSync(
   release: JsonObject,
@@ -55,7 +55,7 @@ export function requestSync(
   const approval = approves ?? findNewApproval(current);
   annotations[SYNC_REQUESTED_AT] = nextRequestTime(nowMs, typeof before === "string" ? before : undefined);
   if (fetch || inheritsFetch) annotations[FETCH_REQUESTED_AT] = annotations[SYNC_REQUESTED_AT];
-  if (current.spec?.syncPolicy !== "Manual" || (approval && !approval.target)) delete annotations[SYNC_APPROVES];
+  if (approval && !approval.target) delete annotations[SYNC_APPROVES];
   else annotations[SYNC_APPROVES] = `${annotations[SYNC_REQUESTED_AT]} ${approval?.target ?? ""}`.trim();
   metadata["annotations"] = annotations;
   release["metadata"] = metadata;

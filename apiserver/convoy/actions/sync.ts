@@ -1,5 +1,5 @@
 /** The `releases/sync` subresource, which triggers a sync and confirms deletions blocked by `spec.maxPrune`. @module */
-import { describeImages, findUnnamedImages } from "../../../shared/api/state/mod.ts";
+import { describeImages, findUnnamedImages, needsSync } from "../../../shared/api/state/mod.ts";
 import {
   activeRender,
   addPruneRequest,
@@ -55,15 +55,16 @@ export const sync: ActionHandler = {
 
 /** Requests a sync that deploys no other revision. @throws StatusError 409 if it could not deploy this one */
 function approveRevision(release: JsonObject, revision: string, fetch: boolean, now: number): void {
-  const { metadata: { name }, spec, status } = release as unknown as Release;
+  const stored = release as unknown as Release;
+  const { metadata: { name }, status } = stored;
   const next = status?.next;
   const conflict = (detail: string) =>
     failure(409, "Conflict", `Cannot sync Release "${name}" to ${revision}: ${detail}`, { name });
-  if (spec.syncPolicy !== "Manual" && !status?.freeze) {
+  if (!needsSync(stored) && !status?.freeze) {
     throw conflict("it deploys every revision; omit the revision, or set spec.syncPolicy: Manual");
   }
   const matches = (row: typeof next) => row?.renderRef === revision || matchesRevision(row?.revision, revision);
-  const images = describeImages(findUnnamedImages(release as unknown as Release, next?.images));
+  const images = describeImages(findUnnamedImages(stored, next?.images));
   if (images && matchesRevision(next!.revision, revision)) {
     throw conflict(`it does not identify ${images}; review the pending Render ${next!.renderRef} and pass its name`);
   }

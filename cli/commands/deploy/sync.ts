@@ -1,4 +1,4 @@
-import { describeImages } from "../../../shared/api/state/mod.ts";
+import { describeImages, needsSync } from "../../../shared/api/state/mod.ts";
 import type { Command } from "commander";
 import {
   activeRender,
@@ -213,7 +213,7 @@ async function selectRevision(
   if (revision !== undefined || spec.observeOnly || spec.pin) {
     return await resolveRenderCommit(client, target, revision);
   }
-  if (spec.syncPolicy !== "Manual" && !status?.freeze) return undefined;
+  if (!needsSync(release) && !status?.freeze) return undefined;
   const active = activeRender(status);
   if (active && !status?.observedSince) return active.renderRef;
   throw new Error(

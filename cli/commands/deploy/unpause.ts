@@ -8,7 +8,13 @@ import {
   type ReleaseSet,
   SET_NEXT,
 } from "../../../shared/api/mod.ts";
-import { describeFreeze, findPendingRevision, readFreeze, readReleaseState } from "../../../shared/api/state/mod.ts";
+import {
+  describeFreeze,
+  findPendingRevision,
+  needsSync,
+  readFreeze,
+  readReleaseState,
+} from "../../../shared/api/state/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { keyOf, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import type { Progress } from "../../../shared/relations/mod.ts";
@@ -140,6 +146,6 @@ function describePending(release: Release): string | undefined {
   if (!revision) {
     return stored?.reason === "Frozen" ? stored.message : status?.source ? undefined : "it is not deployed yet";
   }
-  const hold = spec.suspend ? "is paused" : status?.pin ? "is pinned" : spec.syncPolicy === "Manual" && "needs a sync";
+  const hold = spec.suspend ? "is paused" : status?.pin ? "is pinned" : needsSync(release) && "needs a sync";
   return `revision ${revision} ${hold ? `is pending, but the Release ${hold}` : "would be deployed"}`;
 }

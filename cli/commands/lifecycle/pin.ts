@@ -2,6 +2,7 @@
 import { type Command, Option } from "commander";
 import { findRender } from "../../../apiserver/mod.ts";
 import { matchesRevision, type Release } from "../../../shared/api/mod.ts";
+import { needsSync } from "../../../shared/api/state/mod.ts";
 import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
@@ -129,15 +130,18 @@ export function addPin(program: Command, io: CommandIo): void {
   addMutate(program, io);
 }
 
-/** A Release has no gate of its own, so ending its pin is the request for whatever its source has. */
+/** Says what becomes of the content that the pin has replaced, if the source still has it. */
 async function confirmRedeploy(release: Release | undefined, { dryRun }: Options, io: CommandIo): Promise<void> {
   const { history = [], next, pin } = release?.status ?? {};
   const undone = history.findLast(({ action }) => action !== "Rollback");
   if (!pin || !next || next.renderRef !== undone?.renderRef) return;
-  io.printError(
-    `warning: the source of Release "${release!.metadata.name}" still has the content that was rolled back. ` +
-      "To keep it away, push a fix and let Convoy fetch it before you unpin",
-  );
+  const { name } = release!.metadata;
+  const warn = (advice: string): void =>
+    io.printError(`warning: the source of Release "${name}" still has the content that was rolled back. ${advice}`);
+  if (needsSync(release!)) {
+    return warn(`It stays away unless you run "convoy sync ${name} --revision ${next.renderRef}"`);
+  }
+  warn("To keep it away, push a fix and let Convoy fetch it before you unpin");
   if (!dryRun && io.confirm && !await io.confirm("Deploy it again?")) {
     throw new Error("Unpin was canceled, and nothing was changed");
   }

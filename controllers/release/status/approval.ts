@@ -1,4 +1,4 @@
-/** Tracks which Render a sync request approves under `spec.syncPolicy: Manual`. See docs/reference/manual-sync.md. @module */
+/** Tracks which Render a sync request approves. See docs/reference/manual-sync.md. @module */
 import { haveSameImages, haveSameRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";

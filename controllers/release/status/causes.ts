@@ -12,6 +12,7 @@ import {
   findChangedImages,
   hasExpired,
   haveSameRevisions,
+  needsSync,
 } from "../../../shared/api/state/mod.ts";
 import {
   type DesiredState,
@@ -132,7 +133,9 @@ function findStartCause(
     };
   }
   if (isRollbackTarget(before, rendered)) return { trigger: "Remediation" };
-  if (spec.syncPolicy === "Manual" && (before.approval?.revision ?? before.approval?.renderRef)) {
+  if (
+    needsSync({ spec, status: before }, rendered.renderRef) && (before.approval?.revision ?? before.approval?.renderRef)
+  ) {
     // Search the handled changes too, because another gate can hold an approved Render back after its sync was handled.
     return { ...readChanges(release).findLast(({ trigger }) => trigger === "Sync"), trigger: "Approval" };
   }

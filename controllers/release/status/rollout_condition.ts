@@ -1,5 +1,6 @@
 /** Derives `RolloutSucceeded`. It is only an output: the controller reads a rollout's result from the history. @module */
 import { activeRender, describeRollback } from "../../../shared/api/mod.ts";
+import { needsSync } from "../../../shared/api/state/mod.ts";
 import { isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";
@@ -28,7 +29,7 @@ export function deriveRolloutSucceeded(
   // Keep reporting WaitingForSync while Applied reports a pause, an outage or a wait for another Release, because the
   // new Render is still not deployed.
   const waitsForSync = applied.reason === "WaitingForSync" ||
-    (stored?.reason === "WaitingForSync" && applied.status === "Unknown" && release.spec.syncPolicy === "Manual");
+    (stored?.reason === "WaitingForSync" && applied.status === "Unknown" && needsSync(release));
 
   if (release.spec.observeOnly) setUnknown("ObserveOnly", "No rollout has started: spec.observeOnly is true");
   else if (status.observedSince || (wasHeld && applied.reason === "Retired")) {

@@ -138,7 +138,7 @@ export const releaseStatus = z.object({
     valuesRevision,
     images: imageRevisions,
     renderRef: z.string().optional().describe("The approved Render, until its rollout starts."),
-  }).optional().describe("What the last sync request approves under syncPolicy Manual."),
+  }).optional().describe("What the last sync request approves under syncPolicy Manual, or after a rollback."),
   observedSince: time().optional().describe(
     "Time since which the Release has only observed its objects. Omitted once it takes them over.",
   ),

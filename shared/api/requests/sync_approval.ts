@@ -1,4 +1,4 @@
-/** What a sync request approves under `spec.syncPolicy: Manual`. @module */
+/** What a sync request approves under `spec.syncPolicy: Manual`, or after a rollback. @module */
 import { SYNC_REQUESTED_AT } from "../resources.ts";
 import type { Release } from "../kinds/types.ts";
 

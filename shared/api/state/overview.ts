@@ -3,6 +3,7 @@ import { describeImages, findChangedImages } from "../queries/input_revisions.ts
 import { describePauseRequest } from "../history/mod.ts";
 import type { Release } from "../kinds/types.ts";
 import { reasonHas } from "./applied_reasons.ts";
+import { awaitsFirstPush, describeFirstPush } from "./first_push.ts";
 import { describeFreeze } from "./freeze.ts";
 import { describeUnhealthy, hasNothingToCheck } from "./questions.ts";
 import {
@@ -118,6 +119,9 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
   );
   const drift = conditions.find(({ type, status }) => type === "InSync" && status === "False");
   const main = findMainCondition(conditions.filter((condition) => !isDelay(condition) && condition !== drift));
+  if (main?.status === "False" && awaitsFirstPush(state.release)) {
+    return { overall: "Waiting", cause: { ...main, message: describeFirstPush(state.release) } };
+  }
   if (main && (main.status === "False" || main.reason === "ClusterUnreachable")) {
     return { overall: "Failing", cause: main };
   }

@@ -1,4 +1,5 @@
 /** The questions that readers ask about a Release. Every intended difference between their answers is in this file. @module */
+import { rolledBackRenderRef } from "../queries/active_render.ts";
 import type { Release } from "../kinds/types.ts";
 import { hasUnappliedAttempt } from "../queries/input_revisions.ts";
 import { reasonHas } from "./applied_reasons.ts";
@@ -103,9 +104,22 @@ export function isHeldFromSet({ release, mode }: ReleaseState): boolean {
     (spec.desiredState ?? "Running") !== "Running";
 }
 
+/** Whether a Render of the source, by default the pending one, is deployed only after a sync. */
+export function needsSync(
+  { spec, status }: Pick<Release, "spec" | "status">,
+  renderRef: string | undefined = status?.next?.renderRef,
+): boolean {
+  return spec.syncPolicy === "Manual" || (renderRef !== undefined && renderRef === rolledBackRenderRef(status));
+}
+
+/** Whether any Render {@link needsSync}, so that the controller must record what a sync approves. */
+export function usesApprovals(release: Pick<Release, "spec" | "status">): boolean {
+  return needsSync(release, rolledBackRenderRef(release.status));
+}
+
 /** For `convoy wait` on a parent: whether the child deploys a new commit without a further request. */
-export function followsSource({ release: { spec }, mode, holds }: ReleaseState): boolean {
-  return mode === "Manage" && spec.syncPolicy !== "Manual" &&
+export function followsSource({ release, mode, holds }: ReleaseState): boolean {
+  return mode === "Manage" && !needsSync(release) &&
     !holds.some((hold) => hold === "Paused" || hold === "Stopped" || hold === "Pinned");
 }
 
@@ -116,7 +130,7 @@ function describeCondition(type: string, condition: StoredCondition | undefined)
 /** Whether the Release deploys what its set gives it. A set does not wait for the others. */
 export function isReachedBySet(release: Release): boolean {
   const state = readReleaseState(release);
-  const isManual = release.spec.syncPolicy === "Manual" && state.mode === "Manage" && !activePin(release) &&
+  const isManual = needsSync(release) && state.mode === "Manage" && !activePin(release) &&
     !release.spec.suspend;
   const reason = state.conditions.Applied.current?.reason ?? "";
   return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);

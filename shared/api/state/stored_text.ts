@@ -23,6 +23,17 @@ export function isMissingPath(message: string): boolean {
   return /^Cannot read .*: the path does not exist/.test(message);
 }
 
+export function formatRepositoryFailure(
+  name: string,
+  { reason, message }: { reason: string; message: string },
+): string {
+  return `GitRepository ${name}: ${reason}: ${message}`;
+}
+
+export function isMissingRef(message: string): boolean {
+  return /^GitRepository \S+: RefNotFound: /.test(message);
+}
+
 /** Returns the message of a ReleaseSet's step: its verdict, then further notes. */
 export function formatStepMessage(...sentences: (string | undefined)[]): string {
   return sentences.filter(Boolean).join(". ");

@@ -1,10 +1,8 @@
 /** The label and annotation that link every applied object to its Release. @module */
 import type { KubeObject } from "../../kube/client/mod.ts";
+import { OWNER_ANNOTATION, OWNER_LABEL } from "../../api/mod.ts";
 
-/** Holds the UID of the owning Release. Shared watches select objects by this label. */
-export const OWNER_LABEL = "convoy.kumodo.io/release-uid";
-/** Holds the `namespace/name` of the owning Release. */
-export const OWNER_ANNOTATION = "convoy.kumodo.io/release";
+export { OWNER_ANNOTATION, OWNER_LABEL };
 
 /** Returns a copy of the object with the Release's owner label and annotation. */
 export function withOwnerLabel<T extends { metadata: object }>(object: T, release: KubeObject): T {

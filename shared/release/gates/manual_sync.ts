@@ -1,6 +1,13 @@
 /** Holds back a new Render until a sync request approves it. @module */
 import { activeRender, findNewApproval, getRestoreState, isRenderName, type ReleaseStatus } from "../../api/mod.ts";
-import { describeImages, findChangedImages, haveSameRevisions, type Revisions } from "../../api/state/mod.ts";
+import {
+  describeImages,
+  findChangedImages,
+  haveSameRevisions,
+  needsSync,
+  type Revisions,
+  usesApprovals,
+} from "../../api/state/mod.ts";
 import { Blocked } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import { isNamedBy } from "../render/source.ts";
@@ -15,16 +22,19 @@ export function checkApproval(
   { rendered }: PendingRollout,
 ): Blocked | undefined {
   const { renderRef, revision, digest, isFallback } = rendered;
-  if (release.spec.syncPolicy !== "Manual" || isFallback || digest === undefined) return undefined;
+  if (!needsSync({ ...release, status }, renderRef) || isFallback || digest === undefined) return undefined;
   // The active Render needs no new approval, except after an observation. Another tool may have deployed something
   // newer during that time, which reapplying the active Render would revert.
   if (renderRef === activeRender(status)?.renderRef && !status.observedSince) return undefined;
   const { approval } = status;
   if (haveSameRevisions(approval, rendered) || approval?.renderRef === renderRef) return undefined;
   const images = describeImages(findChangedImages(status.source?.images, rendered.images));
+  const subject = `${revision}${images && ` with ${images}`}`;
   return new Blocked(
     "WaitingForSync",
-    `A new Render of ${revision}${images && ` with ${images}`} waits for a sync, because spec.syncPolicy is Manual`,
+    release.spec.syncPolicy === "Manual"
+      ? `A new Render of ${subject} waits for a sync, because spec.syncPolicy is Manual`
+      : `${subject} has the content that was rolled back: push a fix, or sync to deploy it again`,
   );
 }
 
@@ -36,7 +46,7 @@ export function bindApproval(
   { release, status, syncRequest }: Uses<"release" | "status" | "syncRequest">,
   findSource: () => Revisions | Blocked,
 ): ReleaseStatus | undefined {
-  const approval = release.spec.syncPolicy === "Manual" ? findNewApproval(release) : undefined;
+  const approval = usesApprovals({ ...release, status }) ? findNewApproval(release) : undefined;
   if (!approval || approval.request !== syncRequest) return undefined;
   const { request, target } = approval;
   if (target && isRenderName(target)) return { ...status, approval: { request, renderRef: target } };

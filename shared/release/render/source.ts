@@ -17,6 +17,7 @@ import {
 } from "../../api/mod.ts";
 import {
   findUnnamedImages,
+  formatRepositoryFailure,
   isCurrent,
   outlastsFailure,
   pickRevisions,
@@ -125,10 +126,7 @@ function findArtifact(release: Release, sources: Sources, isUrlLimited: boolean,
   }
   const ready = findCondition(found.status?.conditions, "Ready");
   if (ready?.status === "False" && isCurrent(found.status, found)) {
-    return new Blocked(
-      "SourceFailed",
-      `GitRepository ${name}: ${ready.reason}: ${ready.message}${describeApplied(release)}`,
-    );
+    return new Blocked("SourceFailed", formatRepositoryFailure(name, ready) + describeApplied(release));
   }
   const artifact = found.status?.artifact;
   if (!artifact || isTooOld(found, release, isUrlLimited)) {

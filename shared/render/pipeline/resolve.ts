@@ -14,6 +14,7 @@ import {
   type ReleaseStatus,
   type RenderRow,
   rendersSecrets,
+  withheldRenderRef,
 } from "../../api/mod.ts";
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
@@ -225,9 +226,8 @@ class Resolver {
 
   /** Finds the Render that was rolled back if the job is the same, so that new generated values do not pass for a fix. */
   async #findRolledBack(): Promise<ResolvedRender | undefined> {
-    const { remediation, renders = [] } = this.#status;
-    if (!remediation?.rollback || remediation.attemptRequested) return undefined;
-    const row = renders.find(({ renderRef }) => renderRef === remediation.renderRef);
+    const name = withheldRenderRef(this.#status);
+    const row = this.#status.renders?.find(({ renderRef }) => renderRef === name);
     const stored = row && await this.context.load(row.renderRef);
     const rollout = row?.rollout ?? 1;
     if (!stored || !this.#isSameJob({ ...stored, row, rollout })) return undefined;

@@ -385,6 +385,32 @@ Deno.test("a pipeline on one cluster has a namespace and cluster-scoped objects 
   ]);
 });
 
+for (const repository of ["an empty repository", "a repository with other files"]) {
+  Deno.test(`status waits for the first push to ${repository}, and still reports mistakes`, async () => {
+    await using setup = await start("GitHub");
+    const { system, convoy } = setup;
+    const readStatus = async (...args: string[]) => (await runConvoy(system.ready.kubeconfig!, "status", ...args)).out;
+    if (repository !== "an empty repository") {
+      write({ "README.md": "" });
+      push();
+    }
+    await convoy("bootstrap");
+    await convoy("sync fleet --wait", false);
+    for (const output of [await readStatus(), await readStatus("fleet")]) {
+      assert.doesNotMatch(output, /Failing|kubectl edit/);
+      assert.match(output, /Waiting[^]*push[^]*convoy sync fleet/);
+    }
+    await convoy("create release typo --source fleet --path typo --cluster staging --wait", false);
+    assert.match(await readStatus("typo"), /Failing/);
+    push();
+    await convoy("sync fleet --wait");
+    renameSync("hub", "moved");
+    push();
+    await convoy("sync fleet --wait", false);
+    assert.match(await readStatus("fleet"), /Failing/);
+  });
+}
+
 Deno.test("bootstrap gives the host's reason for a refusal, and completes the address from GitLab's web page", async () => {
   await using setup = await start("GitLab");
   const { host, convoy, refuse } = setup;

@@ -67,6 +67,7 @@ Deno.test("commands fail on a frozen Cluster without an override, and the overri
   assert.equal((await convoy("unpause", "cluster/c1", "--freeze")).out, 'the freeze of cluster "c1" has ended');
   assert.equal((await convoy("unpause", "cluster/c1", "--freeze")).out, 'cluster "c1" is not frozen');
   await system.until("web", ({ status }) => !status?.freeze, "the end of the freeze");
-  assert.equal((await convoy("unpin", "web", "--wait")).code, 0);
+  assert.equal((await convoy("unpin", "web")).code, 0);
+  assert.equal((await convoy("sync", "web", "--wait")).code, 0);
   assert.equal(await value(), "2");
 });

@@ -149,6 +149,7 @@ Deno.test("a rollback and a move back across a move keep the generated passwords
   await convoy(system, "rollback web --wait");
   await expectDeployed(system, "a/web-app", "Rollback");
   await convoy(system, "unpin web");
+  await convoy(system, "sync web");
   await expectDeployed(system, "b/web-app", "Install");
   await system.addRelease("web", { spec: createSpec("a", helm) });
   await expectDeployed(system, "a/web-app", "Install");

@@ -1,6 +1,6 @@
 /** A cluster goes back only through a rollback, and what was rolled back or reverted stays away. */
 import assert from "node:assert/strict";
-import { inGit, testFleet } from "../../harness/simulated_fleet.ts";
+import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
 import { APPROVAL, colleague, OnCall, testIncident, version } from "./on_call.ts";
 
 const ROLLBACK = "rollback releaseset/web --step prod --wait";
@@ -140,12 +140,48 @@ testIncident("a queued change that a later commit only edits is deployed", {}, a
   await fleet.expect({ extra: "2 1" });
 });
 
-testFleet("unpinning a Release asks before it deploys what was rolled back", version("1"), async (fleet) => {
+async function deployTwoVersions(fleet: SimulatedFleet): Promise<OnCall> {
   const team = new OnCall(fleet);
   await fleet.applyRelease("web", "c1", inGit("web"));
   await team.run("wait web");
   await team.run(`wait web --revision ${await team.push(version("2"))}`);
-  await team.run("rollback web --wait");
+  return team;
+}
+
+const RANDOM_CHART = {
+  "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+  "web/templates/files.yaml": '{{ range $path, $_ := .Files.Glob "*.yaml" }}\n---\n{{ $.Files.Get $path }}{{ end }}',
+  "web/templates/salt.yaml":
+    "{apiVersion: v1, kind: ConfigMap, metadata: {name: salt}, data: {a: a{{ randAlpha 9 }} }}",
+};
+
+for (const [kind, files] of Object.entries({ manifests: {}, "a random chart": RANDOM_CHART })) {
+  for (const end of ["a fix", "a sync", "the suggested command"]) {
+    testFleet(`an unpinned Release of ${kind} keeps its rollback until ${end}`, {
+      ...files,
+      ...version("1"),
+    }, async (fleet) => {
+      const team = await deployTwoVersions(fleet);
+      await team.run("rollback web --wait");
+      await team.run("sync web");
+      await team.expect("1 -");
+      assert.match(await fleet.output("unpin web --wait"), /rolled back[^]*convoy sync web/);
+      await team.push({ "other/notes.txt": "unrelated" });
+      for (const command of ["restart web", "sync web --no-fetch", "pause web", "unpause web"]) {
+        await team.run(command);
+        await team.expect("1 -");
+      }
+      const [, suggested] = /rolled back[^]*convoy (sync web --revision \S+)/.exec(await fleet.output("status web"))!;
+      if (end === "a fix") await team.run(`wait web --revision ${await team.push(version("3"))}`);
+      else await team.run(`${end === "a sync" ? "sync web" : suggested} --wait`);
+      await team.expect(end === "a fix" ? "3 -" : "2 -");
+    });
+  }
+}
+
+testFleet("the end of a Release's pin asks before it deploys what the pin replaced", version("1"), async (fleet) => {
+  const team = await deployTwoVersions(fleet);
+  await team.run("pin web --revision previous --wait");
   assert.match(await fleet.output("unpin web", false), /rolled back[^]*canceled/);
   await team.push(version("3"));
   await team.expect("1 -");

@@ -39,7 +39,8 @@ Deno.test("each change adds an entry with its trigger, user and reason", async (
   assert.doesNotMatch(JSON.stringify(live.spec), /broken/);
 
   await convoy("rollback web --reason errors --wait");
-  await convoy("unpin web --reason fixed --wait");
+  assert.match(await convoy("unpin web --reason fixed --wait", 1), /WaitingForSync/);
+  await convoy("sync web --reason harmless --wait");
   await convoy(`pin web --revision ${first} --reason audit --wait`);
   await convoy("pause web --reason freeze");
   assert.match(await convoy("pin web --wait", 1), /was not applied: Suspended/);
@@ -66,7 +67,8 @@ Deno.test("each change adds an entry with its trigger, user and reason", async (
     "NewRevision Succeeded",
     "MutationRemoval user wrong Succeeded",
     "Rollback user errors Succeeded",
-    "Unpin user fixed Succeeded",
+    "Approval user harmless Succeeded",
+    "Unpin user fixed",
     "Pin user audit Succeeded",
     "Unpause user thaw Succeeded",
     "Unpin user",

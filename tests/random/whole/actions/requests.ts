@@ -164,8 +164,22 @@ export const REQUESTS: Record<string, Action> = {
     weight: 4,
     suits: ({ requests }) => requests.pin !== undefined,
     vary: maybeWait,
-    run: (world, release, flags) =>
-      endHold(world, release, ["unpin", ...flags], () => release.setRequests({ pin: undefined })),
+    async run(world, release, flags) {
+      const { history = [], next } = world.readRelease(release)!.status ?? {};
+      const undone = history.at(-1)?.trigger === "Rollback" && history.at(-2)!;
+      await endHold(world, release, ["unpin", ...flags], () => release.setRequests({ pin: undefined }));
+      if (!undone || undone.action === "Rollback" || undone.renderRef !== next?.renderRef) return;
+      if (release.approvedStep >= 0) return;
+      if (
+        await world.runUntil(
+          () => world.readRelease(release)?.status?.history?.at(-1)?.renderRef === undone.renderRef,
+          5000,
+        )
+      ) {
+        world.report({ rule: "hold/rolledBack", message: `${release.name} has what was rolled back`, release });
+      }
+      world.count("rollbacks kept after an unpin");
+    },
     finish: finishEach("unpin", ({ requests }, world) => needsRemoval(world, requests.pin)),
   }),
 

@@ -14,7 +14,7 @@ import { findCondition } from "../common/conditions.tsx";
 import type { DiffRequest } from "../common/diff.tsx";
 import { abbreviateRevision, formatObject } from "../common/format.ts";
 import { describeRender } from "../common/renders.ts";
-import { activePin, describeRollbackGap, hasDrifted } from "../../../../../shared/api/state/mod.ts";
+import { activePin, describeRollbackGap, hasDrifted, needsSync } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
 import { ExpirySelect, readExpiry } from "./expiry.tsx";
 import { withFreezeOverride } from "./freeze_override.tsx";
@@ -141,7 +141,7 @@ function sync(release: Release): Action {
 function syncPending(release: Release): Action | undefined {
   const { spec, status } = release;
   const next = status?.next;
-  if (!next || spec.syncPolicy !== "Manual" || activePin(release, Date.now())) return undefined;
+  if (!next || !needsSync(release) || activePin(release, Date.now())) return undefined;
   return {
     ...sync(release),
     basis: next.renderRef,
@@ -254,7 +254,9 @@ function unpin(release: Release, active: RenderRow): Action {
         : {
           summary: (
             <>
-              Follows the source again. {next && `This rolls out ${describeRender(release, next)}. `}
+              Follows the source again. {next && (needsSync(release)
+                ? `It takes a sync to roll out ${describeRender(release, next)}. `
+                : `This rolls out ${describeRender(release, next)}. `)}
               <SourceRevision release={release} />
             </>
           ),

@@ -1,7 +1,14 @@
 /** Says what holds a Release back, and offers the action that ends it. @module */
 import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import { explainHolds, type Hold, listWarnings, readReleaseState } from "../../../../../shared/api/state/mod.ts";
+import {
+  awaitsFirstPush,
+  describeFirstPush,
+  explainHolds,
+  type Hold,
+  listWarnings,
+  readReleaseState,
+} from "../../../../../shared/api/state/mod.ts";
 import type { Tone } from "../../components/mod.ts";
 import { type Action, ActionButton } from "../actions/action_bar.tsx";
 import { abbreviateRevision, shortenCommits } from "../common/format.ts";
@@ -28,8 +35,10 @@ const ENDING_ACTIONS: Partial<Record<Hold, string>> = {
 export function findBlock(release: Release): Notice | undefined {
   const { status, reason, message = "" } = readReleaseState(release).conditions.Applied.current ?? {};
   if (reason === "WaitingForSync") {
-    return { title: "Waiting", tone: "progress", message: "The pending change needs a manual sync", actionId: "sync" };
+    const text = release.spec.syncPolicy === "Manual" ? "The pending change needs a manual sync" : message;
+    return { title: "Waiting", tone: "progress", message: text, actionId: "sync" };
   }
+  if (awaitsFirstPush(release)) return { title: "Waiting", tone: "progress", message: describeFirstPush(release) };
   if (reason === "PruneBlocked") {
     const message =
       "The source has dropped more objects than the prune limit allows, so their deletion needs a confirmation";
