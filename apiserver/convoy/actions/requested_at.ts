@@ -55,7 +55,8 @@ export function requestSync(
   const approval = approves ?? findNewApproval(current);
   annotations[SYNC_REQUESTED_AT] = nextRequestTime(nowMs, typeof before === "string" ? before : undefined);
   if (fetch || inheritsFetch) annotations[FETCH_REQUESTED_AT] = annotations[SYNC_REQUESTED_AT];
-  if (approval && !approval.target) delete annotations[SYNC_APPROVES];
+  const isLimited = approval ? !!approval.target : current.spec?.syncPolicy === "Manual";
+  if (!isLimited) delete annotations[SYNC_APPROVES];
   else annotations[SYNC_APPROVES] = `${annotations[SYNC_REQUESTED_AT]} ${approval?.target ?? ""}`.trim();
   metadata["annotations"] = annotations;
   release["metadata"] = metadata;

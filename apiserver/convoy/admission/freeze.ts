@@ -10,6 +10,7 @@ import {
   isHubOnly,
   PRUNE_CONFIRMED,
   type Release,
+  rolledBackRenderRef,
   SYNC_APPROVES,
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
@@ -149,7 +150,7 @@ function holdRequest(release: JsonObject, old: JsonObject, request: AdmissionReq
   const { pin } = (release as unknown as Release).spec;
   const selected = pin
     ? status?.renders?.findLast((row) => row.renderRef === pin.renderRef || row.revision === pin.revision)
-    : spec.pin && status?.next;
+    : spec.pin && status?.next?.renderRef !== rolledBackRenderRef(status) && status?.next;
   const movesPin = request.action === "pin" && selected && selected.renderRef !== activeRender(status)?.renderRef;
   if (request.action === "sync" || movesPin || changesObjects(release, old)) {
     const how = request.action ? `pass --override-freeze REASON (?${OVERRIDE_FREEZE}=)` : "set spec.freezeOverride";

@@ -1,4 +1,4 @@
-import { describeImages, needsSync } from "../../../shared/api/state/mod.ts";
+import { describeImages } from "../../../shared/api/state/mod.ts";
 import type { Command } from "commander";
 import {
   activeRender,
@@ -69,7 +69,7 @@ export function addSync(program: Command, io: CommandIo): void {
     .option("--no-fetch", "reapply the current revision without fetching the source; a ReleaseSet retries a failed one")
     .option(
       "--revision <revision>",
-      "with syncPolicy Manual or --override-freeze, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
+      "with syncPolicy Manual, with --override-freeze or after a rollback, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
     )
     .option(
       "--confirm-prune",
@@ -213,7 +213,7 @@ async function selectRevision(
   if (revision !== undefined || spec.observeOnly || spec.pin) {
     return await resolveRenderCommit(client, target, revision);
   }
-  if (!needsSync(release) && !status?.freeze) return undefined;
+  if (spec.syncPolicy !== "Manual" && !status?.freeze) return undefined;
   const active = activeRender(status);
   if (active && !status?.observedSince) return active.renderRef;
   throw new Error(

@@ -1,6 +1,6 @@
 /** Records the requests in a Release's spec and annotations in its status, before anything acts on them. @module */
 import { activeRender, pendingFetchRequest, type ReleaseStatus, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import { activePin, listExpired, usesApprovals } from "../../../shared/api/state/mod.ts";
+import { activePin, listExpired, needsSync } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { overlayIgnoredGeneration } from "../../../shared/render/pipeline/mod.ts";
 import { resolveRetention } from "../../../shared/status/release/mod.ts";
@@ -24,7 +24,7 @@ export function recordRequests(inputs: StatusInputs): ReleaseStatus {
   if (metadata.deletionTimestamp) return status;
   if (spec.observeOnly) status.observedSince ??= rfc3339(wallTime);
   dropUnknownVersions(builder);
-  if (!usesApprovals({ spec, status })) delete status.approval;
+  if (!needsSync({ spec, status })) delete status.approval;
   status.resolvedRetentionPolicy = resolveRetention(spec);
   const pin = activePin(builder.release, wallTime);
   if (pin) {

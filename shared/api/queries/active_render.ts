@@ -34,20 +34,13 @@ export function rollbackRender(status: ReleaseStatus | undefined): RenderRow | u
     .flatMap((h) => renders.filter((r) => r.renderRef === h.renderRef)).at(-1);
 }
 
-/** Returns the Render that `convoy rollback` has replaced, until the source is deployed again. It needs a sync to return. */
+/** Returns the Render that `convoy rollback` has replaced, until the source is deployed again. Only a sync that names it brings it back. */
 export function rolledBackRenderRef(status: ReleaseStatus | undefined): string | undefined {
   const { history = [] } = status ?? {};
-  const index = history.findLastIndex(({ action }) => action !== "Rollback");
+  const index = history.findLastIndex(({ trigger, renderRef }, i) =>
+    trigger !== "Rollback" && trigger !== "Pin" && renderRef !== history[i - 1]?.renderRef
+  );
   const renderRef = history[index]?.renderRef;
   const isRequested = history.slice(index + 1).some(({ trigger }) => trigger === "Rollback");
   return isRequested && renderRef !== history.at(-1)!.renderRef ? renderRef : undefined;
-}
-
-/** Returns the Render that any kind of rollback has replaced, unless a user has asked for it again. */
-export function withheldRenderRef(status: ReleaseStatus): string | undefined {
-  const { remediation, approval, pin } = status;
-  if (remediation?.rollback && !remediation.attemptRequested) return remediation.renderRef;
-  const approved = approval?.revision ?? approval?.renderRef;
-  const isRequested = !pin && approved !== undefined && approved !== activeRender(status)?.renderRef;
-  return isRequested ? undefined : rolledBackRenderRef(status);
 }

@@ -12,7 +12,7 @@ export function awaitsFirstPush({ metadata, status }: Release): boolean {
 }
 
 export function describeFirstPush({ spec: { source: { git } } }: Release): string {
-  return `Waiting for the first push of the directory "${git?.path}" to GitRepository ${git?.repository}`;
+  return `Waiting for the first push of the directory "${git?.path}" to the branch of GitRepository ${git?.repository}`;
 }
 
 /** Whether the source has never fetched anything, and belongs to a root that has yet to adopt it. */

@@ -112,14 +112,9 @@ export function needsSync(
   return spec.syncPolicy === "Manual" || (renderRef !== undefined && renderRef === rolledBackRenderRef(status));
 }
 
-/** Whether any Render {@link needsSync}, so that the controller must record what a sync approves. */
-export function usesApprovals(release: Pick<Release, "spec" | "status">): boolean {
-  return needsSync(release, rolledBackRenderRef(release.status));
-}
-
 /** For `convoy wait` on a parent: whether the child deploys a new commit without a further request. */
-export function followsSource({ release, mode, holds }: ReleaseState): boolean {
-  return mode === "Manage" && !needsSync(release) &&
+export function followsSource({ release: { spec }, mode, holds }: ReleaseState): boolean {
+  return mode === "Manage" && spec.syncPolicy !== "Manual" &&
     !holds.some((hold) => hold === "Paused" || hold === "Stopped" || hold === "Pinned");
 }
 
@@ -130,7 +125,7 @@ function describeCondition(type: string, condition: StoredCondition | undefined)
 /** Whether the Release deploys what its set gives it. A set does not wait for the others. */
 export function isReachedBySet(release: Release): boolean {
   const state = readReleaseState(release);
-  const isManual = needsSync(release) && state.mode === "Manage" && !activePin(release) &&
+  const isManual = release.spec.syncPolicy === "Manual" && state.mode === "Manage" && !activePin(release) &&
     !release.spec.suspend;
   const reason = state.conditions.Applied.current?.reason ?? "";
   return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);

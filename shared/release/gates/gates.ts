@@ -71,7 +71,7 @@ export const ROLLOUT_GATES = {
   /**
    * The Release has [manual sync](docs/reference/manual-sync.md), or its source still has what `convoy rollback` replaced.
    * @reason WaitingForSync
-   * @end Run `convoy sync NAME`.
+   * @end Run `convoy sync NAME --revision REVISION`.
    */
   ManualSync: checkApproval,
   /**

@@ -6,7 +6,6 @@ import {
   haveSameRevisions,
   needsSync,
   type Revisions,
-  usesApprovals,
 } from "../../api/state/mod.ts";
 import { Blocked } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
@@ -34,7 +33,7 @@ export function checkApproval(
     "WaitingForSync",
     release.spec.syncPolicy === "Manual"
       ? `A new Render of ${subject} waits for a sync, because spec.syncPolicy is Manual`
-      : `${subject} has the content that was rolled back: push a fix, or sync to deploy it again`,
+      : `${subject} has the content that was rolled back: push a fix, or sync with --revision to deploy it again`,
   );
 }
 
@@ -46,9 +45,11 @@ export function bindApproval(
   { release, status, syncRequest }: Uses<"release" | "status" | "syncRequest">,
   findSource: () => Revisions | Blocked,
 ): ReleaseStatus | undefined {
-  const approval = usesApprovals({ ...release, status }) ? findNewApproval(release) : undefined;
+  const approval = needsSync({ ...release, status }) ? findNewApproval(release) : undefined;
   if (!approval || approval.request !== syncRequest) return undefined;
   const { request, target } = approval;
+  // Pipelines sync after every commit, which is no request for what was rolled back.
+  if (!target && release.spec.syncPolicy !== "Manual") return undefined;
   if (target && isRenderName(target)) return { ...status, approval: { request, renderRef: target } };
   const found = findSource();
   if (found instanceof Blocked) return { ...status, approval: { request } };

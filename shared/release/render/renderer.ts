@@ -1,13 +1,6 @@
 /** Renders the source of a Release and caches the latest result of each Release. @module */
 import { LRUCache } from "lru-cache";
-import {
-  activeRender,
-  type Cluster,
-  type Release,
-  type RenderRow,
-  rendersSecrets,
-  withheldRenderRef,
-} from "../../api/mod.ts";
+import { activeRender, type Cluster, type Release, type RenderRow, rendersSecrets } from "../../api/mod.ts";
 import type { Revisions } from "../../api/state/mod.ts";
 import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import { type Clock, limitEntries, type Metrics } from "../../base/runtime/mod.ts";
@@ -216,8 +209,8 @@ export class Renderer {
     const inputs = renderInputs(release, source, values);
     const state = installState(status, isClusterReplaced);
     const active = activeRender(status)?.renderRef ?? "";
-    const withheld = withheldRenderRef(status) ?? "";
-    const basis = canonicalJson([state, active, nextRevision(status), withheld, release.spec.images ?? []]);
+    const isRetried = status.remediation?.attemptRequested ?? false;
+    const basis = canonicalJson([state, active, nextRevision(status), isRetried, release.spec.images ?? []]);
     const cached = this.#latest.get(uid);
     if (cached?.inputs === inputs) {
       const { outcome } = cached;

@@ -14,7 +14,7 @@ import {
   type ReleaseStatus,
   type RenderRow,
   rendersSecrets,
-  withheldRenderRef,
+  rolledBackRenderRef,
 } from "../../api/mod.ts";
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
@@ -226,12 +226,16 @@ class Resolver {
 
   /** Finds the Render that was rolled back if the job is the same, so that new generated values do not pass for a fix. */
   async #findRolledBack(): Promise<ResolvedRender | undefined> {
-    const name = withheldRenderRef(this.#status);
-    const row = this.#status.renders?.find(({ renderRef }) => renderRef === name);
+    const { remediation, renders = [], history = [] } = this.#status;
+    const isAutomatic = remediation?.rollback && !remediation.attemptRequested;
+    const name = isAutomatic ? remediation.renderRef : rolledBackRenderRef(this.#status);
+    const row = renders.find(({ renderRef }) => renderRef === name);
     const stored = row && await this.context.load(row.renderRef);
     const rollout = row?.rollout ?? 1;
     if (!stored || !this.#isSameJob({ ...stored, row, rollout })) return undefined;
-    return await this.#toResult(stored, rollout, { recorded: row.inputs });
+    const result = await this.#toResult(stored, rollout, { recorded: row.inputs });
+    // The rollback has also undone a move of the chart.
+    return history.findLast(({ renderRef }) => renderRef === name)?.moved ? { ...result, action: "Install" } : result;
   }
 
   #isSameJob({ row, rollout, inputs }: ActiveRender): boolean {

@@ -63,11 +63,13 @@ Deno.test("commands fail on a frozen Cluster without an override, and the overri
   );
   await untilOutput(/overrode the freeze of Cluster c1: worse/, "events", "web");
 
-  assert.equal((await convoy("unpin", "web")).code, 1);
+  const { status } = await system.until("web", ({ status }) => !!status?.next, "the rolled-back Render");
+  assert.equal((await convoy("unpin", "web")).code, 0);
+  const again = ["sync", "web", "--revision", status!.next!.renderRef, "--wait"];
+  assert.equal((await convoy(...again)).code, 1);
   assert.equal((await convoy("unpause", "cluster/c1", "--freeze")).out, 'the freeze of cluster "c1" has ended');
   assert.equal((await convoy("unpause", "cluster/c1", "--freeze")).out, 'cluster "c1" is not frozen');
   await system.until("web", ({ status }) => !status?.freeze, "the end of the freeze");
-  assert.equal((await convoy("unpin", "web")).code, 0);
-  assert.equal((await convoy("sync", "web", "--wait")).code, 0);
+  assert.equal((await convoy(...again)).code, 0);
   assert.equal(await value(), "2");
 });

@@ -149,7 +149,8 @@ Deno.test("a rollback and a move back across a move keep the generated passwords
   await convoy(system, "rollback web --wait");
   await expectDeployed(system, "a/web-app", "Rollback");
   await convoy(system, "unpin web");
-  await convoy(system, "sync web");
+  const held = await system.until("web", ({ status }) => !!status?.next, "the rolled-back Render");
+  await convoy(system, `sync web --revision ${held.status!.next!.renderRef}`);
   await expectDeployed(system, "b/web-app", "Install");
   await system.addRelease("web", { spec: createSpec("a", helm) });
   await expectDeployed(system, "a/web-app", "Install");

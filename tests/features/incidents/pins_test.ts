@@ -149,6 +149,7 @@ async function deployTwoVersions(fleet: SimulatedFleet): Promise<OnCall> {
 }
 
 const RANDOM_CHART = {
+  "web/templates/lookup.yaml": '{{ $_ := lookup "v1" "ConfigMap" "default" "salt" }}',
   "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
   "web/templates/files.yaml": '{{ range $path, $_ := .Files.Glob "*.yaml" }}\n---\n{{ $.Files.Get $path }}{{ end }}',
   "web/templates/salt.yaml":
@@ -156,7 +157,7 @@ const RANDOM_CHART = {
 };
 
 for (const [kind, files] of Object.entries({ manifests: {}, "a random chart": RANDOM_CHART })) {
-  for (const end of ["a fix", "a sync", "the suggested command"]) {
+  for (const end of ["a fix", "a sync of its commit", "the suggested command"]) {
     testFleet(`an unpinned Release of ${kind} keeps its rollback until ${end}`, {
       ...files,
       ...version("1"),
@@ -166,18 +167,30 @@ for (const [kind, files] of Object.entries({ manifests: {}, "a random chart": RA
       await team.run("sync web");
       await team.expect("1 -");
       assert.match(await fleet.output("unpin web --wait"), /rolled back[^]*convoy sync web/);
-      await team.push({ "other/notes.txt": "unrelated" });
-      for (const command of ["restart web", "sync web --no-fetch", "pause web", "unpause web"]) {
+      const commit = await team.push({ "other/notes.txt": "unrelated" });
+      for (const command of ["restart web", "sync web", "sync web --no-fetch", "pause web", "unpause web"]) {
         await team.run(command);
         await team.expect("1 -");
       }
       const [, suggested] = /rolled back[^]*convoy (sync web --revision \S+)/.exec(await fleet.output("status web"))!;
       if (end === "a fix") await team.run(`wait web --revision ${await team.push(version("3"))}`);
-      else await team.run(`${end === "a sync" ? "sync web" : suggested} --wait`);
+      else await team.run(`${end === "the suggested command" ? suggested : `sync web --revision ${commit}`} --wait`);
       await team.expect(end === "a fix" ? "3 -" : "2 -");
     });
   }
 }
+
+testIncident("a Release keeps its own rollback after a rollback of its set", {}, async (team) => {
+  await team.push(version("2"));
+  await team.expect("2 2");
+  await team.push(version("3"));
+  await team.expect("3 3");
+  await team.run(ROLLBACK);
+  await team.run("rollback web-c2 --wait");
+  await team.run("unpin web-c2");
+  assert.match(await team.fleet.output("wait web-c2 --timeout 30"), /rolled back/);
+  await team.expect("3 1");
+});
 
 testFleet("the end of a Release's pin asks before it deploys what the pin replaced", version("1"), async (fleet) => {
   const team = await deployTwoVersions(fleet);

@@ -9,6 +9,7 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../../../shared/api/mod.ts";
+import { eventually } from "../../support/base/eventually.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { Environments, until } from "../../harness/fixtures/environments.ts";
 import { configMap } from "../../harness/manifests.ts";
@@ -112,6 +113,10 @@ Deno.test("environments: holds delay the removal, and a pull request can be reop
   await succeed(envs, "pause releaseset/web");
   await envs.untilSet(/ReleaseHeld/);
   await succeed(envs, "unpin web-1-c1");
+  const [command] = await eventually(async () =>
+    /sync web-1-c1 --revision \S+/.exec((await envs.convoy("status", "web-1-c1")).out)
+  );
+  await succeed(envs, command);
   await envs.untilValue(1, "two");
   await succeed(envs, "pause cluster/c1 --freeze --for 1h --reason test");
   await envs.untilSet(/DeletionPaused.*set is suspended/);

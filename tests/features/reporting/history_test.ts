@@ -40,7 +40,8 @@ Deno.test("each change adds an entry with its trigger, user and reason", async (
 
   await convoy("rollback web --reason errors --wait");
   assert.match(await convoy("unpin web --reason fixed --wait", 1), /WaitingForSync/);
-  await convoy("sync web --reason harmless --wait");
+  const { next } = (await system.release("web")).status!;
+  await convoy(`sync web --revision ${next!.renderRef} --reason harmless --wait`);
   await convoy(`pin web --revision ${first} --reason audit --wait`);
   await convoy("pause web --reason freeze");
   assert.match(await convoy("pin web --wait", 1), /was not applied: Suspended/);

@@ -215,6 +215,12 @@ Deno.test("random requests, commits and crashes converge to the latest desired s
       await scenario.spec();
       if (scenario.desired.commit.tag === UNREADABLE) await scenario.push({ tag: "2", replicas: 1 });
       await simulation.runUntilIdle(40 * MINUTE);
+      const { status } = await scenario.release();
+      if (findCondition(status?.conditions, "Applied")?.reason === "WaitingForSync") {
+        assert.match(JSON.stringify(steps), /Rollback/);
+        await simulation.request("POST", "sync", { revision: status!.next!.renderRef });
+        await simulation.runUntilIdle(40 * MINUTE);
+      }
       await scenario.check();
     }),
     { numRuns: RUNS, endOnFailure: Deno.env.get("CONVOY_SHRINK") === undefined, verbose: 0 },

@@ -47,6 +47,12 @@ function canComplete(world: World, release: ReleaseModel): boolean {
   return !release.requests.pin?.revision.value.defect && !world.mayBeDegraded(release);
 }
 
+function keepsRollback(release: ReleaseModel, world: World): boolean {
+  const stored = world.readRelease(release);
+  return release.pinned.size > 0 && stored?.spec.syncPolicy !== "Manual" &&
+    readAppliedReason(stored) === "WaitingForSync";
+}
+
 export async function sync(world: World, release: ReleaseModel, flags: readonly string[]): Promise<void> {
   const { app } = release;
   const { head } = app;
@@ -69,7 +75,7 @@ export async function sync(world: World, release: ReleaseModel, flags: readonly 
     const newest = world.findNewest(app);
     const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child") || app.has("sibling");
     if (!fetches || !newest || head.value.defect || release.isHeld || isOrdered || !canComplete(world, release)) return;
-    if (!isWritable(world, release)) return;
+    if (!isWritable(world, release) || keepsRollback(release, world)) return;
     const isMet = (): boolean => release.contains(newest) && !release.live.isDrifted;
     world.expect(release, "sync", "the newest revision is applied", isMet);
   });
@@ -198,14 +204,25 @@ export const REQUESTS: Record<string, Action> = {
     ],
     followers: ["manual", "manual", "option", "commit"],
     run: sync,
-    finish: finishEach("sync", (release, world) =>
-      readAppliedReason(world.readRelease(release)) === "WaitingForSync" ||
-      release.live.isDrifted && !release.app.has("correct") ||
-      // The manual asks for a sync after a hook has failed and after an automatic rollback. A fault can cause both.
-      (world.lastFaultStep >= 0 || world.hasCrashed) &&
-        /"(HookFailed|RolledBack|RollbackFailed)"/.test(
-          JSON.stringify(world.readRelease(release)?.status?.conditions),
-        )),
+    finish: finishEach(
+      "sync",
+      (release, world) =>
+        readAppliedReason(world.readRelease(release)) === "WaitingForSync" && !keepsRollback(release, world) ||
+        release.live.isDrifted && !release.app.has("correct") ||
+        // The manual asks for a sync after a hook has failed and after an automatic rollback. A fault can cause both.
+        (world.lastFaultStep >= 0 || world.hasCrashed) &&
+          /"(HookFailed|RolledBack|RollbackFailed)"/.test(
+            JSON.stringify(world.readRelease(release)?.status?.conditions),
+          ),
+    ),
+  }),
+
+  /** Asks again for what a rollback has replaced. */
+  redeploy: onRelease({
+    weight: 2,
+    suits: keepsRollback,
+    run: (world, release) => sync(world, release, ["pending"]),
+    finish: finishEach("redeploy", keepsRollback),
   }),
 
   /** `wait RELEASE [AGE]` waits for the newest revision, or for one that many revisions earlier. */
