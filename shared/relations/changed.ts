@@ -67,6 +67,16 @@ export class Changes {
     return this.#concerns.get(id)!;
   }
 
+  /** Like {@link concerns}, but not for a commit that counts only until a Release has read it. */
+  isKnownToChange(application: Application, age: number): boolean {
+    return this.concerns(application, age) &&
+      (isSet(application) || this.#isExplained(application, age) || !this.#isAboutToRead(application, age));
+  }
+
+  #isExplained(application: Application, age: number): boolean {
+    return this.branch.touches(age, this.listPaths(application)) || this.changesThroughOthers(application, age);
+  }
+
   /** Returns the age of the newest commit that a revision of a set stands for, or Infinity. */
   findRevisionAge(set: ReleaseSet, id: string | undefined): number {
     return Math.min(...listSourceRevisions(getRevision(set, id)).map((one) => this.branch.findAge(one) ?? Infinity));
@@ -166,10 +176,9 @@ export class Changes {
     // It may read other files at this commit, which only its own records show.
     const fetch = branch.listFetch(age);
     if (this.#isAboutToRead(application, age)) return true;
-    const isExplained = (one: number): boolean =>
-      branch.touches(one, this.listPaths(application)) || this.changesThroughOthers(application, one);
     const noticed = this.#listNoticed(application);
-    return noticed.some((one) => one === age || one === fetch[0]) && !fetch.some(isExplained);
+    return noticed.some((one) => one === age || one === fetch[0]) &&
+      !fetch.some((one) => this.#isExplained(application, one));
   }
 
   #isTouchedBetween(paths: readonly string[], a: number, b: number): boolean {

@@ -28,7 +28,7 @@ export function findStandIn(changes: Changes, application: Application, age: num
   const read = changes.findReadAge(application);
   let newest = age;
   let oldest = age;
-  while (newest > 0 && !changes.concerns(application, newest - 1)) newest--;
+  while (newest > 0 && !changes.isKnownToChange(application, newest - 1)) newest--;
   while (oldest < branch.commits.length - 1 && !changes.concerns(application, oldest)) oldest++;
   const replacedBy = newest > 0 ? branch.commits[newest - 1]!.revision : undefined;
   const { revision, commit } = branch.commits[oldest]!;

@@ -14,7 +14,7 @@ import { SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { HostAllowlist, HostPolicy, parseHostRule } from "../../shared/base/net/mod.ts";
 import { createKubeClient, type KubeClient, type Transport } from "../../shared/kube/client/mod.ts";
 import { DiskArtifactStore } from "../../shared/render/artifact/mod.ts";
-import { type LocalInspector, NamespaceLimits, type RoleOptions } from "../../shared/role/mod.ts";
+import { type LocalInspector, NamespaceLimits, type Role, type RoleOptions } from "../../shared/role/mod.ts";
 import { LogRecorder } from "./log_recorder.ts";
 import { Installation } from "./installation.ts";
 import { Link } from "./platform/link.ts";
@@ -111,7 +111,7 @@ export class FullInstallation extends Installation implements AsyncDisposable {
   }
 
   /** Does nothing if the process is running. With `shard`, it is one of several sharded replicas. */
-  startProcess(name: ProcessName, roleOptions: Partial<RoleOptions> = {}, shard?: number): void {
+  startProcess(name: ProcessName, roleOptions: Partial<RoleOptions> = {}, shard?: number, omitted?: Role): void {
     const id = shard === undefined ? name : `${name}-${shard}`;
     if (this.processes.get(id)?.dead === false) return;
     const { clock, sources, receiver, dir } = this.platform;
@@ -119,7 +119,7 @@ export class FullInstallation extends Installation implements AsyncDisposable {
     this.launch(id, {
       ...shard !== undefined && { election: { namespace: SYSTEM_NAMESPACE, isSharded: true } },
       roles: name === "manager"
-        ? [clusterRole, ...sources.roles, releaseRole, releaseSetRole, notifierRole]
+        ? [clusterRole, ...sources.roles, releaseRole, releaseSetRole, notifierRole].filter((role) => role !== omitted)
         : [driftRole, healthRole, createInspectRole()],
       artifacts: new DiskArtifactStore(dataDir, { clock }),
       heartbeatNamespace: SYSTEM_NAMESPACE,

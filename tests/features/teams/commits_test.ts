@@ -1,5 +1,7 @@
 /** The result of a commit depends only on the applications that it changes. */
 import assert from "node:assert/strict";
+import { releaseRole } from "../../../controllers/release/mod.ts";
+import { releaseSetRole } from "../../../controllers/releaseset/mod.ts";
 import { CONFIG_MAPS, GIT_REPOSITORIES, type Render, RENDERS } from "../../../shared/api/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
@@ -42,6 +44,28 @@ testShop(
     }
   },
 );
+
+for (
+  const [kind, omitted, change] of [["Release", releaseRole, app("web", "2")], [
+    "set",
+    releaseSetRole,
+    cart("2"),
+  ]] as const
+) {
+  testShop(`a neighbor's commit supersedes nothing while the ${kind} has yet to read both`, {
+    ...child("web"),
+    ...app("web", "1"),
+  }, async (shop, { convoy }) => {
+    await shop.run("wait root");
+    convoy.killProcess("manager");
+    convoy.startProcess("manager", {}, undefined, omitted);
+    const [own] = await shop.push(change, notes("new"));
+    await shop.expectStatus(own, "pending");
+    convoy.killProcess("manager");
+    convoy.startProcess("manager");
+    await shop.expectStatus(own, "success");
+  });
+}
 
 testShop("a commit that a later one replaces within a burst does not pass", {}, async (shop, fleet) => {
   const [broken, repair] = await shop.push({ "cart/all.yaml": BROKEN }, cart("2"));
