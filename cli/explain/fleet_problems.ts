@@ -275,7 +275,10 @@ function inspectRelease(state: ReleaseState, { overall, cause }: Overview): { pr
   }));
   if (!cause) return { problems: [], holds };
   const { reason } = cause;
-  const hold = holds.find((finding) => finding.reason === HOLD_REASONS[reason]);
+  const hold = holds.find((finding) =>
+    finding.reason === HOLD_REASONS[reason] ||
+    (finding.reason === "Behind" && finding.message === cause.message)
+  );
   const message = hold && reason === "ObserveOnly" ? hold.message : cause.message;
   return {
     problems: [{

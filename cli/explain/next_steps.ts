@@ -9,6 +9,7 @@ import {
 } from "../../shared/api/mod.ts";
 import {
   awaitsFirstPush,
+  describeRolledBack,
   describeTakeover,
   isMissingPath,
   needsSync,
@@ -63,6 +64,9 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [step("diff", "show what a takeover would change"), { command: command + flag(namespace), purpose }];
     }
     case "WaitingForSync":
+      if (describeRolledBack(release.status)) {
+        return [step("diff", "show what was rolled back"), sync("only if it needs no fix, deploy it again", "", next)];
+      }
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];
     case "Frozen":
       return [

@@ -139,7 +139,7 @@ async function confirmRedeploy(release: Release | undefined, { dryRun }: Options
   const warn = (advice: string): void =>
     io.printError(`warning: the source of Release "${name}" still has the content that was rolled back. ${advice}`);
   if (needsSync(release!)) {
-    return warn(`It stays away unless you run "convoy sync ${name} --revision ${next.renderRef}"`);
+    return warn(`It stays away after the unpin, unless you run "convoy sync ${name} --revision ${next.renderRef}"`);
   }
   warn("To keep it away, push a fix and let Convoy fetch it before you unpin");
   if (!dryRun && io.confirm && !await io.confirm("Deploy it again?")) {

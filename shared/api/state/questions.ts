@@ -112,6 +112,17 @@ export function needsSync(
   return spec.syncPolicy === "Manual" || (renderRef !== undefined && renderRef === rolledBackRenderRef(status));
 }
 
+/** Explains the wait of a Render, by default the pending one, if `convoy rollback` has replaced it. */
+export function describeRolledBack(
+  status: Release["status"],
+  renderRef: string | undefined = status?.next?.renderRef,
+): string | undefined {
+  const entry = status?.history?.find((entry) => entry.renderRef === renderRef);
+  if (!entry || renderRef !== rolledBackRenderRef(status)) return undefined;
+  const { revision } = entry.changedBy ?? entry;
+  return `Revision ${revision} was rolled back, but the source still has it: push a fix`;
+}
+
 /** For `convoy wait` on a parent: whether the child deploys a new commit without a further request. */
 export function followsSource({ release: { spec }, mode, holds }: ReleaseState): boolean {
   return mode === "Manage" && spec.syncPolicy !== "Manual" &&

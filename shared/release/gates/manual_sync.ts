@@ -2,6 +2,7 @@
 import { activeRender, findNewApproval, getRestoreState, isRenderName, type ReleaseStatus } from "../../api/mod.ts";
 import {
   describeImages,
+  describeRolledBack,
   findChangedImages,
   haveSameRevisions,
   needsSync,
@@ -28,12 +29,10 @@ export function checkApproval(
   const { approval } = status;
   if (haveSameRevisions(approval, rendered) || approval?.renderRef === renderRef) return undefined;
   const images = describeImages(findChangedImages(status.source?.images, rendered.images));
-  const subject = `${revision}${images && ` with ${images}`}`;
   return new Blocked(
     "WaitingForSync",
-    release.spec.syncPolicy === "Manual"
-      ? `A new Render of ${subject} waits for a sync, because spec.syncPolicy is Manual`
-      : `${subject} has the content that was rolled back: push a fix, or sync with --revision to deploy it again`,
+    describeRolledBack(status, renderRef) ??
+      `A new Render of ${revision}${images && ` with ${images}`} waits for a sync, because spec.syncPolicy is Manual`,
   );
 }
 

@@ -165,13 +165,15 @@ for (const [kind, files] of Object.entries({ manifests: {}, "a random chart": RA
       const team = await deployTwoVersions(fleet);
       await team.run("rollback web --wait");
       await team.run("sync web");
-      await team.expect("1 -");
       assert.match(await fleet.output("unpin web --wait"), /rolled back[^]*convoy sync web/);
       const commit = await team.push({ "other/notes.txt": "unrelated" });
       for (const command of ["restart web", "sync web", "sync web --no-fetch", "pause web", "unpause web"]) {
         await team.run(command);
-        await team.expect("1 -");
+        await fleet.expect({ web: "1 -" }, 10);
       }
+      const overview = await fleet.output("status");
+      assert.equal(overview.match(/was rolled back/g)?.length, 1, overview);
+      assert.doesNotMatch(overview, new RegExp(`convoy sync|${commit.slice(0, 7)}`));
       const [, suggested] = /rolled back[^]*convoy (sync web --revision \S+)/.exec(await fleet.output("status web"))!;
       if (end === "a fix") await team.run(`wait web --revision ${await team.push(version("3"))}`);
       else await team.run(`${end === "the suggested command" ? suggested : `sync web --revision ${commit}`} --wait`);
