@@ -20,7 +20,7 @@ import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
-import { compareLookups, type LookupChange } from "./repeated_lookups.ts";
+import { compareLookups, keepCreatedSecrets, type LookupChange } from "./repeated_lookups.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import { EngineFailure, type Engines, type HelmOutput } from "./engine/mod.ts";
@@ -380,10 +380,16 @@ class Resolver {
     const { engines, reader } = this.context;
     return await this.#renders.getOrInsertComputed(
       this.#isPerRollout ? rollout : 1,
-      (revision) =>
-        renderJob(this.#atRevision(revision), { engines, reader, earlier: this.#selectEarlierSource() }).then((
-          rendered,
-        ) => this.#addDigests(rendered)),
+      async (revision) => {
+        const job = this.#atRevision(revision);
+        const rendered = await keepCreatedSecrets(
+          await renderJob(job, { engines, reader, earlier: this.#selectEarlierSource() }),
+          this.active?.objects ?? [],
+          (secret) => this.#readLive(secret),
+          () => renderJob(job, { engines }).catch(ignoreRenderError),
+        );
+        return await this.#addDigests(rendered);
+      },
     );
   }
 

@@ -1,7 +1,8 @@
 /** Inputs that a render does not read, or does not read again. */
 import assert from "node:assert/strict";
 import { mkdirSync, renameSync, symlinkSync } from "node:fs";
-import { CONFIG_MAPS, type ConfigMap, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { CONFIG_MAPS, type ConfigMap, type Release, RELEASES, type Secret, SECRETS } from "../../../shared/api/mod.ts";
+import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { startSystem } from "../../harness/system.ts";
@@ -55,6 +56,33 @@ for (const isKept of [false, true]) {
     },
   );
 }
+
+testFleet("an upgrade keeps a Secret that is rendered only while it is missing, until the chart drops it", {
+  "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0",
+  "web/values.yaml": "mode: a",
+  "web/templates/mode.yaml": template("mode", ".Values.mode"),
+  "web/templates/key.yaml": `{{ if and (not (lookup "v1" "Secret" "default" "key")) (ne .Values.mode "none") }}
+{apiVersion: v1, kind: Secret, metadata: {name: key}, data: {key: "{{ randAlpha 12 | b64enc }}"} }
+{{ end }}`,
+}, async (fleet) => {
+  const { client } = fleet.platform.clusters.c1!;
+  const key = { namespace, name: "key" };
+  const deploy = async (mode: string) => {
+    await fleet.commit({ "web/values.yaml": `mode: ${mode}` });
+    await fleet.expect({ mode: `${mode} -` }, 20);
+    return (await ignoreNotFound(client.get<Secret>(SECRETS, key)))?.data;
+  };
+  await fleet.applyRelease("web", "c1", inGit("web"));
+  const first = await deploy("b");
+  assert.ok(first);
+  assert.deepEqual(await deploy("c"), first);
+  const plan = JSON.stringify(await fleet.plan({ "web/values.yaml": "mode: planned" }));
+  assert.ok(plan.includes("planned") && !plan.includes(first.key!), plan);
+  const data = { key: btoa("rotated") };
+  await client.patch(SECRETS, key, { type: "merge", body: { data } });
+  assert.deepEqual(await deploy("d"), data);
+  assert.equal(await deploy("none"), undefined);
+});
 
 Deno.test("a directory link causes a warning, and what moves behind one is not pruned", async () => {
   await using system = await startSystem({ clusters: ["c1"] });
