@@ -84,7 +84,7 @@ Deno.test("the Release page explains a failure, and each action previews its cha
   });
 
   await step("unpin requires another review if a commit arrives after the preview", async () => {
-    await see(page, "is pending");
+    await see(page, "was rolled back, but the source still has it");
     await page.getByText("Pinned: Pinned to").getByRole("button", { name: "Unpin" }).waitFor();
     await preview(page, "Unpin", /^\+ .*shop:broken/);
     await system.repository.commit(web("shop:1.1"), "Fix the image");
