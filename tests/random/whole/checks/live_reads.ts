@@ -277,7 +277,9 @@ class ClusterState {
     const isMasked = (text: unknown): boolean =>
       typeof text === "string" && /\*\*\*|\[redacted]/.test(text) &&
       (this.release.app.has("secret") || this.#isInherited(object));
-    if (isMasked(shown)) return true;
+    // A chart with lookups may have computed a checksum from what it has read.
+    const isHiddenChecksum = shown === "***" && this.release.app.lookups.size > 0 && /^[0-9a-f]{16,}$/.test(actual);
+    if (isMasked(shown) || isHiddenChecksum) return true;
     if (!shown || !actual || typeof shown !== "object") return shown === actual;
     const keys = Object.keys(shown);
     return keys.length === Object.keys(actual).length &&
