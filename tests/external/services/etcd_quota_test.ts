@@ -55,7 +55,12 @@ for (const version of ETCD_VERSIONS) {
 
           // Recover as an operator would, using etcd's JSON gateway for the maintenance calls.
           const store = new EtcdStorage([etcd.url], { compactEveryMs: 0 });
-          for (const name of created.splice(5)) await client.raw({ method: "DELETE", path: `${PATH}/${name}` });
+          for (const name of created.splice(5)) {
+            // A busy disk can delay etcd 3.4 until the outcome is unknown. The list below checks it.
+            await client.raw({ method: "DELETE", path: `${PATH}/${name}` }).catch((error) =>
+              assert.match(error.message, /may or may not have been applied/)
+            );
+          }
           await store.compact(await store.currentRevision());
           await store.close();
           const callMaintenanceApi = async (path: string, body: object) => {
