@@ -146,7 +146,10 @@ Deno.test("no Release has a Ready condition", async () => {
 
 Deno.test("the other controllers write status with UpdateStatus and no field manager", async () => {
   for (const { path, text } of await walkSource()) {
-    if (!/^controllers\/(cluster|notifier|releaseset|sources)\//.test(path) || path.endsWith("releaseset/members.ts")) {
+    if (
+      !/^controllers\/(cluster|common|notifier|releaseset|sources)\//.test(path) ||
+      path.endsWith("releaseset/members.ts")
+    ) {
       continue;
     }
     assert.ok(!/fieldManager/.test(text), `${path} names a field manager`);

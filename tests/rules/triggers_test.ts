@@ -9,12 +9,12 @@ import {
   RELEASES,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
-import { runController, SYNC_ANNOTATION } from "../../shared/kube/controller/mod.ts";
+import { runController } from "../../shared/kube/controller/mod.ts";
 import { entryKey, healthWriter, managedEntries } from "../../shared/status/inventory/mod.ts";
-import { createInformer, keyOf } from "../../shared/kube/client/mod.ts";
+import { createInformer } from "../../shared/kube/client/mod.ts";
 import { createMetrics, silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
 import { FakeClock } from "../support/base/fake_clock.ts";
-import { createWriterDeps, writeHealth, writeInSync } from "../../shared/status/release/mod.ts";
+import { createWriterDeps, writeHealth } from "../../shared/status/release/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { condition, NS } from "../harness/hub_user.ts";
 import { configMap, SelectedRoles } from "../harness/selected_roles.ts";
@@ -36,7 +36,7 @@ async function assess(server: BareHub, name: string, state: HealthState): Promis
 /** Starts a controller that counts the reconciles of each Release. */
 async function startCountingController(
   server: BareHub,
-  options: { syncAnnotation?: string; resyncMs?: number; clock?: FakeClock } = {},
+  options: { resyncMs?: number; clock?: FakeClock } = {},
 ) {
   const abort = new AbortController();
   const counts = new Map<string, number>();
@@ -54,7 +54,6 @@ async function startCountingController(
     clock: systemClock,
     logger: silentLogger,
     signal: abort.signal,
-    ...(options.syncAnnotation ? { syncAnnotation: options.syncAnnotation } : {}),
     reconcile(key) {
       counts.set(key, (counts.get(key) ?? 0) + 1);
       return Promise.resolve({ await: "change" });
@@ -64,64 +63,12 @@ async function startCountingController(
   await informer.whenSynced();
   return {
     count: (name: string) => counts.get(`${NS}/${name}`) ?? 0,
-    /** Resolves when the informer has received this version of the Release. */
-    async seen(release: Release) {
-      await eventually(() =>
-        informer.get(keyOf(release))?.metadata.resourceVersion === release.metadata.resourceVersion
-      );
-    },
     async [Symbol.asyncDispose]() {
       abort.abort();
       await Promise.all([done, informer.done]);
     },
   };
 }
-
-Deno.test("status writes do not trigger a reconcile", async () => {
-  await using server = await BareHub.start();
-  const release = await server.addRelease("web");
-  await using loop = await startCountingController(server, { syncAnnotation: SYNC_ANNOTATION });
-  await eventually(() => loop.count("web") === 1);
-  await writeInSync(deps(server), release, result("True"), 0);
-  await writeHealth(deps(server), release, result("True"), summary, 0);
-  await loop.seen(await server.release("web"));
-  // The spec change causes the second reconcile. A higher count would mean that a status write caused one too.
-  const body = { spec: { interval: "7m" } };
-  await loop.seen(
-    await server.client.patch<Release>(RELEASES, { namespace: NS, name: "web" }, { type: "merge", body }),
-  );
-  await eventually(() => loop.count("web") >= 2);
-  assert.equal(loop.count("web"), 2);
-});
-
-Deno.test("the sync annotation triggers only the Release controller", async () => {
-  await using server = await BareHub.start();
-  await server.addRelease("web");
-  await using release = await startCountingController(server, { syncAnnotation: SYNC_ANNOTATION });
-  await using other = await startCountingController(server);
-  await eventually(() => release.count("web") === 1 && other.count("web") === 1);
-  await server.client.raw({
-    method: "POST",
-    path: `/apis/convoy.kumodo.io/v1alpha1/namespaces/${NS}/releases/web/sync`,
-  });
-  const synced = await server.release("web");
-  await other.seen(synced);
-  await eventually(() => release.count("web") === 2);
-  assert.equal(other.count("web"), 1);
-  // Labels and other annotations do not trigger a reconcile.
-  const body = { metadata: { labels: { a: "b" }, annotations: { note: "c" } } };
-  const annotated = await server.client.patch<Release>(RELEASES, { namespace: NS, name: "web" }, {
-    type: "merge",
-    body,
-  });
-  await release.seen(annotated);
-  await server.client.raw({
-    method: "POST",
-    path: `/apis/convoy.kumodo.io/v1alpha1/namespaces/${NS}/releases/web/sync`,
-  });
-  await eventually(() => release.count("web") === 3);
-  assert.equal(release.count("web"), 3);
-});
 
 Deno.test("the periodic resync triggers a reconcile", async () => {
   await using server = await BareHub.start();

@@ -1,0 +1,92 @@
+/** Counts the reconciles that each kind of write causes in the Release controller and in the drift and health loops. */
+import assert from "node:assert/strict";
+import {
+  GIT_REPOSITORIES,
+  type Release,
+  RELEASE_INVENTORIES,
+  RELEASES,
+  SYNC_REQUESTED_AT,
+} from "../../shared/api/mod.ts";
+import { hasRolledOut, readReleaseState } from "../../shared/api/state/mod.ts";
+import type { JsonValue } from "../../shared/base/json/mod.ts";
+import type { Resource } from "../../shared/kube/client/mod.ts";
+import { inGit, type SimulatedFleet, startFleet, versioned } from "../harness/simulated_fleet.ts";
+
+const WEB = { namespace: "default", name: "web" };
+/** Longer than every debounce of the loops. All writes together take less than their shortest period. */
+const SECONDS_PER_WRITE = 3;
+const LOOPS = ["release", "drift", "health"] as const;
+
+type Counts = Partial<Record<typeof LOOPS[number], number>>;
+type Write = (fleet: SimulatedFleet) => Promise<unknown>;
+
+function set(resource: Resource, path: string, value: JsonValue): Write {
+  const options = path.startsWith("/status/") ? { subresource: "status" } : {};
+  return ({ convoy }) =>
+    convoy.client.patch(resource, WEB, { type: "json", body: [{ op: "add", path, value }] }, options);
+}
+
+function setCondition(type: string, field: string, value: string): Write {
+  return async (fleet) => {
+    const { status } = await fleet.convoy.client.get<Release>(RELEASES, WEB);
+    const index = status!.conditions!.findIndex((condition) => condition.type === type);
+    await set(RELEASES, `/status/conditions/${index}/${field}`, value)(fleet);
+  };
+}
+
+function setEntry(field: string, value: JsonValue): Write {
+  return set(RELEASE_INVENTORIES, `/inventory/0/${field}`, value);
+}
+
+/** Each write with the reconciles that it causes. False results come last, because a later reconcile would correct them. */
+const WRITES: [name: string, write: Write, expected: Counts][] = [
+  ["nothing", () => Promise.resolve(), {}],
+  ["status.reconciledAt", set(RELEASES, "/status/reconciledAt", "2020-01-01T00:00:00Z"), {}],
+  ...["Applied", "RolloutSucceeded", "InSync", "Healthy"].flatMap((type) =>
+    ["False", "True"].map((status): [string, Write, Counts] => [
+      `${type}=${status}`,
+      setCondition(type, "status", status),
+      {},
+    ])
+  ),
+  ["a label", set(RELEASES, "/metadata/labels", { team: "shop" }), {}],
+  ["an annotation", set(RELEASES, "/metadata/annotations", { note: "hello" }), {}],
+  ["the sync annotation", set(RELEASES, "/metadata/annotations", { [SYNC_REQUESTED_AT]: "now" }), { release: 1 }],
+  ["the spec", set(RELEASES, "/spec/interval", "2h"), { release: 1, drift: 1, health: 1 }],
+  ["an entry's wave", setEntry("wave", 1), { drift: 1, health: 1 }],
+  ["an entry's drift", setEntry("drift/state", "Drifted"), {}],
+  ["an entry's message", setEntry("message", "Still healthy"), {}],
+  ["an entry's health", setEntry("state", "Degraded"), { release: 1 }],
+];
+
+async function countReconciles({ convoy }: SimulatedFleet): Promise<number[]> {
+  const texts = await Promise.all(convoy.processes.values().map(({ metrics }) => metrics.text()));
+  return LOOPS.map((loop) =>
+    texts.join("\n").matchAll(new RegExp(`^convoy_reconcile_total\\{loop="${loop}"\\S+ (\\d+)`, "gm"))
+      .reduce((sum, [, count]) => sum + Number(count), 0)
+  );
+}
+
+Deno.test("a write wakes only the loops that act on it, and a status write wakes none", async () => {
+  await using stack = new AsyncDisposableStack();
+  const fleet = await startFleet(stack, ["c1"], {
+    // The default restarts the processes in `test:restarts`, which would reset the counts.
+    tamper: (transport) => transport,
+    async prepare(fleet) {
+      await fleet.commit({ "web/web.yaml": versioned("web", "1") });
+      await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "1h" } });
+      await fleet.applyRelease("web", "c1", { ...inGit("web"), interval: "1h" });
+    },
+  });
+  await fleet.expect({ web: "1" }, 20);
+  assert.ok(hasRolledOut(readReleaseState(await fleet.convoy.client.get<Release>(RELEASES, WEB))));
+  const counted: Record<string, Counts> = {};
+  for (const [name, write] of WRITES) {
+    const before = await countReconciles(fleet);
+    await write(fleet);
+    await fleet.run(SECONDS_PER_WRITE);
+    const added = (await countReconciles(fleet)).map((count, i) => [LOOPS[i], count - before[i]!]);
+    counted[name] = Object.fromEntries(added.filter(([, count]) => count !== 0));
+  }
+  assert.deepEqual(counted, Object.fromEntries(WRITES.map(([name, , expected]) => [name, expected])));
+});
