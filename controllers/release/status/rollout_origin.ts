@@ -43,7 +43,10 @@ export async function findRolloutOrigin(ctx: Context, desired: DesiredState): Pr
   const { rendered, source } = desired;
   const last = status.history?.at(-1);
   if (last?.renderRef === rendered.renderRef) {
-    return { changedBy: last.revision === rendered.revision ? last.changedBy : undefined, changes: last.changes };
+    // A retry has the branch's newest revision, but the objects of the commit that started the first attempt.
+    const first = last.changedBy ?? { revision: last.revision, ...last.commit && { commit: last.commit } };
+    const isEarlier = release.spec.source.git && first.revision !== rendered.revision;
+    return { changedBy: isEarlier ? first : undefined, changes: last.changes };
   }
   const changes = rendered.digest === undefined ? undefined : await readBranchChanges(peers, client, release);
   const paths = source.reads?.paths ?? ["."];
