@@ -16,24 +16,25 @@ export interface CommandHelp {
   group?: keyof typeof GROUPS;
   /** One short line for the list of commands and for shell completion. */
   summary: string;
-  /** Maps a comment to a command line. A test parses every line. */
+  /** Maps a description to a command line. A test parses every line. */
   examples: Record<string, string>;
 }
 
-const examples = new WeakMap<Command, string>();
+const examples = new WeakMap<Command, CommandHelp["examples"]>();
 
 /** Adds a subcommand with its group, summary and examples. */
 export function addCommand(parent: Command, name: string, help: CommandHelp): Command {
   const command = parent.command(name).summary(help.summary);
   if (help.group) command.helpGroup(`${GROUPS[help.group]}:`);
-  const text = Object.entries(help.examples).map(([comment, line]) => `# ${comment}\n${line}`).join("\n\n");
-  examples.set(command, text);
+  // A description is not a shell comment, which an interactive zsh would try to run.
+  const text = Object.entries(help.examples).map(([title, line]) => `${title}:\n${line.replace(/^/gm, "  ")}`)
+    .join("\n\n");
+  examples.set(command, help.examples);
   return command.addHelpText("after", `\nExamples:\n${text.replace(/^(?=.)/gm, "  ")}`);
 }
 
-/** Returns a command's examples as a shell script. */
-export function getExamples(command: Command): string {
-  return examples.get(command) ?? "";
+export function getExamples(command: Command): CommandHelp["examples"] {
+  return examples.get(command) ?? {};
 }
 
 /** Sorts the commands in the order of `GROUPS`, because commander lists groups in the order of their first command. */

@@ -12,13 +12,17 @@ function listCommands(parent: Command): Command[] {
     .flatMap((command) => [command, ...listCommands(command)]);
 }
 
+function joinExamples(command: Command): string {
+  return Object.values(getExamples(command)).join("\n");
+}
+
 Deno.test("every command has a summary and an example of itself, and top-level commands have a group", () => {
   const program = createSilentProgram();
   const headings = Object.values(GROUPS).map((title) => `${title}:`);
   for (const command of listCommands(program)) {
     const hint = `add "${command.name()}" with addCommand from cli/common/help.ts`;
     assert.match(command.summary(), /^[A-Z].{5,60}$/, hint);
-    assert.match(getExamples(command), new RegExp(`convoy( \\w+)? ${command.name()}\\b`), hint);
+    assert.match(joinExamples(command), new RegExp(`convoy( \\w+)? ${command.name()}\\b`), hint);
     if (command.parent === program) assert.ok(headings.includes(command.helpGroup()), hint);
   }
 });
@@ -26,7 +30,7 @@ Deno.test("every command has a summary and an example of itself, and top-level c
 Deno.test("the examples of every command are valid command lines", async () => {
   const program = createSilentProgram();
   for (const command of listCommands(program)) if (command.commands.length === 0) command.action(() => {});
-  const script = listCommands(program).map(getExamples).join("\n").replace(/^#.*/gm, "").replaceAll("\\\n", " ");
+  const script = listCommands(program).map(joinExamples).join("\n").replaceAll("\\\n", " ");
   const lines = [...script.matchAll(/\bconvoy ((?:"[^"]*"|'[^']*'|[^|>)\n])+)/g)].map(([, line]) => line!);
   assert.ok(lines.length > 50);
   for (const line of lines) {
@@ -41,5 +45,5 @@ Deno.test("--help lists the groups in order, and a command's help ends with its 
   await assert.rejects(program.parseAsync(["--help"], { from: "user" }));
   assert.deepEqual(text.match(/^\w.*(?=:$)/gm), ["Options", ...Object.values(GROUPS)]);
   await assert.rejects(program.parseAsync(["pause", "--help"], { from: "user" }));
-  assert.match(text, /\nExamples:\n {2}# .*\n {2}convoy pause web\n/);
+  assert.match(text, /\nExamples:\n {2}\w.*:\n {4}convoy pause web\n/);
 });

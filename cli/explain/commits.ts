@@ -18,7 +18,7 @@ import { formatError } from "../common/format_error.ts";
 import { formatRows, UsageError } from "../common/output.ts";
 import { Checkout } from "../plan/checkout.ts";
 import { askServer } from "../wait/commit.ts";
-import type { NamespaceFlag } from "./next_steps.ts";
+import { listStepRows, type NamespaceFlag } from "./next_steps.ts";
 
 /** Returns the hash that a name such as HEAD has in the current checkout. @throws UsageError */
 export async function resolveLocalCommit(text: string): Promise<string> {
@@ -87,7 +87,7 @@ function formatApplication(
     ].filter(Boolean).join(", "),
   ]);
   const commands = Object.entries({ Next: next, Undo: undo }).flatMap(([title, one]) =>
-    one ? [[`  ${title}: ${one.command}${flag(one.namespace ?? namespace)}`, `# ${one.purpose}`]] : []
+    one ? listStepRows({ ...one, command: one.command + flag(one.namespace ?? namespace) }, `  ${title}: `) : []
   );
   return [[[`${flag(namespace) && `${namespace}/`}${name}: ${state}`]], places, [[`  ${message}`]], commands].map(
     formatRows,

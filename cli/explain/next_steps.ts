@@ -1,4 +1,4 @@
-/** Suggests the commands to run for a condition. @module */
+/** Suggests and formats the commands to run for a condition. @module */
 import {
   activeRender,
   getClusterRef,
@@ -20,9 +20,20 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { hasContainerLog } from "../../shared/cluster/health/mod.ts";
 import { HOOKS_ANNOTATION } from "../../shared/release/diff/mod.ts";
+import { formatRows } from "../common/output.ts";
 
 /** Returns the `-n` flag, with a leading space, that a command needs for an object in this namespace. */
 export type NamespaceFlag = (namespace: string) => string;
+
+/** Returns the command, and its purpose on a row below, because an interactive zsh would pass a comment as arguments. */
+export function listStepRows({ command, purpose }: NextStep, prefix: string): string[][] {
+  return [[prefix + command], [" ".repeat(prefix.length + 4) + purpose]];
+}
+
+/** Returns the section `Next:` of a report, or "" if there are no steps. */
+export function formatNextSteps(steps: readonly NextStep[]): string {
+  return steps.length > 0 ? formatRows([["Next:"], ...steps.flatMap((step) => listStepRows(step, "  "))]) : "";
+}
 
 export function suggestNextSteps(release: Release, condition: ShownCondition, flag: NamespaceFlag): NextStep[] {
   const { name, namespace = "" } = release.metadata;

@@ -16,7 +16,7 @@ import {
 import type { Sources } from "../../shared/relations/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
-import { type NamespaceFlag, suggestManualSteps, suggestNextSteps } from "./next_steps.ts";
+import { formatNextSteps, type NamespaceFlag, suggestManualSteps, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
 
 export interface ReleaseReport {
@@ -138,7 +138,7 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
       objects.map((o) => [formatObjectRef(o), o.health, o.sync, o.message]),
     ) +
     (omitted > 0 ? `\nand ${omitted} more; -o wide lists all` : ""),
-    next.length > 0 ? `Next:\n${formatRows(next.map((step) => [`  ${step.command}`, `# ${step.purpose}`]))}` : "",
+    formatNextSteps(next),
   ].filter(Boolean).join("\n\n");
 }
 

@@ -21,7 +21,7 @@ import {
   suggestSetCommands,
   summarizeRevision,
 } from "../../shared/api/state/mod.ts";
-import { type NamespaceFlag, suggestManualSteps } from "./next_steps.ts";
+import { formatNextSteps, type NamespaceFlag, suggestManualSteps } from "./next_steps.ts";
 import { formatRows } from "../common/output.ts";
 
 interface PipelineStep extends StepStatus, RevisionSummary {
@@ -106,7 +106,7 @@ export function formatPipeline(
       ])
       : "",
     ...steps.map((step) => formatDetails(set, step)),
-    next.length > 0 ? `Next:\n${formatRows(next.map((step) => [`  ${step.command}`, `# ${step.purpose}`]))}` : "",
+    formatNextSteps(next),
   ].filter(Boolean).join("\n\n");
 }
 

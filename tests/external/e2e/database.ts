@@ -120,7 +120,7 @@ export async function testDatabaseIncidents(t: Deno.TestContext, { cluster }: { 
     }, { timeout: 240_000, every: 1_000 });
   /** Runs the command once the status suggests it. */
   const follow = async (program: "convoy" | "kubectl", verb: string): Promise<void> => {
-    const line = await untilStatus(new RegExp(`^  ${program} (${verb} .*?) +#`, "m"));
+    const line = await untilStatus(new RegExp(`^  ${program} (${verb} .*)`, "m"));
     await (program === "convoy" ? convoy(line) : cluster.kubectl(line));
   };
   /** Waits until the application reads its version and the rows that the migrations have written. */

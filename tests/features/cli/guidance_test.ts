@@ -45,7 +45,7 @@ Deno.test("CLI guidance", async (t) => {
   await t.step("status and create release say how to correct a path", async () => {
     assert.equal((await create(`typo ${git} --path nope`)).code, 1);
     const { out } = await convoy("status typo");
-    assert.match(out, /kubectl edit release typo +# correct spec.source.git.path/);
+    assert.match(out, /kubectl edit release typo\n +correct spec.source.git.path/);
     assert.doesNotMatch(out, /convoy get gitrepository/);
     assert.match((await create(`typo ${git} --path a`)).err, /spec.source.git.path.*"kubectl edit release typo -n /);
   });

@@ -330,8 +330,8 @@ Deno.test("a stuck step is named before a later approval, and does not keep a re
   const status = await convoy(system, "status releaseset/web");
   assert.match(status, /State: +Progressing: Step 1 is still rolling out .* is queued/);
   assert.match(status, /convoy approve web/);
-  await convoy(system, `${/^ +convoy (pin .*?) +#/m.exec(status)![1]} --wait`);
-  await convoy(system, /^ +convoy (unpin .*?) +#/m.exec(status)![1]!);
+  await convoy(system, `${/^ +convoy (pin .*)/m.exec(status)![1]} --wait`);
+  await convoy(system, /^ +convoy (unpin .*)/m.exec(status)![1]!);
   await convoy(system, `wait releaseset/web --step 1 --revision ${fix}`);
   assert.match(await convoy(system, "status releaseset/web"), /State: +WaitingForApproval/);
   assert.equal(await readVersion(system, "prod", "web"), "v1");

@@ -64,7 +64,7 @@ export class OnCall {
 
   /** Runs the first command of this kind that `convoy status` suggests. */
   async follow(verb: string, target = "releaseset/web"): Promise<void> {
-    const pattern = new RegExp(`^  convoy (${verb} .*?) +#`, "m");
+    const pattern = new RegExp(`^  convoy (${verb} .*)`, "m");
     await this.fleet.until(() => this.fleet.output(`status ${target}`), pattern);
     await this.run(pattern.exec(await this.fleet.output(`status ${target}`))![1]!);
   }

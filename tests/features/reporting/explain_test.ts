@@ -56,7 +56,7 @@ Deno.test("status, tree and logs explain failures", async (t) => {
 
   await t.step("a Release shows its failing objects and the next command", async () => {
     const out = await untilOutput("status release/api-c1", /Deployment default\/api .*cannot pull image api:broken/);
-    assert.match(out, /Next:\n {2}convoy tree api-c1 /);
+    assert.match(out, /Next:\n {2}convoy tree api-c1\n {6}show each object/);
     assert.match(
       (await convoy("status db -n default")).out,
       /Job default\/migrate +PreApply +Failed[^]*logs db -n default/,

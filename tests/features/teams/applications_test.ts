@@ -27,7 +27,7 @@ function expectPlaces(fleet: SimulatedFleet, commit: string | undefined, expecte
 /** Runs the command that the report of a commit suggests. */
 async function follow(fleet: SimulatedFleet, commit: string | undefined, title: string): Promise<string> {
   const read = () => fleet.output(`status --revision ${short(commit)}`);
-  const pattern = new RegExp(`${title}: convoy ((approve|rollback|unp).*?) +#`);
+  const pattern = new RegExp(`${title}: convoy ((approve|rollback|unp).*)`);
   await fleet.until(read, pattern);
   return await fleet.output(pattern.exec(await read())![1]!);
 }
