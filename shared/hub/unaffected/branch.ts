@@ -1,6 +1,13 @@
 /** The recent commits of a GitRepository, including those between the heads that it has fetched. @module */
 import { hash } from "node:crypto";
-import { type Commit, GIT_REPOSITORIES, type GitRepository, matchesRevision, parseCommit } from "../../api/mod.ts";
+import {
+  type Commit,
+  GIT_REPOSITORIES,
+  type GitRepository,
+  matchesRevision,
+  MIN_HASH_LENGTH,
+  parseCommit,
+} from "../../api/mod.ts";
 import { ignoreForbidden, ignoreNotFound, type KubeClient, type Unstructured } from "../../kube/client/mod.ts";
 import { putRender, tryGetRender } from "../../render/pipeline/mod.ts";
 import { summarizePaths } from "./changed_paths.ts";
@@ -8,6 +15,10 @@ import { summarizePaths } from "./changed_paths.ts";
 export const MAX_COMMITS = 1_000;
 /** Limits the paths of one commit, in characters. */
 const MAX_PATHS_LENGTH = 4_096;
+/** Only this many commits keep the digests of artifacts, which are pruned within minutes anyway. */
+const COMMITS_WITH_ARTIFACTS = 50;
+/** The start of a hash, or of a tag that looks like one. */
+const HASH_START = new RegExp(`^v?([0-9a-f]{${MIN_HASH_LENGTH}})`, "i");
 
 export interface BranchCommit {
   revision: string;
@@ -24,11 +35,23 @@ export interface BranchCommit {
   fetchedAt: string;
   /** Whether it was fetched as the newest commit. Only those are deployed. */
   isHead?: boolean | undefined;
+  /** Whether a force push or a reset has removed it from the branch. If it returns, it gets another entry. */
+  isDropped?: boolean | undefined;
+  /** For the first commit after a force push or a reset, the number of entries between it and the one that it follows. */
+  skips?: number | undefined;
+  /** Whether it is unknown if this head contains the previous one, as for another tag or another branch. */
+  isUnlinked?: boolean | undefined;
+  /** For a recent head, the digest of its artifact. */
+  artifact?: string | undefined;
+  /** For a recent head, the digest of the artifact that leads back to the commits that were fetched with it. */
+  earlierFiles?: string | undefined;
 }
 
 /** Commits are addressed by their age, which is 0 for the newest. */
 export class Branch {
   readonly #ages = new Map<string | undefined, number>();
+  /** The ages by the first digits of the hash, and of the name. */
+  #agesByStart: Map<string, number[]> | undefined;
 
   /** @param commits newest first */
   constructor(readonly repository: GitRepository, readonly commits: readonly BranchCommit[]) {
@@ -41,8 +64,26 @@ export class Branch {
     if (!revision) return undefined;
     const id = parseCommit(revision) ?? revision;
     if (/^([0-9a-f]{40}|[0-9a-f]{64})$/.test(id)) return this.#ages.get(id);
-    const age = this.commits.findIndex((one) => matchesRevision(one.revision, revision));
-    return age < 0 ? undefined : age;
+    const start = findHashStart(id);
+    const ages = start ? (this.#agesByStart ??= this.#indexStarts()).get(start) ?? [] : this.commits.keys();
+    return ages.find((age) => matchesRevision(this.commits[age]!.revision, revision));
+  }
+
+  #indexStarts(): Map<string, number[]> {
+    const index = new Map<string, number[]>();
+    for (const [age, { revision }] of this.commits.entries()) {
+      for (const start of [parseCommit(revision) ?? "", revision].map(findHashStart)) {
+        if (start) index.getOrInsert(start, []).push(age);
+      }
+    }
+    return index;
+  }
+
+  /** Returns this age and those of the earlier commits, without those that had been dropped by then. */
+  listAncestors(age: number): number[] {
+    const ages: number[] = [];
+    for (; age < this.commits.length; age += 1 + (this.commits[age]!.skips ?? 0)) ages.push(age);
+    return ages;
   }
 
   /** Returns the ages of the commits that were fetched together with this one, starting with their head. */
@@ -68,7 +109,7 @@ export class Branch {
   findRevert(age: number, until: number): number | undefined {
     let last = age;
     let isReverted = false;
-    for (let later = age - 1; later >= until; later--) {
+    for (const later of this.listAncestors(until).filter((one) => one < age).reverse()) {
       if (!undoes(this.commits[later]!, this.commits[last]!)) continue;
       last = later;
       isReverted = !isReverted;
@@ -79,6 +120,10 @@ export class Branch {
   touches(age: number, paths: readonly string[]): boolean {
     return this.listChanged(age, paths).length > 0;
   }
+}
+
+function findHashStart(text: string): string | undefined {
+  return HASH_START.exec(text)?.[1]?.toLowerCase();
 }
 
 function undoes({ digests, reverts = [] }: BranchCommit, earlier: BranchCommit): boolean {
@@ -129,12 +174,13 @@ async function loadCommits(client: KubeClient, { metadata, status }: GitReposito
 /** Adds the heads that were fetched after the stored commits. */
 function addHeads({ status }: GitRepository, stored: readonly BranchCommit[]): readonly BranchCommit[] {
   const { artifact, changes = [] } = status ?? {};
-  const heads = (artifact ? [artifact, ...changes] : []).map(({ revision }, age): BranchCommit => ({
+  const heads = (artifact ? [artifact, ...changes] : []).map(({ revision, digest }, age): BranchCommit => ({
     revision,
     ...age === 0 && artifact!.commit && { commit: artifact!.commit },
     paths: changes[age]?.paths ?? ["."],
     fetchedAt: changes[age]?.replacedAt ?? (age === 0 ? artifact!.lastUpdateTime : ""),
     isHead: true,
+    ...digest && { artifact: digest },
   }));
   const end = heads.findIndex(({ revision }) => revision === stored[0]?.revision);
   return [...end < 0 ? heads : heads.slice(0, end), ...stored];
@@ -143,7 +189,10 @@ function addHeads({ status }: GitRepository, stored: readonly BranchCommit[]): r
 /** Stores the branch with further commits, newest first, and returns the value for `status.commitsRef`. */
 export async function storeBranch(client: KubeClient, branch: Branch, added: readonly BranchCommit[]): Promise<string> {
   const limited = added.map((one) => ({ ...one, paths: summarizePaths(one.paths, MAX_PATHS_LENGTH) }));
-  const commits = [...limited, ...branch.commits].slice(0, MAX_COMMITS + 1);
+  const commits = [...limited, ...branch.commits].slice(0, MAX_COMMITS + 1).map((one, age) => {
+    const { artifact: _artifact, earlierFiles: _earlierFiles, ...lasting } = one;
+    return age < COMMITS_WITH_ARTIFACTS ? one : lasting;
+  });
   const owner = { kind: GIT_REPOSITORIES.kind, metadata: branch.repository.metadata };
   return (await putRender(client, owner, commits[0]!.revision, commits as unknown as Unstructured[])).renderRef;
 }
