@@ -1,12 +1,12 @@
 /**
  * Runs one test suite. Prints the output of `deno test` and the time of each file, then `N passed, N failed, N skipped`.
- * Other arguments are passed to `deno test` (`--filter TEXT`, file names). Types are checked by `deno task ok`, not here.
+ * Other arguments name test files or folders, or are flags of `deno test`. Types are checked by `deno task ok`, not here.
  *
  * @module
  */
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { join, relative, resolve } from "node:path";
+import { relative, resolve } from "node:path";
 import { Option } from "commander";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { findFiles, ROOT } from "./repository.ts";
@@ -36,19 +36,25 @@ interface Setup {
 /** Concurrent processes: two per core, because some tests wait for sockets and programs. */
 const JOBS = Number(Deno.env.get("DENO_JOBS")) || Math.min(2 * availableParallelism(), 6);
 
-/** Runs a suite, or only the files and directories named in `extra`, and returns the counts. */
-async function runTests(extra: readonly string[], options: Options): Promise<Counts> {
-  const all = findFiles(/_test\.tsx?$/);
-  const select = (argument: string): string[] => {
-    const path = relative(ROOT, resolve(ROOT, argument));
-    return /\.tsx?$/.test(path) ? [path] : all.filter((file) => file.startsWith(path && `${path}/`));
-  };
-  const isPath = (text: string): boolean => text.endsWith(".ts") || existsSync(join(ROOT, text));
-  const named = extra.filter((a, i) => !a.startsWith("-") && extra[i - 1] !== "--filter" && isPath(a));
-  const flags = extra.filter((a) => !named.includes(a));
+/** The flags of `deno test` whose value can be the next argument. */
+const VALUE_FLAGS = [
+  "-c -L --cert --conditions --config --coverage-threshold --ext --filter --import-map --inspect-publish-uid --junit-path",
+  "--location --lock --log-level --min-dep-age --node-modules-linker --preload --related --repeats --reporter --require",
+  "--retry --seed --shard",
+].join(" ").split(" ");
+const TEST_FILES = findFiles(/_test\.tsx?$/);
+
+/** Returns the file, or the test files in the folder. */
+function listTestFiles(argument: string): string[] {
+  const path = relative(ROOT, resolve(ROOT, argument));
+  return /\.tsx?$/.test(path) ? [path] : TEST_FILES.filter((file) => file.startsWith(path && `${path}/`));
+}
+
+/** Runs a suite, or only the named files and folders, and returns the counts. */
+async function runTests(named: readonly string[], flags: readonly string[], options: Options): Promise<Counts> {
   const candidates = named.length > 0
-    ? [...new Set(named.flatMap(select))]
-    : all.filter(SUITES[options.suite]!.includes).filter((file) =>
+    ? [...new Set(named.flatMap(listTestFiles))]
+    : TEST_FILES.filter(SUITES[options.suite]!.includes).filter((file) =>
       options.simulated === undefined || options.simulated === isSimulated(file)
     );
   const rotatedOut = options.turn === undefined ? [] : listRotatedOut(options.turn);
@@ -121,7 +127,14 @@ if (import.meta.main) {
     .allowUnknownOption()
     .parse(Deno.args, { from: "user" });
   const options = program.opts<Options>();
-  const counts = await runTests(program.args, options);
+  const isPath = (text: string, i: number): boolean =>
+    !text.startsWith("-") && !VALUE_FLAGS.includes(program.args[i - 1] ?? "");
+  const named = program.args.filter(isPath);
+  const missing = named.filter((path) => !existsSync(resolve(ROOT, path))).map((path) => `"${path}"`);
+  if (missing.length > 0) {
+    program.error(`error: Cannot find ${missing.join(", ")}: name test files or folders, relative to ${ROOT}`);
+  }
+  const counts = await runTests(named, program.args.filter((text, i) => !isPath(text, i)), options);
   if (options.countsTo) await Deno.writeTextFile(options.countsTo, JSON.stringify(counts));
   console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
   Deno.exit(counts.failed === 0 && counts.passed > 0 ? 0 : 1);

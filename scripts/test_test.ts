@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { listSlowBuilds } from "../tests/support/programs/install.ts";
-import { findFiles } from "./repository.ts";
+import { findFiles, ROOT } from "./repository.ts";
 import { isolateEnvironment, parseSummary, runGroup } from "./test_process.ts";
 import { LARGE_TABLES, listRotatedOut, MAIN_PATHS, TURNS } from "./test_rotation.ts";
 import { groupTestFiles, listRestartModes, selectPart, SUITES } from "./test_suites.ts";
@@ -73,4 +73,16 @@ Deno.test("a group counts only the tests of its files, and fails if one cannot b
   const tests = 'Deno.test("a", () => {}); Deno.test("b", () => Promise.reject());';
   assert.deepEqual(await run(tests), { passed: 1, failed: 1, timed: [file] });
   assert.deepEqual(await run('import "./missing.js";'), { passed: 0, failed: 1, timed: [] });
+});
+
+Deno.test("a missing path is rejected before any test runs", async () => {
+  const run = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+      args: ["run", "-A", "--quiet", "scripts/test.ts", "cli/common/help_test.ts", ...args],
+      cwd: ROOT,
+    }).output();
+    return `${code} ${new TextDecoder().decode(stdout)}${new TextDecoder().decode(stderr)}`;
+  };
+  const output = await run("#", "--filter", "text", "--fail-fast", "missing/", "missing_test.ts", "docs");
+  assert.match(output, /^2 error: Cannot find "#", "missing\/", "missing_test.ts":[^\n]*\n$/);
 });
