@@ -29,3 +29,22 @@ Deno.test("the command that lists frozen Clusters names their namespace", () => 
     ["convoy get clusters -n fleet", "convoy tree releaseset/web -n previews"],
   );
 });
+
+Deno.test("the suggested wait ends before the next approval", () => {
+  const suggest = (reason: string, step: number, approvals: string[]): string[] => {
+    const conditions = [{ type: "RolloutSucceeded", status: "Unknown", reason, observedGeneration: 1 }];
+    const set = {
+      metadata: { name: "web", generation: 1 },
+      spec: { clusters: {}, strategy: { steps: approvals.map((approval, i) => ({ name: `s${i + 1}`, approval })) } },
+      status: { conditions, steps: approvals.map((_, i) => ({ step: i + 1, ...i + 1 === step && { reason } })) },
+    } as unknown as ReleaseSet;
+    return suggestSetCommands(set, 0).map(({ command }) => command);
+  };
+  const wait = "convoy wait releaseset/web";
+  for (const reason of ["Progressing", "Soaking", "WaitingForWindow"]) {
+    assert.deepEqual(suggest(reason, 1, ["None", "Required"]), [`${wait} --step s1`]);
+    assert.deepEqual(suggest(reason, 1, ["Required", "None", "Required", "Required"]), [`${wait} --step s2`]);
+    assert.deepEqual(suggest(reason, 2, ["None", "Required", "None"]), [wait]);
+    assert.deepEqual(suggest(reason, 1, ["None", "None"]), [wait]);
+  }
+});

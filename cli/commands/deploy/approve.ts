@@ -19,6 +19,7 @@ import {
   mayInclude,
   selectApproval,
   type StepRevision,
+  suggestSetCommands,
 } from "../../../shared/api/state/mod.ts";
 import {
   describeUnshownRevision,
@@ -152,6 +153,14 @@ async function approveDeletion(
   };
 }
 
+/** Returns the sentences that say what a set does instead of waiting for an approval, and how to wait for that. */
+function explainEarly(set: ReleaseSet, options: ApproveOptions, { api }: SetRequestContext): string {
+  const { namespace } = set.metadata;
+  const wait = suggestSetCommands(set, api.clock.now()).find(({ command }) => command.startsWith("convoy wait"));
+  const flag = options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
+  return `. ${formatShortHeadline(set)}${wait ? `. To ${wait.purpose}, run "${wait.command}${flag}"` : ""}`;
+}
+
 async function approveStep(
   before: ReleaseSet,
   options: ApproveOptions,
@@ -166,7 +175,7 @@ async function approveStep(
   if (typeof target === "string") {
     const isEarly = isApproval && !options.step &&
       listSteps(before).every(({ state }) => state !== "WaitingForApproval");
-    throw new Error(`The ${formatSet(before)} ${target}${isEarly ? `. ${formatShortHeadline(before)}` : ""}`);
+    throw new Error(`The ${formatSet(before)} ${target}${isEarly ? explainEarly(before, options, context) : ""}`);
   }
   const { revision: running, state } = listSteps(before)[target.step - 1] ?? {};
   if (isApproval && running === target.revision && state === "WaitingForApproval") {

@@ -76,3 +76,16 @@ Deno.test("the first promotion of a chart is previewed as an install, across a r
   // The preview and its list are deleted, and the Release has its own Render.
   assert.equal((await listRenders()).length, renders.length - 1);
 });
+
+Deno.test("an approval during a soak names the wait after which it works, as the status does", async () => {
+  const steps = [step("staging", { soak: "1m" }), step("prod", { approval: "Required" })];
+  await using system = await SimulatedSet.start({ steps });
+  await system.advance(10);
+  const wait = "wait releaseset/web --step staging";
+  assert.match(await system.run("approve web", 1), new RegExp(`Soaking until .*, run "convoy ${wait}"`));
+  assert.match(await system.run("approve web -n default", 1), new RegExp(`"convoy ${wait} -n default"`));
+  assert.match(await system.run("status releaseset/web"), new RegExp(`Next:\\n +convoy ${wait}\\n`));
+  await system.run(wait);
+  await system.run("approve web --wait");
+  assert.equal(await system.readVersions(), "1 1");
+});

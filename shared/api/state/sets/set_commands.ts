@@ -121,8 +121,14 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
       return [tree];
     case "Progressing":
     case "Soaking":
-    case "WaitingForWindow":
-      return [run("wait", "", "wait for the result")];
+    case "WaitingForWindow": {
+      // A wait for all steps would not end before its own user has approved.
+      const lastBeforeApproval =
+        set.spec.strategy.steps?.findIndex(({ approval }, index) => index >= step && approval === "Required") ?? -1;
+      return lastBeforeApproval < 0
+        ? [run("wait", "", "wait for the result")]
+        : [run("wait", formatStepFlags(set, lastBeforeApproval), "wait for the steps before the approval")];
+    }
     default:
       return [];
   }
