@@ -49,10 +49,12 @@ export function createDeliveryContext(
   return { client, clock, signal, hosts, uiUrl, apps: { statuses, comments }, pacer: new WritePacer(clock, signal) };
 }
 
-/** At most one field is set. With none, only the Secret and the host are checked. */
+/** Has at most one of `message`, `update` and `pullRequest`. With none, only the Secret and the host are checked. */
 export interface Delivery {
   message?: NotificationMessage | undefined;
   update?: CommitUpdate | undefined;
+  /** The branch of the commit in `update`. */
+  branch?: string | undefined;
   pullRequest?: PostUpdate | undefined;
 }
 
@@ -121,7 +123,7 @@ async function sendToGitHost(
   { client, clock, signal, apps, pacer, uiUrl }: DeliveryContext,
   notification: Notification,
   access: { apiURL: string; secret: Secret | undefined },
-  { update, pullRequest }: Delivery,
+  { update, branch, pullRequest }: Delivery,
 ): Promise<Delivery> {
   const account = sha256(JSON.stringify([access.apiURL, access.secret?.data]));
   const pace = <T>(write: () => Promise<T>): Promise<T> => pacer.run(account, write);
@@ -142,7 +144,8 @@ async function sendToGitHost(
     if (!update) return {};
     const { commit, description } = update;
     const url = findUiLink(notification, uiUrl, `commits/${commit.sha}?namespace=${notification.metadata.namespace}`);
-    const pipeline = await setCommitStatus(host, buildCommitStatus(notification, { ...commit, description, url }));
+    const status = buildCommitStatus(notification, { ...commit, description, url, branch });
+    const pipeline = await setCommitStatus(host, status);
     return { update: { ...update, commit: { ...commit, ...(pipeline && { pipeline }) } } };
   }
   try {

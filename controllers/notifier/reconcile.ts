@@ -20,8 +20,10 @@ import { sha256 } from "../../shared/hub/mod.ts";
 import { updateStatus } from "../common/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import { CommitTracker, type CommitUpdate } from "./commit_state.ts";
+import { getFollowedRepository } from "./commit_target.ts";
 import { createDeliveryContext, deliver, type Delivery, type DeliveryContext } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
+import { findFollowedBranch } from "./followed_branch.ts";
 import { IncompleteSetFinder } from "./incomplete_sets.ts";
 import { MissingSetTracker } from "./missing_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
@@ -125,6 +127,7 @@ export class NotificationReconciler {
   ): Promise<{ delivery?: Delivery; after?: number | undefined }> {
     let after: number | undefined;
     let update: CommitUpdate | undefined;
+    let branch: string | undefined;
     let pullRequest: PostUpdate | undefined;
     try {
       if (this.inputs.isCacheLost()) after = CACHE_POLL_MS;
@@ -134,6 +137,7 @@ export class NotificationReconciler {
         if (notification.spec.commitStatus) {
           const commit = await this.#planCommit(notification, entry, all);
           update = commit.update;
+          branch = update && findFollowedBranch(getFollowedRepository(this.inputs, notification));
           const { posts, updates, problem } = await planPosts(this.inputs, notification, selected);
           if (posts.length > 0) status.pullRequests = posts;
           else delete status.pullRequests;
@@ -161,7 +165,7 @@ export class NotificationReconciler {
     const backoff = entry.retry ? entry.retry.dueAt - elapsed : 0;
     return backoff > 0
       ? { after: Math.min(backoff, after ?? Infinity) }
-      : { delivery: { message, update, pullRequest } };
+      : { delivery: { message, update, branch, pullRequest } };
   }
 
   /** Returns the commit status that is due, and the times in ms after which another may be. */

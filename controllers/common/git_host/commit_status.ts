@@ -15,6 +15,8 @@ export interface CommitStatus {
   url?: string | undefined;
   /** The result of the last call for this commit. Without it, GitLab uses the commit's newest pipeline. */
   pipeline?: number | undefined;
+  /** Limits that choice to the pipelines of this branch. GitLab creates one if the commit has none there. */
+  branch?: string | undefined;
 }
 
 /** Returns the ID of the GitLab pipeline that has the status. */
@@ -52,10 +54,10 @@ export async function setMergeStatus(
 
 function post(
   client: GitHostClient,
-  { sha, state, context, description, url, pipeline }: CommitStatus,
+  { sha, state, context, description, url, pipeline, branch }: CommitStatus,
 ): Promise<HttpResponse> {
   const fields = client.type === "GitLab"
-    ? { state: GITLAB_STATES[state], name: context, pipeline_id: pipeline }
+    ? { state: GITLAB_STATES[state], name: context, pipeline_id: pipeline, ref: pipeline ? undefined : branch }
     : { state: GITHUB_STATES[state], context };
   return client.send("POST", `${client.root}/statuses/${sha}`, { ...fields, description, target_url: url });
 }

@@ -39,16 +39,17 @@ export class FakeGitHost {
   maxPageSize = 100;
   /** The number of requests that are left until `resetAt`. */
   quota = { remaining: 1e6, resetAt: 0 };
-  /** GitLab's newest pipeline, which receives a status that names none. */
+  /** GitLab's newest pipeline, which receives a status that names neither a pipeline nor a branch. */
   pipeline = 1;
   /** GitLab's list of pipelines, newest first. */
-  readonly pipelines: { id: number; sha: string; source?: "merge_request_event" }[] = [];
+  readonly pipelines: { id: number; sha: string; ref?: string; source?: "merge_request_event" }[] = [];
   /** The commits of GitHub's branches, by name. */
   readonly branches = new Map<string, string>();
   /** Replaces or changes responses. */
   intercept: ((request: Request, respond: () => Promise<Response>) => Response | Promise<Response>) | undefined;
   #server: Deno.HttpServer<Deno.NetAddr> | undefined;
   #lastComment = 3_000_000_000;
+  #lastCreatedPipeline = 1_000;
 
   constructor(
     readonly type: "GitHub" | "GitLab" = "GitHub",
@@ -187,7 +188,8 @@ export class FakeGitHost {
 
   #addStatus(sha: string, body: Record<string, string>): Response {
     const { state = "", description = "", name = "default", context = name } = body;
-    const pipeline = Number(body.pipeline_id ?? this.pipeline);
+    const pipeline = this.#selectPipeline(sha, body.ref, Number(body.pipeline_id) || undefined);
+    if (!pipeline) return fail(404, "404 Pipeline for pipeline_id, sha and ref Not Found");
     const last = this.statuses.findLast((s) => s.sha === sha && s.context === context && s.pipeline === pipeline);
     if (state === "running" && last?.state === state) {
       return fail(400, "Cannot transition status via :run from :running");
@@ -195,6 +197,15 @@ export class FakeGitHost {
     if (description.length > 140) return fail(422, "Description is too long");
     this.statuses.push({ sha, context, state, description, pipeline });
     return Response.json(this.type === "GitLab" ? { pipeline_id: pipeline } : {}, { status: 201 });
+  }
+
+  /** As in GitLab's CreateCommitStatusService. Pipelines up to the number `pipeline` exist without being listed. */
+  #selectPipeline(sha: string, ref: string | undefined, id: number | undefined): number | undefined {
+    if (!ref && (id ?? 0) <= this.pipeline) return id ?? this.pipeline;
+    const found = this.pipelines.find((one) => one.sha === sha && (!ref || one.ref === ref) && (!id || one.id === id));
+    if (found || id) return found?.id;
+    this.pipelines.unshift({ id: ++this.#lastCreatedPipeline, sha, ref: ref! });
+    return this.#lastCreatedPipeline;
   }
 
   #paginate(url: URL, items: unknown[]): Response {
