@@ -98,9 +98,10 @@ function findSign(
   const isUsed = home !== "" && namespaces?.has(home);
   const isNamed = home !== "" && hasWord(text, home);
   if ((namespace === "" || isUsed || isNamed) && hasWord(text, name)) return "NamesObject";
-  if (!hasTemplates) return undefined;
-  if (isUsed || isNamed) return isUsed ? "UsesNamespace" : "NamesNamespace";
+  if (hasTemplates && (isUsed || isNamed)) return isUsed ? "UsesNamespace" : "NamesNamespace";
+  // Even plain files prove nothing then, because the mistake can be that the moved file is missing.
   if (isChangedTogether) return "ChangedTogether";
+  if (!hasTemplates) return undefined;
   if (content.isAboutToRender) return "AboutToRender";
   // The API groups of Kubernetes have no domain, or end in k8s.io.
   const isCustom = group.includes(".") && !group.endsWith(".k8s.io");

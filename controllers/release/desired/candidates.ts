@@ -75,9 +75,9 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
       };
       const rendered = await renderer.render({ ...release, status }, source, options);
       if (rendered instanceof Blocked && rendered.reason === "EmptyRender") {
-        // An empty render claims no objects, so peers need not wait for this Release.
         const renderRef = activeRender(status)?.renderRef ?? "";
-        peers.recordRender(keyOf(release), { generation: release.metadata.generation, digest, revision, renderRef });
+        const { generation } = release.metadata;
+        peers.recordRender(keyOf(release), { generation, digest, revision, renderRef, isEmpty: true });
       }
       return rendered;
     },

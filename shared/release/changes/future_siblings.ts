@@ -77,13 +77,21 @@ async function loadChildren({ client }: Context, parent: Release): Promise<Child
   const stored = renderRef ? await ignoreForbidden(loadStoredObjects(renderRef, parent, client)) : undefined;
   return knownChildren.getOrInsertComputed(stored ?? [], (objects) => {
     const all = objects.flatMap((object) => {
-      const { group, kind } = getGroupVersionKind(object);
-      if (group !== GROUP || (kind !== "Release" && kind !== "ReleaseSet")) return [];
+      const kind = findChildKind(object);
+      if (!kind) return [];
       const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
-      return { ...object, metadata: { namespace, name: object.metadata.name } };
+      return { ...object, kind, metadata: { namespace, name: object.metadata.name } };
     });
     return { all, parents: all.filter((object) => getField(object, "spec", "hub")) };
   });
+}
+
+/** Also recognizes a manifest whose kind or API group is mistyped. */
+function findChildKind(object: Unstructured): "Release" | "ReleaseSet" | undefined {
+  const { group, kind } = getGroupVersionKind(object);
+  if (group === GROUP && (kind === "Release" || kind === "ReleaseSet")) return kind;
+  if (getField(object, "spec", "template", "spec", "source", "git", "repository")) return "ReleaseSet";
+  return getField(object, "spec", "source", "git", "repository") ? "Release" : undefined;
 }
 
 /** Whether the object is a parent whose children can have the cluster of the Release. */

@@ -1,5 +1,14 @@
 /** Lists the Releases, existing or not, that can receive a removed object, each with what is known about its content. @module */
-import { goesToHub, GROUP, isInOtherEnvironment, type Release, RELEASE_SET, type ReleaseSet } from "../../api/mod.ts";
+import {
+  getSourceRef,
+  goesToHub,
+  GROUP,
+  isInOtherEnvironment,
+  type Release,
+  RELEASE_SET,
+  type ReleaseSet,
+} from "../../api/mod.ts";
+import { hasSetExpression } from "../../api/releaseset/mod.ts";
 import {
   activePin,
   formatApproveCommand,
@@ -29,7 +38,7 @@ import type { Uses } from "../context.ts";
 import type { Peer, PeerReleases } from "../peers/peers.ts";
 import type { PeerDelayReason } from "../peers/recorded_render.ts";
 import { listFutureSiblings, listTemplates } from "./future_siblings.ts";
-import { describeUnrendered, type HandoverInputs, type Removal } from "./unrendered.ts";
+import { describeEmpty, describeUnrendered, type HandoverInputs, type Removal } from "./unrendered.ts";
 
 const MAX_ERROR_LENGTH = 300;
 
@@ -91,7 +100,10 @@ async function findOutlook(ctx: Removal, peer: Peer): Promise<Outlook | undefine
   if (peers.awaitsPrune(other) && application === other) return undefined;
   if (plannedEntries) return { content: toPlannedContent(plannedEntries), reason: "Held" };
   if (isSameRevision(lastRendered, rendered) || (overlap !== "object" && await peers.hasCaughtUp(peer, release))) {
-    const { next } = lastRendered!;
+    const { next, isEmpty } = lastRendered!;
+    if (isEmpty) {
+      return { content: await describeEmpty(ctx, { application, specs: [other], peer }), reason: "EmptyRender" };
+    }
     const objects = next && await loadStoredObjects(next.renderRef, other, client);
     return objects && { content: toRenderedContent(objects, other), reason: next!.reason };
   }
@@ -134,8 +146,10 @@ async function findOverlap({ release, peers }: HandoverInputs, other: Release): 
 async function listFutureReceivers(ctx: Removal): Promise<Receiver[]> {
   const { release, peers, peers: { sets }, client } = ctx;
   const receivers: Receiver[] = [];
-  const isRelevant = (set: ReleaseSet): boolean => sets!.sharesSource(set, release);
-  for (const { set, name, spec } of await sets?.listFutureReleases(release, peers.listAll(release), isRelevant) ?? []) {
+  const isRelevant = (set: ReleaseSet): boolean =>
+    sets!.sharesSource(set, release) || listTemplates(set, release).some((one) => lacksRepository(ctx, one));
+  const future = await sets?.listFutureReleases(release, peers.listAll(release), isRelevant, true) ?? [];
+  for (const { set, name, spec } of future) {
     if (spec?.source.chart || await isBeingRemoved(peers, set)) continue;
     const preview = name && sets!.hasReadSource(set, release) ? await loadSetPreview(client, set, name) : undefined;
     const specs = spec ? [{ metadata: set.metadata, spec } as Release] : listTemplates(set, release);
@@ -149,6 +163,11 @@ async function listFutureReceivers(ctx: Removal): Promise<Receiver[]> {
     receivers.push({ name: keyOf(parent), application: parent, content, reason: "ChildNotCreated" });
   }
   return receivers;
+}
+
+/** A template with an expression in its source names no GitRepository yet. */
+function lacksRepository({ release, peers }: HandoverInputs, template: Release): boolean {
+  return !hasSetExpression(JSON.stringify(getSourceRef(template))) && peers.lacksRepository(template, release);
 }
 
 export interface UnreadyReceiver extends Receiver {

@@ -35,6 +35,8 @@ import type { Rendered } from "../render/renderer.ts";
 
 const MAX_SEARCHED_BYTES = 16 * 2 ** 20;
 const ENCRYPTED_IDENTITY = /\b(kind|name|namespace)["']?:\s*["']?ENC\[/;
+/** The expression in the template of a set that has yet to build its Releases. */
+const CLUSTER_NAME = /\$\{\{\s*cluster\.name\s*\}\}/g;
 
 export type Revision = Pick<Rendered, "digest" | "revision">;
 
@@ -63,7 +65,7 @@ export async function describeUnrendered(ctx: Removal, neighbor: UnrenderedNeigh
     const all = await listArtifact(artifacts, artifact);
     const list = (paths: readonly string[]): ManifestFile[] => paths.flatMap((path) => all.listFiles(cleanPath(path)));
     const paths = (await mapLimit(specs, (one) => listReadPaths(artifacts, artifact, one))).flat();
-    const { changedPaths, ...signs } = await compareChanges(ctx, neighbor, paths);
+    const { changedPaths, isChangedTogether, isAboutToRender } = await compareChanges(ctx, neighbor, paths);
     // The folder may be mistyped or renamed. That of a Release which has left its set is usually removed with it.
     const hasLeft = peer &&
       (isLiteral || peers.isLeftFixed(peer.release) || await peers.sets?.isUnmatched(peer.release));
@@ -80,21 +82,43 @@ export async function describeUnrendered(ctx: Removal, neighbor: UnrenderedNeigh
       specs.map(({ spec }) => spec.render),
       isSet(application) ? [application.spec.overrides, application.spec.items?.list] : [],
     ];
+    const isTemplated = !isLiteral &&
+      (specs.length === 0 || (files.length > 0 && specs.some(({ spec }) => hasTemplates(spec.render, files))));
+    // A commit that removes a parent usually removes the folders of its children, which then never render again.
+    const mayRender = !hasLeft && !(isLost && ctx.cause === "uninstall" && await isDescendant(ctx, application));
     return {
       type: "Unrendered",
       text: `${text}\n${listStrings(settings).join("\n")}`.toLowerCase(),
-      hasTemplates: !isLiteral &&
-        (specs.length === 0 || (files.length > 0 && specs.some(({ spec }) => hasTemplates(spec.render, files)))),
+      hasTemplates: isTemplated,
       namespaces: new Set([
-        ...specs.flatMap((one) => entries.map(({ group = "" }) => getDefaultNamespace(one, group))),
+        ...specs.flatMap((one) => entries.map(({ group = "" }) => getDefaultNamespace(one, group)))
+          .map((namespace) => namespace.replaceAll(CLUSTER_NAME, release.spec.cluster.name)),
         ...peer?.entries().map(({ namespace = "" }) => namespace) ?? [],
       ]),
-      ...signs,
+      // The search decides for plain files if the commits are unknown, or if the neighbor may never render them.
+      isChangedTogether: isTemplated ? isChangedTogether ?? true : mayRender && isChangedTogether === true,
+      isAboutToRender,
     };
   } catch (error) {
     if (error instanceof ArtifactError) return unsearchable;
     throw error;
   }
+}
+
+async function isDescendant({ release, peers }: Removal, application: Application): Promise<boolean> {
+  const ancestors = new Set([getOwner(application)?.release]);
+  for (const key of ancestors) {
+    const parent = await peers.readRelease(key);
+    if (parent) ancestors.add(getOwner(parent)?.release);
+  }
+  return ancestors.has(keyOf(release));
+}
+
+/** A neighbor that renders no objects claims none, unless the commit that has removed them was meant to fill it. */
+export async function describeEmpty(ctx: Removal, neighbor: UnrenderedNeighbor): Promise<UnrenderedContent> {
+  const paths = neighbor.specs.flatMap(({ spec }) => listNamedPaths(spec));
+  const { isChangedTogether = false } = await compareChanges(ctx, neighbor, paths);
+  return { type: "Unrendered", text: "", hasTemplates: false, isChangedTogether };
 }
 
 /** An error ends the reading of a kustomization early, so the paths of the last Render count too. */
@@ -109,16 +133,25 @@ async function listReadPaths(
   return [...named, ...paths.map((path) => path || "."), ...status?.source?.reads?.paths ?? []];
 }
 
+interface Comparison {
+  /** Undefined if the commits that would tell are not known. */
+  isChangedTogether: boolean | undefined;
+  isAboutToRender: boolean;
+  changedPaths: string[];
+}
+
 /** Compares the commits that have removed the objects with those that the neighbor has yet to render. */
 async function compareChanges(
   { release, peers, client, entries, cause, rendered }: Removal,
   { application, peer }: UnrenderedNeighbor,
   paths: readonly string[],
-): Promise<Pick<UnrenderedContent, "isChangedTogether" | "isAboutToRender"> & { changedPaths: string[] }> {
+): Promise<Comparison> {
   const changes = await readBranchChanges(peers, client, release, [application]);
   // A planned commit follows the newest one.
   const until = rendered.digest === peers.findHead(release)?.digest ? 0 : changes?.branch.findAge(rendered.revision);
-  if (!changes || until === undefined) return { isChangedTogether: true, changedPaths: ["."] };
+  if (!changes || until === undefined) {
+    return { isChangedTogether: undefined, isAboutToRender: false, changedPaths: ["."] };
+  }
   const { branch } = changes;
   const { history = [], source } = release.status ?? {};
   const findParent = (one: Application): Release | undefined =>
@@ -143,8 +176,11 @@ async function compareChanges(
   const theirs = branch.listSince(rendering?.status?.source?.revision, until).filter((age) =>
     branch.touches(age, paths) || mayChange(application, age)
   );
+  const shared = own.filter((age) => theirs.includes(age));
+  // What the oldest commit has changed is unknown.
+  const isUnknown = shared.length === 1 && shared[0] === branch.commits.length - 1;
   return {
-    isChangedTogether: own.some((age) => theirs.includes(age)),
+    isChangedTogether: isUnknown ? undefined : shared.length > 0,
     isAboutToRender: theirs.length > 0 && ![application, peer?.release, findParent(application)].some(hasFailed),
     changedPaths: [...own, ...theirs].flatMap((age) => branch.listChanged(age, ["."])),
   };

@@ -19,6 +19,8 @@ export interface RenderedRevision {
   digest: string | undefined;
   revision?: string;
   renderRef: string;
+  /** Whether the revision was refused because it has no objects. */
+  isEmpty?: boolean;
   /** A newer Render that cannot be rolled out yet, and the reason. */
   next?: { renderRef: string; reason: PeerDelayReason };
 }

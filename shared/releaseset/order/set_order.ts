@@ -147,11 +147,13 @@ export class SetOrder {
    * Lists the Releases that sets are still going to create on the Release's cluster, up to its revision.
    *
    * @param existing the Releases of its namespace on that cluster
+   * @param includesInvalid also lists those that need a repair of the set's template, overrides or variables
    */
   async listFutureReleases(
     release: Release,
     existing: readonly Release[],
     isRelevant: (set: ReleaseSet) => boolean,
+    includesInvalid = false,
   ): Promise<FutureRelease[]> {
     const sets = this.deps.sets.byIndex(BY_NAMESPACE, release.metadata.namespace ?? "");
     const cluster = this.deps.clusters.get(clusterKey(release));
@@ -184,6 +186,7 @@ export class SetOrder {
         if (items.includes(item) || names.has(name) || !newest.some((other) => other.item === item)) continue;
         if ("digest" in content) found.push({ set, name, spec: content.spec as Release["spec"] });
         else if (content.reason === "InvalidItem" || content.reason === "SourceNotReady") found.push({ set, name });
+        else if (includesInvalid && content.reason !== "NotInRevision") found.push({ set, name });
       }
     }
     return found.filter(({ spec }) => !spec?.observeOnly);

@@ -58,7 +58,8 @@ for (const [giver, [addition, removal]] of Object.entries(GIVERS)) {
     });
 
     test("deletes an object next to", async (fleet) => {
-      await fleet.commit({ ...removal, ...obstacle });
+      await fleet.commit(obstacle);
+      await fleet.commit(removal);
       await fleet.run(20);
       assert.equal(await fleet.read("store"), "- -");
     });

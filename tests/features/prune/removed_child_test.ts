@@ -68,10 +68,11 @@ for (const [verb, removal] of Object.entries({ removed: REMOVE, retired: child("
     assert.match(await fleet.describe(RELEASES, "a", "Applied"), /^Applied/);
   });
 
-  testWithShards(`a ${verb} child ignores a broken neighbor whose files lack its objects`, FILES, async (fleet) => {
+  testWithShards(`a ${verb} child ignores a neighbor that an earlier commit has broken`, FILES, async (fleet) => {
     await fleet.applyRelease("b", "c1", inGit("b"));
     await installRoot(fleet);
-    await fleet.commit({ ...removal, ...BREAK });
+    await fleet.commit(BREAK);
+    await fleet.commit(removal);
     await fleet.run(20);
     assert.equal(await fleet.read("store"), "- -");
   });
@@ -482,7 +483,8 @@ for (const [title, removal] of Object.entries({ stays: {}, "is removed": REMOVE 
 testFleet("a neighbor whose folder was removed does not hold an object that no file names", FILES, async (fleet) => {
   await fleet.applyRelease("b", "c1", inGit("b"));
   await installRoot(fleet);
-  await fleet.commit({ "a/store.yaml": undefined, "b/marker.yaml": undefined });
+  await fleet.commit({ "b/marker.yaml": undefined });
+  await fleet.commit({ "a/store.yaml": undefined });
   await fleet.expect({ store: "- -" });
 });
 

@@ -126,19 +126,19 @@ for (const [title, [before, after]] of Object.entries(NEW_SPECS)) {
 
 const ELSEWHERE = { clusters: { names: ["c2"] } };
 const UNRELATED: Record<string, [Files, Files]> = {
-  "a Release gets a folder without it": [child("b", inOther("b")), child("b", NEW)],
-  "another parent adds a child without it": [{ ...TEAM, ...child("b", {}, "team") }, child("new", {}, "team")],
-  "a set of another cluster gets a new folder": [set(OLD, ELSEWHERE), set(NEW, { ...ELSEWHERE, ...OVERRIDE })],
-  "a set of another repository gets a new folder": [set(inOther("b")), set(inOther("a"))],
+  "after a Release gets a folder without it": [child("b", inOther("b")), child("b", NEW)],
+  "after another parent adds a child without it": [{ ...TEAM, ...child("b", {}, "team") }, child("new", {}, "team")],
+  "before a set of another cluster gets a new folder": [set(OLD, ELSEWHERE), set(NEW, { ...ELSEWHERE, ...OVERRIDE })],
+  "before a set of another repository gets a new folder": [set(inOther("b")), set(inOther("a"))],
 };
 
 for (const [title, [before, after]] of Object.entries(UNRELATED)) {
-  testFleet(`an object is deleted as planned before ${title}`, { ...FILES, ...before }, async (fleet) => {
+  testFleet(`an object is deleted as planned ${title}`, { ...FILES, ...before }, async (fleet) => {
     await addOtherRepository(fleet, MARKERS);
     await installRoot(fleet);
     const change = {
       ...delay(after),
-      ...app("first", "1-start-500s"),
+      ...app("first", "1-start-45s"),
       "new/marker.yaml": map("new"),
       "a/data.yaml": undefined,
     };
@@ -146,7 +146,9 @@ for (const [title, [before, after]] of Object.entries(UNRELATED)) {
     assert.deepEqual(consequences.map(({ type }) => type), ["Delete"]);
     await fleet.commit(change);
     await fleet.run(30);
-    assert.equal(await fleet.read("data"), "- -", await fleet.describe(RELEASES, "a", "Applied"));
+    const expected = title.startsWith("before") ? "- -" : "1 -";
+    assert.equal(await fleet.read("data"), expected, await fleet.describe(RELEASES, "a", "Applied"));
+    await fleet.until(() => fleet.read("data"), /^- -$/);
   });
 }
 
