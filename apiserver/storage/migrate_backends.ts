@@ -1,6 +1,7 @@
 /** Implements migration sources and targets for SQLite and etcd. @module */
 import type { DatabaseSync } from "node:sqlite";
 import { dirname } from "node:path";
+import { quoteForShell } from "../../shared/base/format/mod.ts";
 import type { EtcdStorageOptions } from "./etcd/mod.ts";
 import { listStoragePages, type MigrationSource, type MigrationTarget } from "./migrate.ts";
 import { SqliteStorage } from "./sqlite/store.ts";
@@ -34,7 +35,7 @@ export async function openSqliteSource(
     const location = problem.key === undefined ? "" : `${problem.key}: `;
     throw new Error(
       `Cannot migrate the store ${file}: ${location}${problem.message}.` +
-        (lacksKeys(problem) ? "" : ` For details, run convoy storage check --storage sqlite:${file}`),
+        (lacksKeys(problem) ? "" : ` For details, run convoy storage check --storage sqlite:${quoteForShell(file)}`),
     );
   }
   const store = new SqliteStorage(file, options);

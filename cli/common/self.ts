@@ -5,6 +5,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { quoteForShell } from "../../shared/base/format/mod.ts";
 import { IS_BUNDLED } from "../../shared/base/runtime/mod.ts";
 
 /**
@@ -43,8 +44,4 @@ function formatProgram(path: string): string {
     return existsSync(candidate) && existsSync(path) && realpathSync(candidate) === realpathSync(path);
   };
   return quoteForShell(folders.some(isInFolder) ? basename(path) : path);
-}
-
-export function quoteForShell(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,5 +1,6 @@
 /** Validates the Convoy objects in files and folders. @module */
 import { existsSync, statSync } from "node:fs";
+import { quoteForShell } from "../../shared/base/format/mod.ts";
 import { dirname, resolve } from "../../shared/base/paths/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
@@ -163,5 +164,5 @@ function nameFile(path: string): string {
 }
 
 function advise(folder: string): string {
-  return `Run "convoy render ${folder} | convoy validate -"`;
+  return `Run "convoy render ${quoteForShell(folder)} | convoy validate -"`;
 }

@@ -1,6 +1,7 @@
 /** Creates, opens and validates the database file of the SQLite store. @module */
 import { DatabaseSync } from "node:sqlite";
 import { dirname } from "node:path";
+import { quoteForShell } from "../../../shared/base/format/mod.ts";
 import {
   CLEAN_CLOSE_META_KEY,
   closePreservingWal,
@@ -187,7 +188,9 @@ function validateDatabase(file: string, db: DatabaseSync): void {
 }
 
 function formatRecoveryHint(file: string): string {
-  return `To recover, restore the store from a backup, or find out which objects can be salvaged: convoy storage check --storage sqlite:${file}`;
+  return `To recover, restore the store from a backup, or find out which objects can be salvaged: convoy storage check --storage sqlite:${
+    quoteForShell(file)
+  }`;
 }
 
 function describeOpenError(file: string, error: unknown): string {

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { quoteForShell } from "../../../shared/base/format/mod.ts";
 import { silentLogger } from "../../../shared/base/runtime/mod.ts";
 import {
   checkEtcd,
@@ -80,8 +81,12 @@ function throwIfDamaged(report: StorageReport, options: { etcd: boolean; salvage
   }
   throw new Error(
     report.salvaged
-      ? `The store ${file} is damaged. Review the list of lost objects, then start the server with --storage sqlite:${report.salvaged.file}`
-      : `The store ${file} is damaged. Restore it from a backup, or salvage the readable objects: convoy storage check --storage sqlite:${file} --salvage NEW-FILE`,
+      ? `The store ${file} is damaged. Review the list of lost objects, then start the server with --storage sqlite:${
+        quoteForShell(report.salvaged.file)
+      }`
+      : `The store ${file} is damaged. Restore it from a backup, or salvage the readable objects: convoy storage check --storage sqlite:${
+        quoteForShell(file)
+      } --salvage NEW-FILE`,
   );
 }
 

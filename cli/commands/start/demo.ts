@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import { join, relative } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
+import { quoteForShell } from "../../../shared/base/format/mod.ts";
 import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
 import { startLoopbackUi } from "../../../apiserver/ui/mod.ts";
 import { kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
@@ -22,7 +23,7 @@ import { showUntilReady } from "../../demo/live_table.ts";
 import { UsageError } from "../../common/output.ts";
 import { type RunningProcess, startProcess } from "../../run/process.ts";
 import { completeRunOptions } from "../../run/run_options.ts";
-import { formatConvoyCommand, quoteForShell } from "../../common/self.ts";
+import { formatConvoyCommand } from "../../common/self.ts";
 import type { Print } from "../common/shared.ts";
 
 const NAMESPACE = "default";

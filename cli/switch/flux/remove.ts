@@ -36,8 +36,8 @@ export function planRemove(flux: Connection, graph: FluxGraph, node: FluxNode, c
   const { storageNamespace, history: [latest] = [] } = object.status ?? {};
   if (storageNamespace && latest) {
     notes.push(
-      `Helm's record of ${title} stays, so helm uninstall would still delete the application. To remove the record, run ` +
-        `kubectl delete secret -n ${storageNamespace} -l owner=helm,name=${latest.name}.`,
+      `Helm's record of ${title} stays, so helm uninstall would still delete the application. To remove the record, run: ` +
+        `kubectl delete secret -n ${storageNamespace} -l owner=helm,name=${latest.name}`,
     );
   }
   return { blockers, gitChanges, notes, steps: [deleteSuspended(flux, node)] };

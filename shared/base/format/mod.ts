@@ -46,3 +46,8 @@ export function shortenMessage(text: string, max: number): string {
 export function shortenCommits(text: string): string {
   return text.replace(/\bsha1:([0-9a-f]{7})[0-9a-f]*/g, "$1");
 }
+
+/** Quotes an argument of a suggested command, unless every shell reads it literally. zsh expands a leading `=`. */
+export function quoteForShell(text: string): string {
+  return /^(?!=)[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

@@ -24,6 +24,13 @@ Deno.test("the README has the tutorial's commands before the push, for one clust
   assert.deepEqual(listSetup("README.md"), commands.toSpliced(1, 1, ...clusters));
 });
 
+Deno.test("the README has the tutorial's commands between the push and the approval", () => {
+  const listChanges = (page: string): string[] =>
+    /^git .*git push[^]*?^convoy approve .*/m.exec(codeBlocks(readPage(page), "sh").join(""))![0].split("\n")
+      .filter((line) => !line.startsWith("convoy status"));
+  assert.deepEqual(listChanges("README.md"), listChanges(PAGE));
+});
+
 Deno.test(ownControlPlane.options("tutorial: a pipeline from Git (needs micromamba)", !hasMicromamba), async () => {
   await using stack = new AsyncDisposableStack();
   const files = { staging: stack.use(await realCluster()).kubeconfig, prod: await provideCluster(stack) };

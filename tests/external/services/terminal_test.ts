@@ -1,8 +1,10 @@
 /** Tests confirmation prompts and completion in real shells, on a pseudo-terminal that tmux provides. */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { quoteForShell } from "../../../cli/common/self.ts";
+import { quoteForShell } from "../../../shared/base/format/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
+import { codeBlocks, readPage } from "../../support/docs/markdown.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { startSystem, type System } from "../../harness/system.ts";
 import { bundledConvoy } from "../../support/programs/convoy.ts";
@@ -85,4 +87,20 @@ Deno.test("the CLI on a terminal", async (t) => {
       await terminal.type("--kubeconfig hotf\t", /--kubeconfig hotfix.yaml/);
     });
   }
+});
+
+Deno.test("the README's lines start the same programs in an interactive zsh as in a script", async () => {
+  await using stack = new AsyncDisposableStack();
+  const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
+  for (const name of ["npx", "npm", "git", "convoy"]) {
+    await Deno.writeTextFile(join(dir, name), `#!/bin/sh\nprintf '[%s]' ${name} "$@"; echo\n`, { mode: 0o755 });
+  }
+  const lines = codeBlocks(readPage("README.md"), "sh").join("");
+  const paste = (shell: string, ...args: string[]): string => {
+    const input = `PATH=${quoteForShell(dir)}\n${lines}`;
+    return execFileSync(shell, args, { input, cwd: dir, encoding: "utf8", stdio: "pipe" });
+  };
+  const started = paste("zsh", "-f", "-i", "--no-zle", "--no-monitor", "--no-prompt-sp", "--no-prompt-cr");
+  assert.equal(started, paste("bash", "-e", "-O", "expand_aliases"));
+  assert.match(started, /^\[npx].*\[demo]\n\[npx].*\[test]\n[^]*\[convoy]\[approve]/);
 });
