@@ -1,20 +1,25 @@
 /**
  * Runs the README's two commands as a new user with an unusual setup would: in a lone copy of the tracked files, without
  * root, with empty caches, and with another time zone, locale, proxy, git and git configuration. Its git has the
- * defaults of Git 3.
+ * defaults of Git 3. The commands are typed into an interactive zsh, in a folder with an unusual name.
  * @module
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { quoteForShell } from "../shared/base/format/mod.ts";
 import { writeGit3Wrapper } from "../tests/support/git/git3.ts";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { ROOT } from "./repository.ts";
 import type { Counts } from "./test_process.ts";
 import type { Environment } from "./test_suites.ts";
 
-const GIT = "git=2.56.0";
+const PROGRAMS = ["git=2.56.0", "zsh=5.9"];
+/** A URL encodes the space and the accent, and a stack trace contains every word. */
+const CHECKOUT = "My Projects/café/layout/convoy";
+/** Without its line editor and job control, zsh reads its standard input and leaves the terminal alone. */
+const SHELL = ["zsh", "-f", "-i", "--no-zle", "--no-monitor", "--no-prompt-sp", "--no-prompt-cr"];
 /** Root runs the commands with this ID, which has no entry in `/etc/passwd`. */
 const USER_ID = 54321;
 /** One line for each downloaded package would exceed this. */
@@ -46,10 +51,10 @@ function read(program: string, ...args: string[]): string {
   return execFileSync(program, args, { cwd: ROOT, encoding: "utf8" }).trim();
 }
 
-/** Creates the user's files, the copy `convoy` and a new git. */
+/** Creates the user's files, the copy of the tracked files, a new git and zsh. */
 function createHome(home: string): void {
   for (const file of read("git", "ls-files", "-z").split("\0")) {
-    if (file && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(home, "convoy", file));
+    if (file && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(home, CHECKOUT, file));
   }
   for (const [path, text] of Object.entries(HOME_FILES)) {
     mkdirSync(dirname(join(home, path)), { recursive: true });
@@ -58,7 +63,7 @@ function createHome(home: string): void {
   writeGit3Wrapper(join(home, "bin"), join(home, "git/bin/git"));
   // This precedes the installation, whose files are hard links into micromamba's cache.
   if (Deno.uid() === 0) read("chown", "-R", `${USER_ID}:${USER_ID}`, home);
-  read("micromamba", "create", "--yes", "--prefix", join(home, "git"), "--channel", "conda-forge", GIT);
+  read("micromamba", "create", "--yes", "--prefix", join(home, "git"), "--channel", "conda-forge", ...PROGRAMS);
 }
 
 function buildEnvironment(home: string, proxy: string): Environment {
@@ -72,6 +77,7 @@ function buildEnvironment(home: string, proxy: string): Environment {
     ...Object.fromEntries(network),
     NPM_CONFIG_REGISTRY: registry,
     HOME: home,
+    PS1: "",
     PATH: `${join(home, "bin")}:${join(home, "git/bin")}:${Deno.env.get("PATH")}`,
     // It is 12:45 or 13:45 hours ahead of UTC.
     TZ: "Pacific/Chatham",
@@ -83,10 +89,13 @@ function buildEnvironment(home: string, proxy: string): Environment {
 
 /** Runs the README's command for a task, and prints its output. Returns whether it succeeded quietly. */
 async function runReadmeTask(task: string, flags: string[], env: Environment): Promise<boolean> {
-  const [command] = new RegExp(`^npx .* task -q ${task}\\b`, "m").exec(readFileSync(join(ROOT, "README.md"), "utf8"))!;
+  const [command] = new RegExp(`^npx .* task -q ${task}\\b.*`, "m").exec(
+    readFileSync(join(ROOT, "README.md"), "utf8"),
+  )!;
   const asUser = Deno.uid() === 0 ? ["setpriv", `--reuid=${USER_ID}`, `--regid=${USER_ID}`, "--clear-groups"] : [];
-  const [program, ...args] = [...asUser, ...command.split(" "), ...flags];
-  const child = spawn(program!, args, { cwd: join(env["HOME"]!, "convoy"), env, stdio: ["ignore", "inherit", "pipe"] });
+  const [program, ...args] = [...asUser, ...SHELL];
+  const child = spawn(program!, args, { cwd: join(env["HOME"]!, CHECKOUT), env, stdio: ["pipe", "inherit", "pipe"] });
+  child.stdin.end(`${command} ${flags.map(quoteForShell).join(" ")}\n`);
   let errors = "";
   child.stderr.setEncoding("utf8").on("data", (text) => errors += text);
   const [code] = await once(child, "close");

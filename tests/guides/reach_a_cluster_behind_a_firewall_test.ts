@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ROOT } from "../../scripts/repository.ts";
+import { quoteForShell } from "../../shared/base/format/mod.ts";
 import { controlPlaneProgram, goProgram, kubectl } from "../external/kube/binaries.ts";
 import { eventually } from "../support/base/mod.ts";
 import { run, SEARCH_PATH } from "../support/node/run.ts";
@@ -113,7 +114,7 @@ async function testTunnel(t: Deno.TestContext, dir: string): Promise<void> {
       const flags = "--dry-run=server --validate=strict --warnings-as-errors";
       for (const file of ["server", "client"]) {
         // Pod Security checks a Deployment only if its template is new.
-        await guide.sh(`sed s/convoy:dev/convoy:new/ ${ROOT}/deploy/tunnel/${file}.yaml |
+        await guide.sh(`sed s/convoy:dev/convoy:new/ ${quoteForShell(ROOT)}/deploy/tunnel/${file}.yaml |
           kubectl --context edge apply ${flags} -f -`);
       }
     });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { SqliteStorage } from "./store.ts";
 
 /**
@@ -25,7 +26,7 @@ Deno.test("SqliteStorage keeps every acknowledged write and never reuses a revis
   const folder = await Deno.makeTempDir({ prefix: "convoy-kill-" });
   const file = `${folder}/store.db`;
   await Deno.writeTextFile(`${folder}/writer.ts`, WRITER);
-  const config = new URL("../../../deno.json", import.meta.url).pathname;
+  const config = fileURLToPath(new URL("../../../deno.json", import.meta.url));
   let newest = 1;
   for (const killAfterLines of [300, 1500, 40]) {
     const child = new Deno.Command(Deno.execPath(), {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
+import { fileURLToPath } from "node:url";
 import { withTempDir } from "../../../tests/support/storage/temp_dir.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { storageConformance } from "../../../tests/support/storage/conformance.ts";
@@ -79,7 +80,7 @@ Deno.test("SqliteStorage locks the file against other processes and instances", 
     const second = `import { SqliteStorage } from ${JSON.stringify(new URL("./store.ts", import.meta.url).href)};
       try { new SqliteStorage(Deno.args[0]); } catch (e) { console.log(e.message); }`;
     await Deno.writeTextFile(`${folder}/second.ts`, second);
-    const config = new URL("../../../deno.json", import.meta.url).pathname;
+    const config = fileURLToPath(new URL("../../../deno.json", import.meta.url));
     const { stdout } = await new Deno.Command(Deno.execPath(), {
       args: ["run", "-A", "--quiet", "--no-check", "--config", config, `${folder}/second.ts`, file],
     }).output();

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { runCommandLine } from "../../program.ts";
 
 async function render(folder: string, ...args: string[]) {
@@ -50,7 +51,8 @@ Deno.test("convoy render DIR substitutes variables, with later files and --set-v
 });
 
 Deno.test("convoy render DIR --age-key-file decrypts SOPS manifests and values files", async () => {
-  const fixture = (name: string) => new URL(`../../../shared/render/sops/testdata/${name}`, import.meta.url).pathname;
+  const fixture = (name: string) =>
+    fileURLToPath(new URL(`../../../shared/render/sops/testdata/${name}`, import.meta.url));
   const secret = await Deno.readTextFile(fixture("secret.yaml"));
   await withFiles({ "app/a.yaml": secret }, async (dir) => {
     const app = join(dir, "app");

@@ -59,11 +59,12 @@ for (const scheme of ["http", "https", "socks5"] as const) {
     assert.deepEqual(proxy.targets, [`api.localhost:${secure.port}`, forwarded]);
     await assert.rejects(sendRequest(`https://other.localhost:${secure.port}`, { env, ca }), /cert/i);
 
-    const wrong = proxy.url.replace("me:", "you:");
+    const wrong = proxy.url.replace("me:", "wr0ng-user:");
     for (const url of urls) {
       await assert.rejects(
         sendRequest(url, { env: { HTTPS_PROXY: wrong, HTTP_PROXY: wrong }, ca }),
-        (error) => error instanceof ProxyError && !/s3cr3t|you/.test(inspect(error, { depth: 9, showHidden: true })),
+        (error) =>
+          error instanceof ProxyError && !/s3cr3t|wr0ng-user/.test(inspect(error, { depth: 9, showHidden: true })),
       );
     }
   });

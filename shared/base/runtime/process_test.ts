@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
+import { fileURLToPath } from "node:url";
 import { captureLogger } from "../../../tests/support/base/mod.ts";
 import { createMetrics, parseListenAddress, serveHealth, stopOnSignals } from "./mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
@@ -111,7 +112,7 @@ Deno.test("stopOnSignals() handles a real SIGTERM", async () => {
     console.log("ready");
   `;
   const child = new Deno.Command(Deno.execPath(), {
-    args: ["eval", "--config", new URL("../../../deno.json", import.meta.url).pathname, code],
+    args: ["eval", "--config", fileURLToPath(new URL("../../../deno.json", import.meta.url)), code],
     stdout: "piped",
     stderr: "null",
   }).spawn();

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { main } from "../../../scripts/cluster.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
 import { kubernetesVersion } from "./binaries.ts";
@@ -10,7 +11,7 @@ import { ownControlPlane } from "./suite.ts";
 
 /** Runs `deno task cluster` in a child process. */
 async function runClusterTask(...args: string[]): Promise<{ code: number; out: string; err: string }> {
-  const script = new URL("../../../scripts/cluster.ts", import.meta.url).pathname;
+  const script = fileURLToPath(new URL("../../../scripts/cluster.ts", import.meta.url));
   const output = await new Deno.Command(Deno.execPath(), { args: ["run", "-A", "--quiet", script, ...args] }).output();
   const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes).trim();
   return { code: output.code, out: text(output.stdout), err: text(output.stderr) };
