@@ -102,6 +102,11 @@ export class SimulatedFleet {
     return this.platform.sources.commit(this.#files = this.#change(changes));
   }
 
+  /** Force-pushes an earlier or a dropped commit. The next {@link commit} follows it. */
+  reset(commit: string): void {
+    this.#files = this.platform.sources.reset!(commit);
+  }
+
   async apply(resource: Resource, name: string, body: object): Promise<void> {
     const apiVersion = resource.group ? API_VERSION : "v1";
     const object = { apiVersion, kind: resource.kind, metadata: { namespace, name }, ...body };

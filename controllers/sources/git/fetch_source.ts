@@ -4,7 +4,8 @@ import { type ArtifactLimits, type ArtifactStore, defaultLimits } from "../../..
 import { type Address, parseAddress } from "./address.ts";
 import { asFailure, type FailureReason, printable, SourceFailure } from "../common/mod.ts";
 import type { CloneCache, StoredCommit } from "./clone_cache.ts";
-import { fetchNewCommits, type NewCommit, readCommit } from "./read_commit.ts";
+import { type History, readHistory } from "./history.ts";
+import { readCommit } from "./read_commit.ts";
 import {
   readCommitChanges,
   readCommitFiles,
@@ -61,6 +62,8 @@ export interface PreviousFetch {
   sameSpec: boolean;
   /** Whether the revision was verified with the current public keys. */
   sameKeys: boolean;
+  /** Returns the hashes of this commit and of its recorded ancestors, newest first. @default only its own */
+  listKnown?(): Promise<readonly string[]>;
 }
 
 /** A force push or moved tag, which is reported as a warning event. */
@@ -81,8 +84,8 @@ export interface FetchResult {
   /** Paths of the Git LFS pointers. Empty if the previous artifact was reused. */
   pointers: string[];
   rewrite?: HistoryRewrite;
-  /** The commits since the previous revision, newest first, if their history was fetched. */
-  commits?: NewCommit[];
+  /** How a new revision follows from the previous one. */
+  history?: History;
 }
 
 const MAX_LISTED_POINTERS = 3;
@@ -133,7 +136,7 @@ export async function fetchSource(
     const storing = storeCommit(remote, fetched.commit, base, artifacts, options);
     // Reading a partial clone changes the repository, so no other command may run at the same time.
     if (omit) await storing;
-    const steps = [storing, describeCommit(remote, fetched, previous, current !== undefined)] as const;
+    const steps = [storing, describeCommit(remote, fetched, previous, artifacts, options)] as const;
     // Every command must have exited before a failure deletes the repository.
     await Promise.allSettled(steps);
     const [stored, description] = await Promise.all(steps);
@@ -208,13 +211,16 @@ async function describeCommit(
   remote: RemoteRepository,
   fetched: FetchedCommit,
   previous: PreviousFetch | undefined,
-  hasPreviousFiles: boolean,
-): Promise<Pick<FetchResult, "commit" | "commits" | "rewrite">> {
-  const { summary, parents = [] } = await readCommit(remote.git, fetched.commit) ?? {};
-  const old = previous && parseRevision(previous.revision);
-  // Most pushes add one commit or a merge, whose paths follow from the two artifacts.
-  const needsHistory = !hasPreviousFiles || !parents.includes(old!.commit);
-  return { commit: summary, ...old && await compareHistory(remote, fetched, old, needsHistory) };
+  artifacts: ArtifactStore,
+  options: ReadOptions,
+): Promise<Pick<FetchResult, "commit" | "history" | "rewrite">> {
+  const header = await readCommit(remote.git, fetched.commit);
+  if (!previous) return { commit: header?.summary };
+  const old = parseRevision(previous.revision);
+  const listKnown = async (): Promise<readonly string[]> => await previous.listKnown?.() ?? [old.commit];
+  const history = await readHistory({ remote, head: fetched, header, old, listKnown, artifacts, options });
+  const rewrite = describeRewrite(fetched, old, history);
+  return { commit: header?.summary, history, ...rewrite && { rewrite } };
 }
 
 /** Returns the remote, which the caller must close, and the options for reading its files. @throws SourceFailure */
@@ -266,27 +272,23 @@ export function formatLfsPointers(paths: readonly string[]): string {
   }`;
 }
 
-async function compareHistory(
-  remote: RemoteRepository,
+function describeRewrite(
   fetched: ResolvedRef,
   old: { name: string; commit: string },
-  needsHistory: boolean,
-): Promise<Pick<FetchResult, "commits" | "rewrite"> | undefined> {
+  { dropped }: History,
+): HistoryRewrite | undefined {
   if (old.name !== fetched.name || old.commit === fetched.commit || fetched.ref === "") return undefined;
   const from = old.commit.slice(0, 12);
   const to = fetched.commit.slice(0, 12);
   if (fetched.ref.startsWith("refs/tags/")) {
     const message = `The tag ${fetched.name} was moved from ${from} to ${to}, which is treated as a new revision`;
-    return { rewrite: { reason: "TagMoved", message } };
+    return { reason: "TagMoved", message };
   }
-  if (!needsHistory) return undefined;
-  const commits = await fetchNewCommits(remote, fetched, old.commit);
-  if (commits) return { commits };
-  if (await remote.hasInHistory(fetched, old.commit) !== false) return undefined;
+  if (!dropped) return undefined;
   const subject = fetched.ref.startsWith("refs/heads/") ? "branch" : "ref";
   const message =
     `The ${subject} ${fetched.name} was force-pushed to ${to}; the previous commit ${from} is no longer in its history`;
-  return { rewrite: { reason: "ForcePushed", message } };
+  return { reason: "ForcePushed", message };
 }
 
 /** @throws SourceFailure (InvalidPattern) */

@@ -14,4 +14,4 @@ export { type Change, fetchChange, type FetchedChange, newAddressFailure } from 
 export type { SubmoduleCheck } from "./read_files.ts";
 export { GitHubApps } from "../../common/git_host/mod.ts";
 export { parseRevision } from "./remote_refs.ts";
-export { type NewCommit } from "./read_commit.ts";
+export type { History, NewCommit } from "./history.ts";

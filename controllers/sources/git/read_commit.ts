@@ -1,119 +1,96 @@
-/** Reads the authors, subjects, parents and paths of fetched commits. @module */
+/** Reads the messages, parents and changed files of fetched commits. @module */
 import type { Commit } from "../../../shared/api/mod.ts";
-import { type BranchCommit, type FileChange, MAX_COMMITS, summarizeFiles } from "../../../shared/hub/unaffected/mod.ts";
-import { SourceFailure } from "../../common/remote/mod.ts";
+import type { FileChange } from "../../../shared/hub/unaffected/mod.ts";
 import { printable } from "../common/mod.ts";
 import { type GitOptions, runGit } from "./process.ts";
-import { formatRevision, type ResolvedRef } from "./remote_refs.ts";
-import type { RemoteRepository } from "./repository.ts";
 
 const MAX_AUTHOR = 64;
 const MAX_SUBJECT = 120;
-/** Git truncates the fields, because a commit can be arbitrarily large. */
-const SUMMARY_FORMAT = `%<(${MAX_AUTHOR + 9},trunc)%an%x00%<(${MAX_SUBJECT + 9},trunc)%s`;
-/** The start of the message's body, in which `git revert` names the commit. */
-const BODY_FORMAT = "%<(400,trunc)%b";
+/** Git truncates the fields, because a commit can be arbitrarily large. `git revert` names its commit early in the body. */
+const FORMAT = [
+  "%H",
+  "%P",
+  `%<(${MAX_AUTHOR + 9},trunc)%an`,
+  `%<(${MAX_SUBJECT + 9},trunc)%s`,
+  "%<(400,trunc)%b",
+].join("%x00");
 const REVERTS = /This reverts commit ([0-9a-f]{7,12})/g;
-const DEPTHS = [16, 128, MAX_COMMITS];
 const MAX_OUTPUT_BYTES = 32 * 2 ** 20;
 
-export type NewCommit = Pick<BranchCommit, "revision" | "commit" | "paths" | "digests" | "reverts" | "mainline">;
-
-/** Returns undefined if git cannot read them. They are informational, so that never fails a fetch. */
-export async function readCommit(
-  git: GitOptions,
-  id: string,
-): Promise<{ summary: Commit; parents: string[] } | undefined> {
-  const format = `--format=${SUMMARY_FORMAT}%x00%P`;
-  // A shallow clone hides the parents. With --no-walk, git does not look for their objects.
-  const unshallow = { ...git, env: { ...git.env, GIT_SHALLOW_FILE: "/dev/null" } };
-  try {
-    const { code, stdout } = await runGit(
-      ["log", "--no-walk", "--encoding=UTF-8", format, id, "--"],
-      unshallow,
-      2 ** 16,
-    );
-    if (code !== 0) return undefined;
-    const [author = "", subject = "", parents = ""] = stdout.toString("utf8").split("\0");
-    return { summary: toSummary(author, subject), parents: parents.trim().split(" ") };
-  } catch {
-    git.signal.throwIfAborted();
-    return undefined;
-  }
+export interface CommitHeader {
+  id: string;
+  parents: string[];
+  summary: Commit;
+  /** Prefixes of the commits that its message says it reverts. */
+  reverts: string[];
 }
 
-/** Returns the commits after `old`, newest first, or undefined if it is no recent ancestor or they cannot be fetched. */
-export async function fetchNewCommits(
-  remote: RemoteRepository,
-  head: ResolvedRef,
-  old: string,
-): Promise<NewCommit[] | undefined> {
-  try {
-    for await (const git of remote.deepen(head, DEPTHS)) {
-      const line = await listLine(git, head.commit, old);
-      if (line) return await readPaths(git, head, line);
-    }
-  } catch (error) {
-    remote.git.signal.throwIfAborted();
-    if (!(error instanceof SourceFailure)) throw error;
-  }
-  return undefined;
-}
-
-interface LineCommit extends Pick<NewCommit, "mainline"> {
+/** A commit, and the parent through which the branch has reached it. */
+export interface LineCommit {
   id: string;
   parent: string;
 }
 
-/** Follows the first parents. A merge by `git pull` has the branch as its second parent. */
-async function listLine(git: GitOptions, head: string, old: string): Promise<LineCommit[] | undefined> {
-  const args = ["rev-list", "--parents", "--ancestry-path", `${old}..${head}`, "--"];
-  const { code, stdout } = await runGit(args, git, MAX_OUTPUT_BYTES);
-  const rows = stdout.toString("latin1").split("\n").map((row) => row.split(" "));
-  const parents = new Map(rows.map(([id, ...others]) => [id, others]));
-  const line: LineCommit[] = [];
-  for (let id = head; id !== old;) {
-    const all = parents.get(id) ?? [];
-    const parent = all.find((one) => one === old || parents.has(one));
-    if (code !== 0 || !parent) return undefined;
-    line.push({ id, parent, ...all.length > 1 && { mainline: all.indexOf(parent) + 1 } });
-    id = parent;
-  }
-  return line;
+export interface ChangedFile extends FileChange {
+  /** Git's modes. A file that does not exist has only zeros. */
+  modes: [before: string, after: string];
 }
 
-async function readPaths(
+/** Returns undefined if git cannot read it. It is informational, so that never fails a fetch. */
+export async function readCommit(git: GitOptions, id: string): Promise<CommitHeader | undefined> {
+  return (await readCommits(git, [id]))?.[0];
+}
+
+/** Like {@link readCommit}, for several commits in this order. */
+export async function readCommits(git: GitOptions, ids: readonly string[]): Promise<CommitHeader[] | undefined> {
+  // A shallow clone hides the parents. With --no-walk, git does not look for their objects.
+  const unshallow = { ...git, env: { ...git.env, GIT_SHALLOW_FILE: "/dev/null" } };
+  const args = ["log", "--no-walk=unsorted", "--stdin", "-z", "--encoding=UTF-8", `--format=${FORMAT}`];
+  const fields = (await readOutput(unshallow, args, ids))?.split("\0");
+  if (fields?.length !== ids.length * 5 + 1) return undefined;
+  return ids.map((_, index) => {
+    const [id = "", parents = "", author = "", subject = "", body = ""] = fields.slice(index * 5, index * 5 + 5);
+    const summary = {
+      author: printable(author, MAX_AUTHOR).toWellFormed(),
+      subject: printable(subject, MAX_SUBJECT).toWellFormed(),
+    };
+    const reverts = Array.from(body.matchAll(REVERTS), ([, prefix]) => prefix!);
+    return { id, parents: parents.split(" ").filter(Boolean), summary, reverts };
+  });
+}
+
+/** Returns the files in which each commit differs from its parent, or undefined if git lacks one of their trees. */
+export async function readChangedFiles(
   git: GitOptions,
-  head: ResolvedRef,
   line: readonly LineCommit[],
-): Promise<NewCommit[] | undefined> {
-  const flags = ["--stdin", "--always", "-r", "-z", "--no-renames", "--ignore-submodules=none", "--encoding=UTF-8"];
-  const args = ["diff-tree", ...flags, `--format=%H%x00${SUMMARY_FORMAT}%x00${BODY_FORMAT}`];
-  const input = line.map(({ id, parent }) => `${id} ${parent}\n`).join("");
-  const { code, stdout } = await runGit(args, git, MAX_OUTPUT_BYTES, input);
-  const fields = stdout.toString("utf8").split("\0").slice(0, -1).values();
-  const take = (): string => fields.next().value ?? "";
-  const commits: (Omit<NewCommit, "paths"> & { files: FileChange[] })[] = [];
+): Promise<ChangedFile[][] | undefined> {
+  const args = ["diff-tree", "--stdin", "--always", "-r", "-z", "--no-renames", "--ignore-submodules=none"];
+  const output = await readOutput(git, args, line.map(({ id, parent }) => `${id} ${parent}`));
+  const fields = (output ?? "").split("\0").slice(0, -1).values();
+  const commits: ChangedFile[][] = [];
   for (const field of fields) {
-    // The modes and IDs of a file start with a colon, and precede its path.
-    if (field.trim().startsWith(":")) {
-      const [, , before = "", after = ""] = field.trim().split(" ");
-      commits.at(-1)?.files.push({ path: take(), before, after });
-    } else {
-      const revision = formatRevision({ ...head, commit: field.trim() });
-      const commit = toSummary(take(), take());
-      const reverts = Array.from(take().matchAll(REVERTS), ([, id]) => id!);
-      const { mainline } = line[commits.length] ?? {};
-      commits.push({ revision, commit, ...reverts.length > 0 && { reverts }, ...mainline && { mainline }, files: [] });
-    }
+    // The modes and IDs of a file start with a colon, and precede its path. Any other field is a commit's hash.
+    if (field.startsWith(":")) {
+      const [oldMode = "", mode = "", before = "", after = ""] = field.slice(1).split(" ");
+      commits.at(-1)?.push({ path: fields.next().value ?? "", before, after, modes: [oldMode, mode] });
+    } else commits.push([]);
   }
-  if (code !== 0 || commits.length !== line.length) return undefined;
-  return commits.map(({ files, ...commit }) => ({ ...commit, ...summarizeFiles(files) }));
+  return commits.length === line.length ? commits : undefined;
 }
 
-function toSummary(author: string, subject: string): Commit {
-  return {
-    author: printable(author, MAX_AUTHOR).toWellFormed(),
-    subject: printable(subject, MAX_SUBJECT).toWellFormed(),
-  };
+/** Returns the parents of the commits that `git rev-list` selects. In a shallow clone, the oldest ones have none. */
+export async function listParents(git: GitOptions, ...args: string[]): Promise<Map<string, string[]> | undefined> {
+  const output = await readOutput(git, ["rev-list", "--parents", ...args, "--"]);
+  const rows = output?.split("\n").filter(Boolean).map((row) => row.split(" "));
+  return rows && new Map(rows.map(([id, ...parents]) => [id!, parents]));
+}
+
+async function readOutput(git: GitOptions, args: string[], lines?: readonly string[]): Promise<string | undefined> {
+  try {
+    const { code, stdout } = await runGit(args, git, MAX_OUTPUT_BYTES, lines?.map((line) => `${line}\n`).join(""));
+    return code === 0 ? stdout.toString("utf8") : undefined;
+  } catch {
+    git.signal.throwIfAborted();
+    return undefined;
+  }
 }

@@ -53,6 +53,7 @@ export interface FetchedCommit extends ResolvedRef {
 
 /** The prefix of the local refs that receive the fetched commits. */
 const TARGET = "refs/convoy/target";
+const FILTERS = { content: "--filter=blob:none", files: "--filter=tree:0" };
 
 /** A Git remote with a temporary directory. The caller must call {@link close} to delete the credentials in it. */
 export class RemoteRepository {
@@ -197,7 +198,7 @@ export class RemoteRepository {
   /** Like {@link fetch}, for the last `depth` commits of several refs. Another call can increase the depth. */
   async fetchHistory(refs: ResolvedRef[], depth: number, omit?: "content" | "files"): Promise<FetchedCommit[]> {
     await this.#init("repo", refs[0]!.commit);
-    const filter = omit ? [`--filter=${omit === "content" ? "blob:none" : "tree:0"}`] : [];
+    const filter = omit ? [FILTERS[omit]] : [];
     const specs = refs.map(({ ref, commit }, i) => `${ref || commit}:${TARGET}${i}`);
     let result = await this.#fetch(this.git, [`--depth=${depth}`, ...filter], specs);
     if (result.code !== 0 && refs.some(({ ref }) => ref === "") && isGitError(result.stderr, "FetchByIdDenied")) {
@@ -229,13 +230,8 @@ export class RemoteRepository {
 
   /** Downloads the blobs with these object IDs, unless they are already present. */
   async fetchFiles(blobs: readonly string[]): Promise<void> {
-    const names = blobs.map((id) => `${id}\n`).join("");
-    const present = await runGit(["cat-file", "--batch-check", "--buffer"], this.git, blobs.length * 128, names);
-    const missing = present.stdout.toString("latin1").split("\n").filter((line) => line.endsWith(" missing"))
-      .map((line) => `${line.split(" ")[0]}\n`);
-    if (missing.length === 0) return;
-    // Git uses the same command to fetch the missing objects of a partial clone.
-    const result = await this.#fetch(this.git, ["--filter=blob:none", "--stdin"], [], missing.join(""));
+    const result = await this.#fetchMissing(this.git, blobs);
+    if (!result) return;
     if (!isGitError(result.stderr, "FetchByIdDenied")) this.#throwIfFailed(result);
     else {
       // The server supports filters but not fetching blobs by ID, so fetch the complete commit instead.
@@ -245,6 +241,25 @@ export class RemoteRepository {
       await this.fetchHistory(commits.map(({ commit }) => ({ name: "", ref: "", commit })), depth);
     }
     await this.#disableLazyFetch();
+  }
+
+  /** Like {@link fetchFiles}, into a repository of {@link deepen}. @throws SourceFailure */
+  async fetchEarlierFiles(git: GitOptions, blobs: readonly string[]): Promise<void> {
+    const result = await this.#fetchMissing(git, blobs);
+    if (!result) return;
+    this.#throwIfFailed(result);
+    await this.#disableLazyFetch(git);
+  }
+
+  /** Returns undefined if no blob is missing. */
+  async #fetchMissing(git: GitOptions, blobs: readonly string[]): Promise<GitResult | undefined> {
+    const names = blobs.map((id) => `${id}\n`).join("");
+    const present = await runGit(["cat-file", "--batch-check", "--buffer"], git, blobs.length * 128, names);
+    const missing = present.stdout.toString("latin1").split("\n").filter((line) => line.endsWith(" missing"))
+      .map((line) => `${line.split(" ")[0]}\n`);
+    if (missing.length === 0) return undefined;
+    // Git uses the same command to fetch the missing objects of a partial clone.
+    return await this.#fetch(git, ["--filter=blob:none", "--stdin"], [], missing.join(""));
   }
 
   /** Removes the partial clone settings. Otherwise git would request each missing object separately. */
@@ -259,32 +274,19 @@ export class RemoteRepository {
     return stdout.toString("latin1").split("\n").map((line) => /^[0-9a-f]+$/.test(line) ? line : undefined);
   }
 
-  /**
-   * Returns whether `old` is an ancestor of the fetched commit, or undefined if the history is too long or cannot be
-   * fetched. Downloads commits without their trees.
-   */
-  async hasInHistory(resolved: ResolvedRef, old: string): Promise<boolean | undefined> {
-    const git = await this.#borrow("history", resolved);
-    for (const depth of ["--deepen=200", "--deepen=5000"]) {
-      const result = await this.#fetch(git, [depth, "--filter=tree:0"], [`${resolved.ref}:refs/convoy/history`]);
-      if (result.code !== 0) return undefined;
-      const found = await runGit(["merge-base", "--is-ancestor", old, resolved.commit], git);
-      if (found.code === 0) return true;
-      const shallow = await runGit(["rev-parse", "--is-shallow-repository"], git);
-      if (shallow.stdout.toString("utf8").trim() === "false") return false;
-    }
-    return undefined;
-  }
-
-  /** Downloads more of the history for each depth, without the contents of files. It stops if a fetch fails. */
-  async *deepen(resolved: ResolvedRef, depths: readonly number[]): AsyncGenerator<GitOptions> {
-    const git = await this.#borrow("commits", resolved);
+  /** Downloads more of the history for each depth. `omit` is that of {@link fetch}. It stops if a fetch fails. */
+  async *deepen(
+    resolved: ResolvedRef,
+    depths: readonly number[],
+    omit: "content" | "files",
+  ): AsyncGenerator<GitOptions> {
+    const git = await this.#borrow(`history-without-${omit}`, resolved);
     for (const depth of depths) {
-      const flags = [`--deepen=${depth}`, "--filter=blob:none"];
+      const flags = [`--deepen=${depth}`, FILTERS[omit]];
       if ((await this.#fetch(git, flags, [`${resolved.ref}:refs/convoy/history`])).code !== 0) return;
       await this.#disableLazyFetch(git);
       yield git;
-      if (!existsSync(join(git.cwd, "shallow"))) return;
+      if (!isShallow(git)) return;
     }
   }
 
@@ -292,7 +294,7 @@ export class RemoteRepository {
   async #borrow(name: string, { commit }: ResolvedRef): Promise<GitOptions> {
     const git = await this.#init(name, commit);
     await writeFile(join(git.cwd, "objects/info/alternates"), "../../repo/objects\n");
-    if (existsSync(join(this.git.cwd, "shallow"))) await writeFile(join(git.cwd, "shallow"), `${commit}\n`);
+    if (isShallow(this.git)) await writeFile(join(git.cwd, "shallow"), `${commit}\n`);
     return git;
   }
 
@@ -313,7 +315,7 @@ export class RemoteRepository {
   /** Runs `git fetch` and aborts it if the downloaded objects exceed the size limit. */
   async #fetch(repository: GitOptions, flags: string[], specs: string[], input?: string): Promise<GitResult> {
     const tooLarge = new AbortController();
-    const git = { ...repository, signal: AbortSignal.any([this.options.signal, tooLarge.signal]) };
+    const git = { ...repository, signal: AbortSignal.any([repository.signal, tooLarge.signal]) };
     const measure = (): Promise<number> => directorySize(join(git.cwd, "objects"));
     const { packBytes } = this.options.limits;
     let measured: number | undefined;
@@ -371,6 +373,11 @@ export class RemoteRepository {
     const retryAfterMs = parseRetryAfter((name) => headers.get(name), Date.now());
     throw classifyGitError(stderr, host, retryAfterMs, findGitProxy(url, this.#git.env));
   }
+}
+
+/** Whether the repository lacks the oldest part of the history. */
+export function isShallow({ cwd }: GitOptions): boolean {
+  return existsSync(join(cwd, "shallow"));
 }
 
 function isHtml(headers: GitResult["headers"]): boolean {

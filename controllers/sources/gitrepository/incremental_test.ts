@@ -58,14 +58,15 @@ async function fetchAndCompare(env: GitHarness, { readsAll = false } = {}): Prom
   ]);
 }
 
-test("a requested fetch of one changed file runs five commands and downloads no other file", async (env) => {
+test("a requested fetch of one changed file runs six commands and downloads no other file", async (env) => {
   await start(env, Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`app${i}/a`, `${i}`])));
   const [first] = await listCloneFiles(env, ".pack");
   const firstName = first!.slice(first!.lastIndexOf("/"));
   await env.clock.advance(300_000);
   assert.deepEqual(await listCommands(() => env.reconcile()), ["ls-remote"]);
   await env.git.commit({ "app7/a": "new" });
-  assert.deepEqual(await listCommands(() => env.requestFetch()), ["fetch", "cat-file", "diff-tree", "log", "cat-file"]);
+  const commands = await listCommands(() => env.requestFetch());
+  assert.deepEqual(commands.sort(), ["cat-file", "cat-file", "diff-tree", "diff-tree", "fetch", "log"]);
   assert.equal((await env.files())["app7/a"], "new");
   const pack = (await listCloneFiles(env, ".pack")).find((path) => !path.endsWith(firstName))!;
   const objects = await env.git.git("verify-pack", "-v", pack);

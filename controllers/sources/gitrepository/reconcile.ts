@@ -43,7 +43,7 @@ import {
 } from "../git/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
 import { addChanges, loadBranch } from "../../../shared/hub/unaffected/mod.ts";
-import { recordCommits } from "./record_commits.ts";
+import { listKnownCommits, recordCommits } from "./record_commits.ts";
 
 interface GitSourceDeps extends SourceDeps {
   artifacts: ArtifactStore;
@@ -178,6 +178,7 @@ export class GitSourceReconciler {
       message: known?.message ?? "",
       sameSpec: known !== undefined && status?.artifact !== undefined,
       sameKeys: !spec.verify || known?.keys === keys,
+      listKnown: () => listKnownCommits(client, repository),
     };
     if (last?.generation !== generation) clones?.delete(key);
     if (expectsChange || this.#memories.get(key)?.generation !== generation) this.#memories.set(key, { generation });

@@ -31,6 +31,8 @@ export interface BranchCommit {
   reverts?: readonly string[] | undefined;
   /** For a merge, the number of the parent that is on the branch. */
   mainline?: number | undefined;
+  /** For a merge, prefixes of the other parents. */
+  merged?: readonly string[] | undefined;
   /** When it became known. It is empty if that was not recorded. */
   fetchedAt: string;
   /** Whether it was fetched as the newest commit. Only those are deployed. */
@@ -141,7 +143,9 @@ export interface FileChange {
 export function summarizeFiles(files: readonly FileChange[]): Pick<BranchCommit, "paths" | "digests"> {
   const digest = (side: "before" | "after"): string =>
     hash("sha256", files.map((file) => `${file.path}\0${file[side]}`).sort().join("\0")).slice(0, 12);
-  return { paths: files.map(({ path }) => path), digests: [digest("before"), digest("after")] };
+  const digests = [digest("before"), digest("after")] as const;
+  // Otherwise, each commit that changes no content would revert the last such commit.
+  return { paths: files.map(({ path }) => path), ...digests[0] !== digests[1] && { digests } };
 }
 
 export function containsPath(outer: string, inner: string): boolean {
@@ -186,10 +190,19 @@ function addHeads({ status }: GitRepository, stored: readonly BranchCommit[]): r
   return [...end < 0 ? heads : heads.slice(0, end), ...stored];
 }
 
-/** Stores the branch with further commits, newest first, and returns the value for `status.commitsRef`. */
-export async function storeBranch(client: KubeClient, branch: Branch, added: readonly BranchCommit[]): Promise<string> {
+/**
+ * Stores the branch with further commits, newest first, and returns the value for `status.commitsRef`.
+ * @param dropped the ages of the commits that have left the branch
+ */
+export async function storeBranch(
+  client: KubeClient,
+  branch: Branch,
+  added: readonly BranchCommit[],
+  dropped: ReadonlySet<number> = new Set(),
+): Promise<string> {
+  const earlier = branch.commits.map((one, age) => dropped.has(age) ? { ...one, isDropped: true } : one);
   const limited = added.map((one) => ({ ...one, paths: summarizePaths(one.paths, MAX_PATHS_LENGTH) }));
-  const commits = [...limited, ...branch.commits].slice(0, MAX_COMMITS + 1).map((one, age) => {
+  const commits = [...limited, ...earlier].slice(0, MAX_COMMITS + 1).map((one, age) => {
     const { artifact: _artifact, earlierFiles: _earlierFiles, ...lasting } = one;
     return age < COMMITS_WITH_ARTIFACTS ? one : lasting;
   });

@@ -31,11 +31,21 @@ export async function listCommits(
   const from = findAge(range.from);
   const to = findAge(range.to);
   if (from + to === Infinity) return undefined;
-  const ages = branch.commits.keys().take(Math.max(from, to)).drop(Math.min(from, to)).filter((age) =>
-    changes.concerns(application, age)
-  ).toArray();
+  const shipped = listMissing(branch, to, from);
+  const undone = listMissing(branch, from, to);
+  // A reset to an earlier commit only undoes commits, although it was fetched later.
+  const isUndone = to > from || (shipped.length === 0 && undone.length > 0);
+  const ages = (isUndone ? undone : shipped).filter((age) => changes.concerns(application, age));
   const commits = ages.slice(0, max).map((age) => toCommitInfo(branch, age));
-  return { commits, omitted: ages.length - commits.length, isUndone: to > from };
+  return { commits, omitted: ages.length - commits.length, isUndone };
+}
+
+/** Returns the ages of the commits that `age` contains and `other` does not. */
+function listMissing(branch: Branch, age: number, other: number): number[] {
+  // A commit to which the branch has returned has several entries.
+  const toHash = (one: number): string | undefined => parseCommit(branch.commits[one]!.revision);
+  const seen = new Set(branch.listAncestors(other).map(toHash));
+  return branch.listAncestors(age).filter((one) => !seen.has(toHash(one)) && seen.add(toHash(one)));
 }
 
 /** Like {@link listCommits}, but reads from the API. */

@@ -1,5 +1,5 @@
 /** Runs the real source controllers on repositories in memory. Only git and the registry clients are replaced. @module */
-import { summarizeFiles } from "../../../shared/hub/unaffected/mod.ts";
+import { MAX_BATCH, storeEarlierFiles, summarizeFiles } from "../../../shared/hub/unaffected/mod.ts";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createPlanRole } from "../../../controllers/plan/mod.ts";
@@ -11,11 +11,10 @@ import {
   SourceFailure,
 } from "../../../controllers/sources/common/mod.ts";
 import { withDependencies } from "../../../controllers/sources/dependencies/mod.ts";
-import type { fetchChange, fetchSource } from "../../../controllers/sources/git/mod.ts";
-import type { NewCommit } from "../../../controllers/sources/git/read_commit.ts";
+import type { fetchChange, fetchSource, History } from "../../../controllers/sources/git/mod.ts";
 import { createGitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
 import { createPlanSources } from "../../../controllers/sources/plan/mod.ts";
-import { HELM_REGISTRIES, OCI_REGISTRIES } from "../../../shared/api/mod.ts";
+import { HELM_REGISTRIES, OCI_REGISTRIES, parseCommit } from "../../../shared/api/mod.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactStore, NewEntry } from "../../../shared/render/artifact/mod.ts";
 import type { Role } from "../../../shared/role/mod.ts";
@@ -29,6 +28,8 @@ interface Published {
   files: Files;
   /** The digest in the artifact store. */
   stored?: string;
+  /** The commit before it on `main`. */
+  previous?: Published | undefined;
 }
 
 /** A fetch below this URL ends only when it is canceled. */
@@ -48,6 +49,8 @@ export class MemorySources implements Sources {
   readonly #published = new Map<string, Published[]>();
   /** The commits of the other branches, each with the files of its parent. */
   readonly #branches: (Published & { parent: Files })[] = [];
+  /** The newest commit of `main`. */
+  #head: Published | undefined;
   unlimitedFetches = 0;
   #isDown = false;
   #failing: readonly string[] = [];
@@ -66,12 +69,19 @@ export class MemorySources implements Sources {
   }
 
   async commit(files: Files): Promise<string> {
-    return this.#publish("", "main", files, "sha1");
+    const hash = this.#publish("", "main", files, "sha1");
+    this.#head = Object.assign(this.#published.get("")!.at(-1)!, { previous: this.#head });
+    return hash;
+  }
+
+  reset(commit: string): Files {
+    this.#head = this.#published.get("")!.find(({ hash }) => hash === commit)!;
+    return this.#head.files;
   }
 
   async commitToBranch(branch: string, files: Files): Promise<string> {
     const hash = createHash("sha1").update(`branch ${this.#branches.length}`).digest("hex");
-    this.#branches.push({ version: branch, hash, files, parent: this.#published.get("")!.at(-1)!.files });
+    this.#branches.push({ version: branch, hash, files, parent: this.#head!.files });
     return hash;
   }
 
@@ -109,7 +119,7 @@ export class MemorySources implements Sources {
     if (this.#failing.includes(name)) throw new SourceFailure("NotFound", `Cannot fetch ${name}: not found`);
     const all = this.#published.get(name)!;
     return [...all, ...this.#branches].find(({ hash, version }) => reference.endsWith(hash) || reference === version) ??
-      all.at(-1)!;
+      (name === "" ? this.#head! : all.at(-1)!);
   }
 
   /** Reads the host limit as git's wrapper and the HTTP client do. */
@@ -131,21 +141,15 @@ export class MemorySources implements Sources {
     const found = this.#find("", ref?.commit);
     const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
     const digest = await store(artifacts, found);
-    const commits = ref?.commit ? [] : this.#listCommits(previous?.revision, found);
     const result = { revision, digest, ref: ref?.commit ? "" : MAIN, message: `Fetched ${revision}`, pointers: [] };
-    return commits.length > 0 ? { ...result, commits } : result;
+    if (!previous || previous.revision === revision) return result;
+    const old = parseCommit(previous.revision)!;
+    if (ref?.commit || !previous.revision.startsWith("main@")) {
+      const dropped = [found.hash, found.previous?.hash].includes(old) ? 0 : undefined;
+      return { ...result, history: { commits: [{ revision }], dropped } };
+    }
+    return { ...result, history: await readHistory(artifacts, found, await previous.listKnown?.() ?? [old]) };
   };
-
-  #listCommits(since = "", head: Published): NewCommit[] {
-    const all = this.#published.get("")!;
-    const start = all.findIndex(({ hash }) => since === `main@sha1:${hash}`);
-    return (start < 0 ? [] : all.slice(start + 1, all.indexOf(head) + 1)).map(({ hash, files }, index) => {
-      const before = all[start + index]!.files;
-      const paths = Object.keys({ ...before, ...files }).filter((path) => before[path] !== files[path]);
-      const changes = paths.map((path) => ({ path, before: `${before[path]}`, after: `${files[path]}` }));
-      return { revision: `main@sha1:${hash}`, ...summarizeFiles(changes) };
-    }).reverse();
-  }
 
   /** Merges whole files, because no script changes a file on both sides. */
   readonly #fetchChange: typeof fetchChange = async (_spec, _secrets, { ref }, { artifacts }) => {
@@ -189,6 +193,31 @@ export class MemorySources implements Sources {
     });
     return withDependencies(role, kind);
   }
+}
+
+async function readHistory(artifacts: ArtifactStore, head: Published, known: readonly string[]): Promise<History> {
+  const line: Published[] = [];
+  let base: Published | undefined = head;
+  for (; base && !known.includes(base.hash); base = base.previous) line.push(base);
+  const dropped = base ? known.indexOf(base.hash) : known.length;
+  if (!base || line.length === 0) return { commits: [{ revision: `main@sha1:${head.hash}` }], dropped };
+  const changes = line.map(({ hash, files, previous }) =>
+    Object.keys({ ...previous!.files, ...files })
+      .map((path) => ({ commit: hash, path, before: previous!.files[path], after: files[path] }))
+      .filter(({ before, after }) => before !== after)
+  );
+  const commits = line.map(({ hash }, age) => ({
+    revision: `main@sha1:${hash}`,
+    ...summarizeFiles(
+      changes[age]!.map(({ path, before, after }) => ({ path, before: `${before}`, after: `${after}` })),
+    ),
+  }));
+  if (line.length < 2 || line.length > MAX_BATCH) return { commits, dropped };
+  const earlier = changes.slice(0, -1).flat().map(({ commit, path, before }) => ({
+    commit,
+    entry: before === undefined ? { path } : { path, executable: false, data: new TextEncoder().encode(before) },
+  }));
+  return { commits, dropped, earlierFiles: await storeEarlierFiles(artifacts, earlier) };
 }
 
 async function store(artifacts: ArtifactStore, published: Published): Promise<string> {

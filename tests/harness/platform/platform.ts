@@ -28,6 +28,8 @@ export interface Sources {
   commit(files: Files): Promise<string>;
   /** Makes the next `commit` replace the newest one, as a force push does. */
   amendNext?(): void;
+  /** Moves `main` to any commit that it has had, as a force push does, and returns its files. */
+  reset?(commit: string): Files;
   /** Like `commit`, on a branch that starts at the newest commit of `main`. */
   commitToBranch(branch: string, files: Files): Promise<string>;
   publishChart(name: string, version: string, files: Files): Promise<void>;
