@@ -4,7 +4,8 @@ import { findFiles, isProductSource } from "../../scripts/repository.ts";
 import { fencedBlocks, readPage } from "../support/docs/markdown.ts";
 
 const PAGES = findFiles(/\.md$/).filter((page) => !page.startsWith("tests/inputs/"));
-const COMMAND = String.raw`\b(?:convoy|kubectl|helm|git|deno|npx|npm|curl) [a-z-]`;
+/** A variable can have the name of a program, and is then followed by a keyword. */
+const COMMAND = String.raw`\b(?:convoy|kubectl|helm|git|deno|npx|npm|curl) (?!(?:of|in|as|instanceof) )[a-z-]`;
 
 /** Returns the lines with a comment, a history expansion, a variable modifier, or a pattern that zsh rejects if no file matches. */
 function findMisreadLines(script: string): string[] {
