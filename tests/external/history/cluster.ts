@@ -1,6 +1,5 @@
 /** A control plane for arbitrary applications, and what Convoy has done to it. Nothing here reads Convoy's status. @module */
 import { join } from "node:path";
-import { setInterval } from "node:timers/promises";
 import type { PlanObject } from "../../../shared/api/plan/mod.ts";
 import {
   createKubeClient,
@@ -13,14 +12,9 @@ import {
 import { targetResource } from "../../harness/system.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { type ControlPlane, startControlPlane } from "../kube/control_plane.ts";
+import { type LiveObject, StandIns } from "./stand_ins.ts";
 
 const ADMISSION = "admissionregistration.k8s.io";
-const CLAIMS = targetResource("", "v1", "persistentvolumeclaims", "PersistentVolumeClaim");
-const VOLUMES = targetResource("", "v1", "persistentvolumes", "PersistentVolume", false);
-const SERVICES = targetResource("", "v1", "services", "Service");
-const INGRESSES = targetResource("networking.k8s.io", "v1", "ingresses", "Ingress");
-
-export type LiveObject = KubeObject & { spec?: Record<string, unknown>; status?: Record<string, unknown> };
 
 export interface Snapshot {
   /** The objects that Convoy has applied, without hooks, by {@link formatId}. */
@@ -55,9 +49,7 @@ export class ObservedCluster {
     stack.defer(() => plane.stop());
     const client = stack.adopt(createKubeClient(await kubeconfigFileTransport(plane.kubeconfig)), (c) => c.close());
     await denyExtensions(client);
-    const abort = new AbortController();
-    const provisioning = provision(client, abort.signal).catch(() => {});
-    stack.defer(() => (abort.abort(), provisioning));
+    stack.use(new StandIns(client));
     return new ObservedCluster(plane, client);
   }
 
@@ -102,12 +94,14 @@ export class ObservedCluster {
   }
 }
 
-export function findAppliedFields({ metadata }: LiveObject): { time?: string; fieldsV1?: unknown } | undefined {
+export function findAppliedFields(
+  { metadata }: LiveObject,
+): { manager?: string; time?: string; fieldsV1?: unknown } | undefined {
   return metadata.managedFields?.find(({ manager }) => manager?.startsWith("convoy"));
 }
 
 /** Keeps kube-apiserver from dialing the address of a Service. */
-async function denyExtensions(client: KubeClient): Promise<void> {
+export async function denyExtensions(client: KubeClient): Promise<void> {
   const name = "no-extensions";
   const add = (plural: string, kind: string, spec: object): Promise<unknown> => {
     const object = { apiVersion: `${ADMISSION}/v1`, kind, metadata: { name }, spec };
@@ -136,28 +130,4 @@ async function denyExtensions(client: KubeClient): Promise<void> {
     () => client.create(services, probe, { dryRun: true }).then(() => false, ({ message }) => message.includes(name)),
     { timeout: 60_000, every: 250, on: "the admission policy" },
   );
-}
-
-/** Provides the volumes and addresses that a cloud would. A failed write is repeated in the next round. */
-async function provision(client: KubeClient, signal: AbortSignal): Promise<void> {
-  const list = async (resource: Resource): Promise<LiveObject[]> => (await client.list<LiveObject>(resource)).items;
-  for await (const _ of setInterval(1_000, undefined, { signal })) {
-    for (const { metadata: { namespace, name, uid }, spec = {} } of await list(CLAIMS)) {
-      if (spec.volumeName) continue;
-      const { accessModes, storageClassName, volumeMode, resources } = spec;
-      const capacity = Object(resources).requests;
-      const claimRef = { namespace, name, uid };
-      const volume = { accessModes, storageClassName, volumeMode, capacity, claimRef, hostPath: { path: "/unused" } };
-      const object = { apiVersion: "v1", kind: VOLUMES.kind, metadata: { name: uid! }, spec: volume };
-      await client.create(VOLUMES, object, { fieldManager: "cloud" }).catch(() => {});
-    }
-    for (const resource of [SERVICES, INGRESSES]) {
-      for (const { metadata: { namespace = "", name }, spec, status } of await list(resource)) {
-        if (Object(status?.loadBalancer).ingress || resource === SERVICES && spec!.type !== "LoadBalancer") continue;
-        const body = { status: { loadBalancer: { ingress: [{ hostname: "balancer.invalid" }] } } };
-        const options = { subresource: "status", fieldManager: "cloud" };
-        await client.patch(resource, { namespace, name }, { type: "merge", body }, options).catch(() => {});
-      }
-    }
-  }
 }

@@ -2,7 +2,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { GROUP } from "../../../shared/api/mod.ts";
 import type { PlanObject, PlanReport } from "../../../shared/api/plan/mod.ts";
-import { findAppliedFields, formatId, type LiveObject, type Snapshot } from "./cluster.ts";
+import { findAppliedFields, formatId, type Snapshot } from "./cluster.ts";
+import type { LiveObject } from "./stand_ins.ts";
 
 const WORKLOADS = ["Deployment", "StatefulSet", "DaemonSet"];
 const VISIBLE_CONSEQUENCES = ["Delete", "Recreate", "Restart", "Hook", "Image"];

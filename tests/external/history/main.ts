@@ -1,27 +1,64 @@
 /** Implements `deno task test:history`. @module */
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { createCommand, integerAtLeast } from "../../../scripts/command.ts";
+import { replayGenerated } from "./generated/replay.ts";
 import { replayHistory } from "./replay.ts";
 
 const MIN_PASS_RATE = 0.98;
 
-const command = createCommand("test:history", "Plan and merge each commit of a repository, and check the cluster.")
+const command = createCommand("test:history", "Replay the commits of a repository, and check the cluster.")
   .argument("<CLONE>", "folder of a Git repository with charts, kustomizations or manifests")
   .option("--ref <REF>", "last commit", "HEAD")
   .option("--commits <N>", "number of commits", integerAtLeast(1), 50)
   .option("--path <GLOB...>", "folders of the applications; only commits that change them count (default: all)")
   .option("--replace <FROM=TO...>", "text to replace in the YAML files, such as a remote address or an old API version")
   .option("--verbose", "print each comment and each change on the cluster")
+  .option("--root <DIR>", "folder of a root that generates Releases; fetches the commits by the minute, without plans")
+  .option("--values <FILE...>", "values files of the root's chart, relative to it")
+  .option("--namespace <NAME>", "namespace of the root's objects other than Releases (default: default)")
+  .option("--argocd", "turn the Argo CD Applications that the root's chart generates into Releases")
+  .option("--exclude <NAME...>", "Applications that --argocd leaves out")
+  .option("--overlay <DIR>", "folder whose files are added to each commit of --root, such as a template for Releases")
   .parse(Deno.args, { from: "user" });
-const { ref, commits, path = [], replace = [], verbose } = command.opts();
-const folder = resolve(Deno.env.get("INIT_CWD") ?? ".", command.args[0]!);
+const { ref, commits, path = [], replace = [], verbose, root, overlay, ...generated } = command.opts();
+const resolvePath = (path: string): string => resolve(Deno.env.get("INIT_CWD") ?? ".", path);
+const folder = resolvePath(command.args[0]!);
 const paths = path.map((glob: string) => glob.replace(/^\.\/(?=.)|\/$/g, ""));
 const replacements = replace.map((pair: string) =>
   /^([^=]+)=(.*)$/s.exec(pair)?.slice(1) ?? command.error(`error: --replace ${pair}: write it as FROM=TO`)
 );
+const needsRoot = overlay ? "overlay" : Object.keys(generated)[0];
+if (!root && needsRoot) command.error(`error: --${needsRoot} needs --root`);
+if (root && (paths.length > 0 || verbose)) command.error("error: --path and --verbose cannot be used with --root");
+if (generated.exclude && !generated.argocd) command.error("error: --exclude needs --argocd");
 
-const counts = { commits: 0, changing: 0, harmless: 0, passed: 0, wrong: 0 };
 try {
+  Deno.exit(await (root ? runGenerated() : runPlans()) ? 0 : 1);
+} catch (error) {
+  console.error(`error: ${(error as Error).message}`);
+  Deno.exit(2);
+}
+
+/** Returns whether the replay has passed. */
+async function runGenerated(): Promise<boolean> {
+  const { commits: judged, fetches, differences } = await replayGenerated({
+    ...{ folder, ref, commits, replacements, ...generated, log: console.log },
+    root: join(root, ".").replace(/\/$/, ""),
+    overlay: overlay && resolvePath(overlay),
+  });
+  const changing = judged.filter(({ changed }) => changed.length > 0).length;
+  console.log(`${judged.length} commits in ${fetches} fetches, of which ${changing} changed an application.`);
+  for (const [result, own] of Map.groupBy(judged, ({ result }) => result)) {
+    const wrong = own.filter(({ mistakes }) => mistakes.length > 0).length;
+    console.log(`${result}: ${own.length}, of which ${wrong} had a wrong answer.`);
+  }
+  console.log(`The cluster had ${differences.length} differences from the output of Helm and Kustomize.`);
+  return changing > 0 && differences.length === 0 && judged.every(({ mistakes }) => mistakes.length === 0);
+}
+
+/** Returns whether the replay has passed. */
+async function runPlans(): Promise<boolean> {
+  const counts = { commits: 0, changing: 0, harmless: 0, passed: 0, wrong: 0 };
   for await (const result of replayHistory({ folder, ref, commits, paths, replacements, log: console.log })) {
     const { title, plan, merge, effects, mistakes } = result;
     const isHarmless = merge.failures.size === 0;
@@ -36,12 +73,9 @@ try {
     for (const { message } of isHarmless && !plan.hasPassed ? plan.report.notChecked : []) console.log(`  ${message}`);
     if (verbose) console.log([plan.comment, ...effects].join("\n").replace(/^/gm, "    "));
   }
-} catch (error) {
-  console.error(`error: ${(error as Error).message}`);
-  Deno.exit(2);
+  console.log(
+    `${counts.commits} commits, of which ${counts.changing} changed the cluster. ${counts.wrong} had a wrong plan or ` +
+      `status. ${counts.passed} of ${counts.harmless} harmless commits passed the check.`,
+  );
+  return counts.changing > 0 && counts.wrong === 0 && counts.passed >= MIN_PASS_RATE * counts.harmless;
 }
-console.log(
-  `${counts.commits} commits, of which ${counts.changing} changed the cluster. ${counts.wrong} had a wrong plan or ` +
-    `status. ${counts.passed} of ${counts.harmless} harmless commits passed the check.`,
-);
-Deno.exit(counts.changing > 0 && counts.wrong === 0 && counts.passed >= MIN_PASS_RATE * counts.harmless ? 0 : 1);
