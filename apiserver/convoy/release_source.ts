@@ -6,6 +6,7 @@ import {
   readCommitRange,
   readCommitReport,
   readFamily,
+  readMerge,
   readStandIn,
   readSupplyLags,
   type RevisionQuery,
@@ -63,7 +64,7 @@ const ALL_SOURCES = {
  * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
  * `part=commit` responds with the commit that stands for `revision`, and `part=family` with its result below a parent.
  * `part=changes` lists the commits between `from` and `revision`. `part=report` responds with where `revision` is in all
- * applications that the user may read.
+ * applications that the user may read. `part=merge` responds with the commit that has brought `revision` from another branch.
  */
 export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer, clock: Clock): ReadHandler {
   const connect = connectLazily(api);
@@ -74,7 +75,9 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
       const own = object as unknown as Release;
       const part = query.get("part");
       const asked = { revision: query.get("revision") ?? undefined, clock, signal };
-      if (part === "commit" || part === "changes") return await respondAboutCommits(client, own, query, asked);
+      if (part === "commit" || part === "changes" || part === "merge") {
+        return await respondAboutCommits(client, own, query, asked);
+      }
       if (part === "report") {
         const { revision = "" } = asked;
         const mayRead = (namespace: string): Promise<unknown> =>
@@ -89,9 +92,9 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
                 name: "",
               })),
           );
-        const report = isHash(revision) &&
+        const answer = isHash(revision) &&
           await readCommitReport(client, { ...asked, revision, namespace: "", mayRead });
-        return respond({ report: report || null });
+        return respond(answer || { report: null });
       }
       if (part === "family") {
         const mayRead = (namespace: string): Promise<unknown> =>
@@ -166,7 +169,7 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
   };
 }
 
-/** The `releasesets/source` subresource has only `part=commit` and `part=changes`. */
+/** The `releasesets/source` subresource has only `part=commit`, `part=changes` and `part=merge`. */
 export function setSourceRead(api: () => ApiHandler, clock: Clock): ReadHandler {
   const connect = connectLazily(api);
   return {
@@ -189,6 +192,9 @@ async function respondAboutCommits(
   // The controller reads no source without a Grant, and neither may the user.
   const isAllowed = application.status &&
     findCondition(application.status.conditions, "Applied")?.reason !== "NotGranted";
+  if (query.get("part") === "merge") {
+    return respond({ merge: (isAllowed && await readMerge(client, application, asked)) || null });
+  }
   if (query.get("part") !== "changes") {
     return respond({ standIn: (isAllowed && await readStandIn(client, application, asked)) || null });
   }

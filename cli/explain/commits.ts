@@ -1,11 +1,14 @@
 /** Reads and formats where a commit is, and which commits an approval or a rollback moves. @module */
 import { isHash, parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
 import {
+  type CommitAnswer,
   type CommitApplication,
   type CommitRange,
   type CommitReport,
   describeCommit,
   describeCommits,
+  describeKnownBranch,
+  describeOtherBranch,
   formatRevert,
   needsRevert,
   PLACEMENTS,
@@ -46,18 +49,18 @@ export async function fetchCommitReport(
   // The subresource of any Release answers for all applications.
   const release = (await client.list<Release>(RELEASES, { namespace, limit: 1 })).items[0] ??
     (await ignoreForbidden(client.list<Release>(RELEASES, { limit: 1 })))?.items[0];
-  const served = release &&
-    (await askServer<{ report?: CommitReport | null }>(client, release, "report", query))?.report;
-  const report = served === undefined
+  const served = release && await askServer<CommitAnswer>(client, release, "report", query);
+  const { report, branches = [] } = served?.report === undefined
     ? await readCommitReport(client, { ...query, namespace, mayRead: () => Promise.resolve(true) })
     : served;
   if (report) return report;
-  throw new Error(
-    `Commit ${
-      describeCommit({ sha: parseCommit(revision) ?? revision })
-    } is not among the fetched commits of a branch that your applications follow. ` +
-      'For a pull request, name its merge commit. After a push, "convoy sync APPLICATION" fetches it now',
-  );
+  const commit = describeCommit({ sha: parseCommit(revision) ?? revision });
+  throw new Error([
+    `Commit ${commit} is not among the fetched commits of a branch that your applications follow.`,
+    ...branches.map(describeKnownBranch),
+    "An older commit has no record. For a pull request, name its merge commit. " +
+    'If you have just pushed it, "convoy sync APPLICATION" fetches it now',
+  ].join("\n"));
 }
 
 export function formatCommitReport(report: CommitReport, flag: NamespaceFlag): string {
@@ -65,11 +68,17 @@ export function formatCommitReport(report: CommitReport, flag: NamespaceFlag): s
   return [
     formatRows([[`Commit ${describeCommit(report)}`]]),
     ...applications.map((application) => formatApplication(application, flag)),
+    ...(report.otherBranches ?? []).map((other) =>
+      describeOtherBranch(other) +
+      (other.commit ? ` For its result there, use --revision ${describeCommit({ sha: other.commit.sha })}` : "")
+    ),
     needsRevert(report) &&
     `To undo only this commit, run "${formatRevert(report)}" and push.`,
     omitted > 0 && `It changes ${formatCount(omitted, "more application")}.`,
     applications.length === 0 &&
-    `It changes no application${isPartial ? " among those that you have selected and may read" : ""}.`,
+    `It changes no application${report.otherBranches?.length ? " of its own branch" : ""}${
+      isPartial ? " among those that you have selected and may read" : ""
+    }.`,
   ].filter(Boolean).join("\n\n");
 }
 

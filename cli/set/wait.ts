@@ -23,6 +23,7 @@ import {
   selectReaders,
 } from "../../shared/relations/mod.ts";
 import { describeSkipped, resolveCommit } from "../wait/commit.ts";
+import { createMergeCheck } from "../wait/merge.ts";
 import { mayGetLaterValues, type Observation, pollWithValues } from "../wait/suppliers.ts";
 import {
   describeRevision,
@@ -123,6 +124,7 @@ function waitForPass(
 ): Promise<Pass> {
   const { step, revision } = options;
   const fetched = new Set<string>();
+  const checkMerge = createMergeCheck(client, options);
   let tracker: RevisionTracker | undefined;
   let tracked: ReleaseSet["status"];
   const evaluate = async (signal: AbortSignal): Promise<Progress<Pass>> => {
@@ -141,7 +143,7 @@ function waitForPass(
       const found = revision === undefined
         ? await findNewest(client, set, fetched, options.report, signal)
         : findExpected(set, commit!);
-      if (!("done" in found)) return found;
+      if (!("done" in found)) return (!isListed && !standIn && await checkMerge(set, signal)) || found;
       // If the set holds its Releases at no commit or version, they are checked for it afterward.
       const isInRevision = set.status?.sources?.length || getRevision(set, revision);
       tracked = set.status;

@@ -18,6 +18,7 @@ import {
   type Sources,
 } from "../../shared/relations/mod.ts";
 import { describeSkipped, FamilyWait, resolveCommit } from "./commit.ts";
+import { createMergeCheck } from "./merge.ts";
 import { type PollOptions, rereadRelease } from "./poll.ts";
 import { addEarlierCommits, addUnrecordedCommits, readSources } from "./sources.ts";
 import { type Observation, pollWithValues } from "./suppliers.ts";
@@ -45,6 +46,7 @@ export async function waitForRollout(
   const reportWaves = options.report && createWaveReporter(options.report);
   const undoesDrift = options.isSynced && findCondition(release.status?.conditions, "InSync")?.status === "False";
   const family = new FamilyWait(client);
+  const checkMerge = createMergeCheck(client, options);
   let attempted: string | undefined;
   let rolledOutAt: number | undefined;
   const { clock } = options;
@@ -81,6 +83,7 @@ export async function waitForRollout(
     const wasAttempted = revision !== undefined && !isAttempted &&
       (standIn ? standIn.replacedBy !== undefined && attempted === revision : attempted !== undefined);
     const result = replaced ?? evaluateRolloutWait(seen, sources, { ...options, revision, wasAttempted });
+    if ("pending" in result && !standIn && !isAttempted) return await checkMerge(release, signal) ?? result;
     if ("pending" in result && standIn?.isSkipped) {
       return { failed: describeSkipped(options.revision!, `release "${release.metadata.name}"`, standIn) };
     }

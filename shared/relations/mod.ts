@@ -63,3 +63,4 @@ export {
 } from "./claims.ts";
 export { listCommits, readCommitRange, type RevisionRange } from "./report/commit_range.ts";
 export { readCommitReport } from "./report/commit_report.ts";
+export { readMerge } from "./report/other_branches.ts";

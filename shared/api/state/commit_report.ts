@@ -1,4 +1,5 @@
 /** Where a commit is, as the API server reports it to `convoy status --revision` and to the web UI. @module */
+import { formatNames } from "../../base/format/mod.ts";
 import { MIN_HASH_LENGTH } from "../queries/revision.ts";
 import type { SetCommand } from "./sets/set_commands.ts";
 
@@ -70,6 +71,46 @@ export interface CommitReport extends CommitInfo {
   omitted: number;
   /** Whether the user may not read some of the branch's applications. */
   isPartial: boolean;
+  /** The other followed branches of the repository whose applications read a path that it changes. */
+  otherBranches?: OtherBranch[] | undefined;
+}
+
+export interface MergeInfo {
+  branch: string;
+  /** The first commit of the branch that contains the one in question, if it has one. */
+  commit?: CommitInfo | undefined;
+}
+
+export interface OtherBranch extends MergeInfo {
+  /** The first ten of `count` applications. */
+  names: string[];
+  count: number;
+}
+
+export interface KnownBranch {
+  /** The namespace and name of the GitRepository. */
+  repository: string;
+  /** It is undefined for a tag or a fixed commit. */
+  branch?: string | undefined;
+  /** The oldest commit that Convoy knows. */
+  since: CommitInfo;
+}
+
+/** It has the report, or else what is known of the branches. */
+export interface CommitAnswer {
+  report?: CommitReport | null;
+  branches?: KnownBranch[];
+}
+
+export function describeOtherBranch({ branch, names, count, commit }: OtherBranch): string {
+  const subject = `Branch ${branch} (${formatNames(names, 3, count)})`;
+  return commit
+    ? `${subject} got it with ${describeCommit(commit)}.`
+    : `${subject} does not have it: Convoy has recorded no merge that includes it.`;
+}
+
+export function describeKnownBranch({ repository, branch, since }: KnownBranch): string {
+  return `Convoy knows ${branch ? `${branch} of ` : ""}GitRepository ${repository} since ${describeCommit(since)}.`;
 }
 
 /** Returns a text such as `4f2a9c1 "Fix the cart" by Ann`. */

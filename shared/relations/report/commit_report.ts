@@ -2,10 +2,10 @@
 import { getPullRequestRef, type Release, type ReleaseSet, rollbackRender } from "../../api/mod.ts";
 import {
   canReachStep,
+  type CommitAnswer,
   type CommitApplication,
   type CommitClusters,
   type CommitInfo,
-  type CommitReport,
   describeCommit,
   explainHolds,
   formatShortHeadline,
@@ -35,6 +35,7 @@ import { CommitScope } from "../scope.ts";
 import { StoredHub } from "../stored_view.ts";
 import { type Application, formatApplication, getChildId, isSet, type RelationView } from "../view.ts";
 import { isGranted, toCommitInfo } from "./commit_range.ts";
+import { listKnownBranches, listOtherBranches } from "./other_branches.ts";
 import { listPlacements } from "./placement.ts";
 
 const MAX_APPLICATIONS = 100;
@@ -58,8 +59,8 @@ export interface ReportQuery extends RevisionQuery {
   mayRead(namespace: string): Promise<unknown>;
 }
 
-/** Returns undefined unless the commit is recent, in a branch that a reported application follows. */
-export async function readCommitReport(client: KubeClient, query: ReportQuery): Promise<CommitReport | undefined> {
+/** Returns a report only if the commit is recent, in a branch that a reported application follows. */
+export async function readCommitReport(client: KubeClient, query: ReportQuery): Promise<CommitAnswer> {
   const hub = new StoredHub(client, query.namespace, query.signal);
   await hub.loadAll();
   const view = hub.toView();
@@ -89,13 +90,10 @@ export async function readCommitReport(client: KubeClient, query: ReportQuery): 
     0,
     MAX_APPLICATIONS,
   );
-  return commit &&
-    {
-      ...commit,
-      applications,
-      omitted: found.size - applications.length,
-      isPartial: hub.isPartial || roots.length < all.length,
-    };
+  if (!commit) return { report: null, branches: await listKnownBranches(view, roots, query.clock) };
+  const otherBranches = await listOtherBranches(view, roots, [...branches.values()], query);
+  const isPartial = hub.isPartial || roots.length < all.length;
+  return { report: { ...commit, applications, omitted: found.size - applications.length, isPartial, otherBranches } };
 }
 
 function listRoots(view: RelationView): Application[] {

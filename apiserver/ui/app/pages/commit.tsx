@@ -3,9 +3,12 @@ import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Release, ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
+  type CommitAnswer,
   type CommitApplication,
   type CommitClusters,
   type CommitReport,
+  describeKnownBranch,
+  describeOtherBranch,
   formatRevert,
   needsRevert,
   type Placement,
@@ -52,25 +55,34 @@ export function CommitPage({ sha }: { sha: string }): JSX.Element {
         )}
       />
       <Await value={loaded}>
-        {({ report }) =>
-          report ? <Applications {...report} /> : (
-            <Empty icon="search" title="This commit is not known">
-              It is not among the fetched commits of a branch that your applications follow. For a pull request, use its
-              merge commit. A new commit appears here after the next fetch.
-            </Empty>
-          )}
+        {({ report, branches = [] }) =>
+          report
+            ? (
+              <>
+                <Applications {...report} />
+                <OtherBranches {...report} />
+              </>
+            )
+            : (
+              <Empty icon="search" title="This commit is not known">
+                It is not among the fetched commits of a branch that your applications follow.{" "}
+                {branches.map((one) => `${describeKnownBranch(one)} `)}
+                An older commit has no record. For a pull request, use its merge commit. A new commit appears here after
+                the next fetch.
+              </Empty>
+            )}
       </Await>
     </>
   );
 }
 
 /** The subresource of any Release answers for all applications that the user may read. */
-function useReport(revision: string): Loaded<{ report?: CommitReport | null }> {
+function useReport(revision: string): Loaded<CommitAnswer> {
   const [round, setRound] = useState(0);
   const startedAt = useMemo(() => performance.now(), [round]);
   const list = useGet<{ items: Release[] }>(`${apiPath(RELEASES, useNamespace())}?limit=1`, round);
   const { namespace, name } = list.data?.items[0]?.metadata ?? {};
-  const loaded = useGet<{ report?: CommitReport | null }>(
+  const loaded = useGet<CommitAnswer>(
     name && `${apiPath(RELEASES, namespace, name, "source")}?${new URLSearchParams({ part: "report", revision })}`,
     round,
   );
@@ -100,6 +112,23 @@ function Applications(report: CommitReport): JSX.Element {
         </p>
       )}
       {omitted > 0 && <p class="muted">It changes {formatCount(omitted, "more application")}.</p>}
+    </>
+  );
+}
+
+function OtherBranches({ otherBranches = [] }: CommitReport): JSX.Element {
+  const namespace = useNamespace();
+  return (
+    <>
+      {otherBranches.map((other) => (
+        <p key={`${other.branch} ${other.commit?.sha}`} class="muted">
+          {describeOtherBranch(other)} {other.commit && (
+            <>
+              For its result there, see <CommitLink sha={other.commit.sha} namespace={namespace} />.
+            </>
+          )}
+        </p>
+      ))}
     </>
   );
 }
