@@ -20,25 +20,29 @@ import {
 } from "../../shared/api/mod.ts";
 import {
   awaitsFirstPush,
+  describePartialApply,
   explainHolds,
   type Flag,
   formatSetVersions,
   formatShortHeadline,
   formatVersionChange,
   isCurrent,
+  isEffectOfFailure,
   isExplainedBySet,
   isNewRootSource,
+  listCausingChildren,
   listStateWords,
   type OverallState,
   type Overview,
+  parseAwaitedParent,
   parseStaleWarnings,
   readApplicationState,
   readReleaseState,
   type ReleaseState,
-  shortenCause,
   type Staleness,
   type StateWord,
   suggestSetCommands,
+  summarizeFailure,
   summarizeRelease,
   summarizeVersion,
 } from "../../shared/api/state/mod.ts";
@@ -59,7 +63,7 @@ import { listAll } from "../common/list_all.ts";
 import type { Table } from "../common/output.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
-import { entryId, managedEntries } from "../../shared/status/inventory/mod.ts";
+import { entryId } from "../../shared/status/inventory/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import { formatMemberSelector } from "../../shared/hub/mod.ts";
 
@@ -69,6 +73,11 @@ interface Finding {
   message: string;
   /** The message as one sentence with its root cause, if that differs. */
   summary?: string | undefined;
+  /** The commit that introduced the failure. */
+  origin?: string | undefined;
+  note?: string | undefined;
+  /** The children that wait for this Release because of its failure. */
+  waiting?: string[] | undefined;
   /** Whether another problem has the same cause. */
   isEffect?: boolean | undefined;
   /** The command to run. */
@@ -100,6 +109,8 @@ export interface Fleet {
   applications: FleetApplication[];
   /** The number of Releases in each state. */
   releases: Partial<Record<OverallState, number>>;
+  /** The number of failing Releases among them that only report the failure of a listed child. */
+  failingParents?: number;
   /** The number of Releases with each flag. */
   flags: Partial<Record<Flag, number>>;
   problems: Problem[];
@@ -131,7 +142,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     { nextNamespace = namespace, ...finding }: Finding,
     cluster?: string,
     list = fleet.problems,
-  ): void => {
+  ): Problem => {
     const next = finding.next ?? `convoy get ${kind.toLowerCase()} ${name} -o yaml`;
     list.push({
       ...finding,
@@ -141,6 +152,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
       ...(cluster && { cluster }),
       next: next + flag(nextNamespace),
     });
+    return list.at(-1)!;
   };
   async function check<T extends KubeObject>(resource: Resource, inspect: (object: T) => Finding[]): Promise<void> {
     try {
@@ -166,6 +178,9 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     });
   }
   const parents: Problem[] = [];
+  /** The Releases whose own manifests are not applied, by key. */
+  const blocked = new Map<string, Problem>();
+  const waits: { parent: string; findings: Problem[] }[] = [];
   const orphans: Release[] = [];
   const memberStates = new Map<ReleaseSet, OverallState[]>();
   const releaseQuery = releaseSet ? { ...query, labelSelector: formatMemberSelector(releaseSet) } : query;
@@ -183,25 +198,45 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     else if (!release.spec.hub) fleet.applications.push(toApplication(release, overview.overall));
     const isEffect = !states && isExplainedBySet(set, release.spec.cluster.name, overview.overall) || undefined;
     const { problems, holds } = inspectRelease(state, overview);
-    for (const finding of problems) add(release, { ...finding, isEffect }, release.spec.cluster.name);
+    const added = problems.map((finding) => add(release, { ...finding, isEffect }, release.spec.cluster.name));
     const isUnhealthy = ["Failing", "Waiting"].includes(overview.overall) &&
       ["Healthy", "RolloutSucceeded"].includes(overview.cause!.type);
     if (release.spec.hub && isUnhealthy && overview.cause!.reason !== "HookFailed") {
-      parents.push(fleet.problems.at(-1)!);
+      parents.push(...added);
     }
-    for (const finding of holds) add(release, finding, release.spec.cluster.name, fleet.holds);
+    const held = holds.map((finding) => {
+      const isEffect = !states && isEffectOfFailure(finding.reason as Flag, overview) || undefined;
+      return add(release, { ...finding, isEffect }, release.spec.cluster.name, fleet.holds);
+    });
+    const { type, status, message = "" } = overview.cause ?? {};
+    if (type === "Applied" && status === "False") blocked.set(keyOf(release), added[0]!);
+    const parent = parseAwaitedParent(message);
+    if (parent) waits.push({ parent, findings: [...added, ...held.filter(({ reason }) => reason === "Behind")] });
   }
   if (states) return fleet;
+  const markEffects = async (): Promise<Fleet> => {
+    for (const { parent, findings } of waits.filter(({ parent }) => blocked.has(parent))) {
+      (blocked.get(parent)!.waiting ??= []).push(findings[0]!.name);
+      for (const finding of findings) finding.isEffect = true;
+    }
+    for (const parent of parents) await referToChildren(api, parent, fleet.problems);
+    const failing = parents.filter(({ isEffect, state }) => isEffect && state === "Failing");
+    return { ...fleet, failingParents: new Set(failing.map((metadata) => keyOf({ metadata }))).size };
+  };
   if (cluster) {
     const object = await api.client.get<Cluster>(CLUSTERS, { namespace: api.namespace, name: cluster });
     inspectCluster(object).forEach((finding) => add(object, finding));
-    return fleet;
+    return await markEffects();
   }
   for (const set of sets.values()) {
-    inspectReleaseSet(set, api.clock.now()).forEach((finding) => add(set, finding));
+    for (const finding of inspectReleaseSet(set, api.clock.now())) {
+      const problem = add(set, finding);
+      const parent = parseAwaitedParent(finding.message);
+      if (parent) waits.push({ parent, findings: [problem] });
+    }
     fleet.applications.push(toApplication(set, readApplicationState(set, memberStates.get(set) ?? [])));
   }
-  if (releaseSet || selector) return fleet;
+  if (releaseSet || selector) return await markEffects();
   for (const release of fleet.unchecked.length > 0 ? [] : orphans) {
     const set = release.metadata.labels![RELEASE_SET];
     const message = `ReleaseSet ${set} no longer exists. Its Releases keep running, and get no updates from it`;
@@ -215,8 +250,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   await check(CLUSTERS, inspectCluster);
   for (const resource of SOURCE_RESOURCES) await check(resource, inspectSource);
   await check<Notification>(NOTIFICATIONS, (notification) => requireTrue(notification, "Ready"));
-  for (const parent of parents) await referToChildren(api, parent, fleet.problems);
-  return fleet;
+  return await markEffects();
 }
 
 /** Yields the Releases that match the query, and those of these sets, which need not have the labels of their set. */
@@ -247,8 +281,7 @@ function toApplication(application: Application, state: OverallState): FleetAppl
 /** Marks the problem of a parent if it only repeats those of children that are listed too. */
 async function referToChildren({ client }: WarnedConnection, parent: Problem, all: readonly Problem[]): Promise<void> {
   const inventory = await ignoreForbidden(ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, parent)));
-  const causes = parent.state === "Failing" ? ["Degraded", "Missing"] : ["Progressing"];
-  const failed = managedEntries(inventory).filter(({ state = "" }) => causes.includes(state));
+  const failed = listCausingChildren(inventory, parent.state === "Failing");
   const listed = new Set(all.map((problem) => entryId({ ...problem, group: GROUP })));
   if (failed.length === 0 || !failed.every((entry) => listed.has(entryId(entry)))) return;
   parent.isEffect = true;
@@ -265,7 +298,8 @@ const HOLD_REASONS: Partial<Record<string, Flag>> = {
   ObserveOnly: "Observed",
 };
 
-function inspectRelease(state: ReleaseState, { overall, cause }: Overview): { problems: Finding[]; holds: Finding[] } {
+function inspectRelease(state: ReleaseState, overview: Overview): { problems: Finding[]; holds: Finding[] } {
+  const { overall, cause } = overview;
   const { name } = state.release.metadata;
   const holds = explainHolds(state).map(({ hold, message, end }): Finding => ({
     state: overall,
@@ -280,14 +314,11 @@ function inspectRelease(state: ReleaseState, { overall, cause }: Overview): { pr
     (finding.reason === "Behind" && finding.message === cause.message)
   );
   const message = hold && reason === "ObserveOnly" ? hold.message : cause.message;
+  const next = hold?.next ?? (awaitsFirstPush(state.release) ? `convoy sync ${name} --wait` : `convoy status ${name}`);
+  const note = isEffectOfFailure("Behind", overview) ? describePartialApply(state.release) : undefined;
+  const problem: Finding = { state: overall, reason, message, note, next };
   return {
-    problems: [{
-      state: overall,
-      reason,
-      message,
-      summary: overall === "Failing" ? shortenCause(message) : undefined,
-      next: hold?.next ?? (awaitsFirstPush(state.release) ? `convoy sync ${name} --wait` : `convoy status ${name}`),
-    }],
+    problems: [{ ...problem, ...overall === "Failing" && summarizeFailure(state.release, cause) }],
     holds: holds.filter((finding) => finding !== hold),
   };
 }

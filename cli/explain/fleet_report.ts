@@ -4,7 +4,7 @@ import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { formatRows } from "../common/output.ts";
 import type { Fleet, FleetApplication, Problem } from "./fleet_problems.ts";
 
-interface ProblemGroup extends Pick<Problem, "summary" | "isEffect"> {
+interface ProblemGroup extends Pick<Problem, "summary" | "origin" | "note" | "waiting" | "isEffect"> {
   state: OverallState;
   kind: string;
   reason: string;
@@ -34,7 +34,8 @@ export function buildFleetReport({ problems, holds, ...rest }: Fleet): FleetRepo
 
 function groupProblems(problems: readonly Problem[]): ProblemGroup[] {
   const groups = [...Map.groupBy(problems, getGroupKey).values()].map((members): ProblemGroup => {
-    const { state, kind, reason, message, summary, next } = members[0]!;
+    const { state, kind, reason, message, summary, origin, note, next } = members[0]!;
+    const waiting = members.flatMap((one) => one.waiting ?? []);
     const objects = members.map(({ namespace, name, cluster }) => ({ namespace, name, ...(cluster && { cluster }) }));
     const isEffect = members.every((one) => one.isEffect);
     return {
@@ -43,6 +44,9 @@ function groupProblems(problems: readonly Problem[]): ProblemGroup[] {
       reason,
       message,
       ...summary && summary !== message && { summary },
+      ...origin && { origin },
+      ...note && { note },
+      ...waiting.length > 0 && { waiting },
       ...isEffect && { isEffect },
       objects,
       next,
@@ -55,14 +59,14 @@ function groupProblems(problems: readonly Problem[]): ProblemGroup[] {
   );
 }
 
-function getGroupKey({ state, kind, reason, message, summary, name, cluster = name }: Problem): string {
+function getGroupKey({ state, kind, reason, message, summary, origin, name, cluster = name }: Problem): string {
   // Each set waits for a revision of its own.
   if (kind === "ReleaseSet" && summary) return [state, kind, reason, name, summary].join();
   // The Cluster's own problem has the details of an outage.
   if (reason === "ClusterUnreachable") return [state, kind, reason].join();
   const names = new RegExp(`(?<![a-z0-9])(${RegExp.escape(name)}|${RegExp.escape(cluster)})(?![a-z0-9])`, "g");
-  // deno-lint-ignore convoy/no-message-matching -- This compares two messages, whatever their wording.
-  return [state, kind, reason, message.replace(VARIABLE_TEXT, "*").replace(names, "*")].join();
+  const text = origin ? summary ?? message : message;
+  return [state, kind, reason, origin, text.replace(VARIABLE_TEXT, "*").replace(names, "*")].join();
 }
 
 /** @param options `wide` omits nothing, and `namespace` is undefined for all namespaces */
@@ -76,10 +80,14 @@ export function formatFleetReport(
     states?: readonly string[] | undefined;
   },
 ): string {
-  const { releases, unchecked } = report;
+  const { releases, failingParents = 0, unchecked } = report;
   const { wide, namespace, selector, cluster, states } = options;
   const total = Object.values(releases).reduce((sum, count) => sum + count, 0);
-  const counts = OVERALL_STATES.flatMap((state) => releases[state] ? `${releases[state]} ${state.toLowerCase()}` : []);
+  const counts = OVERALL_STATES.flatMap((state): [number, string][] =>
+    state === "Failing"
+      ? [[(releases[state] ?? 0) - failingParents, "failing"], [failingParents, "with a failing child"]]
+      : [[releases[state] ?? 0, state.toLowerCase()]]
+  ).flatMap(([count, text]) => count > 0 ? `${count} ${text}` : []);
   const filter = selector ? `matching "${selector}" ` : cluster ? `on Cluster "${cluster}" ` : "";
   const scope = `${states ? `with the state ${states.join(" or ")} ` : ""}${filter}in ${
     namespace ? `namespace "${namespace}"` : "all namespaces"
@@ -104,7 +112,7 @@ export function formatFleetReport(
   const sections = [
     ...formatApplications(report.applications, wide, namespace === undefined),
     ...formatSections(problems, ({ state, reason }) => [state, reason]),
-    ...formatSections(report.holds, ({ state, reason }) => [reason, state]),
+    ...formatSections(report.holds.filter(({ isEffect }) => wide || !isEffect), ({ state, reason }) => [reason, state]),
   ];
   return [
     ...sections,
@@ -145,7 +153,7 @@ function formatGroup(
   maxNames: number,
   withNamespaces: boolean,
 ): string {
-  const { kind, message, objects, next } = group;
+  const { kind, message, origin, note, waiting, objects, next } = group;
   const names = objects.map(({ namespace, name }) => withNamespaces ? `${namespace}/${name}` : name);
   const clusters = [...new Set(objects.flatMap(({ cluster }) => cluster ?? []))];
   const subject = names.length === 1 ? `${kind} ${names[0]}` : formatCount(names.length, kind);
@@ -154,6 +162,9 @@ function formatGroup(
     `${title}: ${subject}${place}${detail === title ? "" : ` (${detail})`}`,
     ...(names.length > 1 ? [formatNames(names, maxNames)] : []),
     message.replace(/\s+/g, " "),
+    ...origin ? [origin] : [],
+    ...note ? [note] : [],
+    ...waiting ? [`Waiting for it: ${formatNames(waiting, maxNames)}`] : [],
     `Next: ${next}`,
   ].join("\n  ");
 }

@@ -1,9 +1,18 @@
 /** The result of `convoy status NAME`. @module */
 import { describeRemediation, getClusterRef, getSourceRef, type ReleaseStatus } from "../../shared/api/mod.ts";
 import {
+  awaitsFirstPush,
+  describeFailure,
+  describeFailureOrigin,
+  describeFirstPush,
+  describePartialApply,
   explainHolds,
+  type Failure,
   type Flag,
   formatVersionChange,
+  isEffectOfFailure,
+  isExplainedBy,
+  listFailures,
   listStateWords,
   listWarnings,
   type NextStep,
@@ -14,7 +23,7 @@ import {
   summarizeRelease,
 } from "../../shared/api/state/mod.ts";
 import type { Sources } from "../../shared/relations/mod.ts";
-import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
+import { entryId, formatObjectRef, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
 import { formatNextSteps, type NamespaceFlag, suggestManualSteps, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
@@ -24,6 +33,8 @@ export interface ReleaseReport {
   name: string;
   state: OverallState;
   flags: Flag[];
+  /** The recorded causes of the state Failing. */
+  failures: Failure[];
   cluster: string;
   source: string;
   revision?: string | undefined;
@@ -56,7 +67,8 @@ export function buildReleaseReport(
   flag: NamespaceFlag,
 ): ReleaseReport {
   const { release, conditions, objects, hooks } = details;
-  const { overall, cause, flags } = summarizeRelease(details.state);
+  const overview = summarizeRelease(details.state);
+  const { overall, cause, flags } = overview;
   const { metadata: { namespace = "", name }, spec, status = {} } = release;
   const source = getSourceRef(release);
   const qualify = (key: { namespace: string; name: string }): string =>
@@ -74,13 +86,19 @@ export function buildReleaseReport(
     ),
   ];
   const images = formatVersionChange(readImages(release), ", ") || undefined;
+  const partial = isEffectOfFailure("Behind", overview) && describePartialApply(release);
   const remediation = describeRemediation(release);
+  // Their health is unknown only because a failed rollout has neither reached nor deleted them.
+  const unaffected = new Set(
+    managedEntries(details.inventory).filter((entry) => entry.stale || entry.state === "Healthy").map(entryId),
+  );
   const rank = ({ health }: ShownObject): number => health === "Degraded" ? 0 : health === "Healthy" ? 2 : 1;
   return {
     namespace,
     name,
     state: overall,
     flags,
+    failures: overall === "Failing" ? listFailures(release, cause) : [],
     cluster: qualify(getClusterRef(release)),
     source: `${source.resource.kind} ${qualify(source)}, ${
       git ? `path ${git.path}` : chart ? `chart ${chart.name} ${chart.version}` : `artifact ${oci?.repository}`
@@ -96,13 +114,15 @@ export function buildReleaseReport(
     notes: [
       ...(sourceState?.pauseWarning ? [sourceState.pauseWarning] : []),
       ...(remediation ? [remediation] : []),
-      ...holds.map(({ message }) => message),
+      ...holds.filter(({ hold }) => !isEffectOfFailure(hold, overview)).map(({ message }) => message),
+      ...partial ? [partial] : [],
+      ...awaitsFirstPush(release) ? [describeFirstPush(release)] : [],
     ],
     warnings: listWarnings(release),
     unverified: status.healthSummary?.unverified ?? 0,
     conditions,
     objects: objects.filter((o) =>
-      isUnhealthy(o) || o.sync === "Missing" || o.health === "Unknown" && o.message ||
+      isUnhealthy(o) || o.sync === "Missing" || o.health === "Unknown" && o.message && !unaffected.has(entryId(o)) ||
       o.sync === "Drifted"
     ).sort((a, b) => rank(a) - rank(b)),
     hooks: hooks.filter((hook) => hook.state !== "Succeeded"),
@@ -115,11 +135,17 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
   const { conditions, hooks, next } = report;
   const objects = wide ? report.objects : report.objects.slice(0, MAX_OBJECTS);
   const omitted = report.objects.length - objects.length;
+  const getMessage = (one: ShownCondition): string =>
+    !wide && isExplainedBy(report.failures, one) ? "See the cause above" : one.message;
   const table = (head: string[], rows: string[][]): string => rows.length > 0 ? formatRows([head, ...rows]) : "";
   return [
     formatRows([
       ["Release:", `${report.namespace}/${report.name}`],
       ["State:", listStateWords({ overall: report.state, flags: report.flags }).join()],
+      ...report.failures.flatMap((failure) => {
+        const origin = describeFailureOrigin(failure);
+        return [["Cause:", describeFailure(failure)], ...origin ? [["", origin]] : []];
+      }),
       ["Cluster:", report.cluster],
       ["Source:", report.source],
       ["Revision:", report.revision ?? "<none>"],
@@ -131,7 +157,10 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
       ...report.warnings.map((warning) => ["Warning:", warning]),
       ...(report.unverified > 0 ? [["Unverified:", describeUnverified(report.unverified)]] : []),
     ]),
-    table(["CONDITION", "STATUS", "REASON", "MESSAGE"], conditions.map((c) => [c.type, c.status, c.reason, c.message])),
+    table(
+      ["CONDITION", "STATUS", "REASON", "MESSAGE"],
+      conditions.map((c) => [c.type, c.status, c.reason, getMessage(c)]),
+    ),
     table(["HOOK", "PHASE", "STATE", "CAUSE"], hooks.map((h) => [formatObjectRef(h), h.phase, h.state, h.message])),
     table(
       ["OBJECT", "HEALTH", "SYNC", "CAUSE"],

@@ -16,6 +16,7 @@ import { observeMode } from "./modes/observe.ts";
 import { retireMode } from "./modes/retire.ts";
 import { renderForApproval, retainRenders } from "./next_render.ts";
 import { computeStatus } from "./status/compute.ts";
+import { recordFailures } from "./status/failures.ts";
 import { report } from "./status/report.ts";
 import { type ReconcileTrace, ReleaseTracer } from "./tracing/release_tracer.ts";
 
@@ -59,7 +60,9 @@ export class ReleaseReconciler {
     const outcome = await mode.act(ctx, decision);
     if (!outcome) return undefined;
     const approvalCandidate = await renderForApproval(ctx, outcome);
-    const { status, requeueAfter } = computeStatus(ctx, { ...decision.attempt, ...outcome, approvalCandidate });
+    const result = { ...decision.attempt, ...outcome, approvalCandidate };
+    const { status: computed, requeueAfter } = computeStatus(ctx, result);
+    const status = await recordFailures(ctx, computed, result);
     const writeDelay = await report(ctx, this.#throttle, status);
 
     // Renders are stored and deleted last, so that a failure here cannot delay the status.

@@ -6,7 +6,7 @@ import { fetchCommitReport, formatCommitReport, resolveLocalCommit } from "../..
 import { withWarnedConnection } from "../../explain/connection.ts";
 import { findProblems } from "../../explain/fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "../../explain/fleet_report.ts";
-import { describeFirstFailure, describeWaiting } from "../../explain/neighbors.ts";
+import { describeWaiting } from "../../explain/neighbors.ts";
 import { readReleaseDetails } from "../../explain/objects.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../explain/release_report.ts";
 import { describeClustersElsewhere } from "../../create/existing.ts";
@@ -96,10 +96,7 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
               printError("warning: objects are not shown, because you may not get releaseinventories");
             const details = await readReleaseDetails(api, target.name, warn);
             const report = buildReleaseReport(details, await readSources(api.client, details.release), flag);
-            report.notes.push(
-              ...await describeFirstFailure(api.client, details.release),
-              ...await describeWaiting(api.client, details.release),
-            );
+            report.notes.push(...await describeWaiting(api.client, details.release));
             print(isData ? serialize(report, format) : formatReleaseReport(report, wide));
           } else {
             const namespace = allNamespaces ? undefined : api.namespace;

@@ -4,10 +4,12 @@ import { type EntryKey, formatObjectRef } from "../../../shared/status/inventory
 import type { ApplyResult } from "../caches/apply_cache.ts";
 import { groupByRank } from "../../../shared/release/common/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
-import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import type { AppliedReason } from "../../../shared/api/state/mod.ts";
+import { formatCount, formatList, formatNames } from "../../../shared/base/format/mod.ts";
+import { type AppliedReason, omitRejectedName } from "../../../shared/api/state/mod.ts";
 import { type ApplyItem, isCrd } from "../../../shared/release/desired/mod.ts";
 import { type ApplyContext, applyItem } from "./apply_item.ts";
+
+const MAX_NAMES = 3;
 
 /** Whether the result needs a user's intervention. */
 export function isRejected(result: ApplyResult | undefined): boolean {
@@ -41,6 +43,13 @@ export async function applyItems(
   }
 }
 
+/** The objects that the target has refused for one cause. */
+export interface Rejection {
+  /** Their entry IDs. */
+  objects: string[];
+  message: string;
+}
+
 /** The state of an apply, for the `Applied` condition. */
 export interface ApplySummary {
   reason: AppliedReason;
@@ -51,14 +60,20 @@ export interface ApplySummary {
   onlyWaiting: boolean;
   /** Whether all failures are 429 or 5xx responses. */
   onlyTransient?: boolean;
+  rejections?: Rejection[];
 }
 
-/** Summarizes the apply results. `unsentReason` explains why the remaining objects were not sent. */
+/**
+ * Summarizes the apply results.
+ * @param unsentReason why the remaining objects were not sent
+ * @param failedRevision the revision that a failure names
+ */
 export function summarizeApply(
   items: readonly (EntryKey & { id: string })[],
   results: ReadonlyMap<string, ApplyResult>,
   revision: string,
   unsentReason = "not sent yet",
+  failedRevision: string = revision,
 ): ApplySummary {
   const unsent = items.filter((item) => !results.has(item.id)).length;
   const unapplied = items.flatMap((item) => {
@@ -78,16 +93,29 @@ export function summarizeApply(
   const order = ["conflict", "failed", "waiting"];
   unapplied.sort((a, b) => order.indexOf(a.result.state) - order.indexOf(b.result.state));
   const worst = unapplied[0]!.result.state;
-  const texts = unapplied.map(({ item, result }) =>
-    `${formatObjectRef(item)} ${result.state === "failed" ? `failed: ${result.detail}` : result.detail}`
+  const groups = [
+    ...Map.groupBy(unapplied, ({ item, result }) => {
+      const cause = omitRejectedName(result.detail);
+      return result.state === "waiting" ? item.id : cause.replaceAll(`"${item.name}"`, "");
+    }).values(),
+  ].map((members) => {
+    const { result } = members[0]!;
+    return { items: members.map(({ item }) => item), result, cause: omitRejectedName(result.detail) };
+  });
+  const texts = groups.map(({ items, result, cause }) =>
+    `${formatNames(items.map(formatObjectRef), MAX_NAMES)} ${result.state === "failed" ? "failed: " : ""}${
+      items.length > 1 ? cause : result.detail
+    }`
   );
   return {
     reason: worst === "conflict" ? "OwnershipConflict" : worst === "failed" ? "ApplyFailed" : "Progressing",
-    message: `${unapplied.length + unsent} of ${formatCount(items.length, "object")} of ${revision} not applied: ${
-      formatList(texts)
-    }`,
+    message: `${unapplied.length + unsent} of ${
+      formatCount(items.length, "object")
+    } of ${failedRevision} not applied: ${formatList(texts)}`,
     complete: false,
     onlyWaiting: worst === "waiting",
+    rejections: groups.filter(({ result }) => isRejected(result))
+      .map(({ items, cause }) => ({ objects: items.map(({ id }) => id), message: cause })),
     onlyTransient: unapplied.every(({ result }) =>
       result.state === "waiting" || result.state === "failed" && result.isTransient
     ),

@@ -15,6 +15,7 @@ import {
   rolloutStatus,
 } from "../../../shared/release/common/mod.ts";
 import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
+import type { Rejection } from "../apply/apply.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
 import { findRolloutBystanders } from "./bystanders.ts";
@@ -47,6 +48,7 @@ export interface RolloutResult {
   heldBy?: string[] | undefined;
   /** The IDs of the objects that the target has refused. */
   rejected?: string[];
+  rejections?: Rejection[] | undefined;
   requeueAfter: number | undefined;
   /** Whether a hook that precedes workloads has not succeeded. */
   hooksPending?: boolean;

@@ -71,7 +71,7 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   const correction = corrects ? await correctDrift(ctx, items) : undefined;
   const execution = await executePlan(withHooks, items, stale);
   const { next, hooks, pruned } = execution;
-  const summary = summarizeApply(items, cache.results, revision, describeWait(next));
+  const summary = summarizeApply(items, cache.results, revision, describeWait(next), findRolloutCommit(ctx));
 
   const hasFailures = cache.results.size > countAccepted();
   if (hasFailures && isRetryDue) {
@@ -108,6 +108,7 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
     deferredPrune: pruned?.deferred ?? (pruning.pending.length > 0 ? status.deferredPrune : undefined),
     heldBy: pruned?.heldBy ?? (pruning.pending.length > 0 ? status.heldBy : undefined),
     rejected: summary.onlyTransient ? [] : items.map(({ id }) => id).filter((id) => isRejected(cache.results.get(id))),
+    rejections: summary.rejections,
     isTransient: summary.onlyTransient === true && cache.retry.attempts < MAX_TRANSIENT_ATTEMPTS,
     requeueAfter: isSettled ? untilDue : earliestRequeue(requeueAfter ?? POLL_MS, corrects ? untilDue : undefined),
   });
@@ -119,6 +120,12 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
     result.awaitsFailureHooks = nextHookStep("OnFailure", hookStates(withHooks))?.do === "wait";
   }
   return result;
+}
+
+/** Returns the commit after which the rollout is named. Later commits with the same objects are not at fault. */
+function findRolloutCommit({ release, status }: RolloutContext): string | undefined {
+  const last = status.history?.at(-1);
+  return release.spec.source.git && last ? (last.changedBy ?? last).revision : undefined;
 }
 
 function describeApplied(

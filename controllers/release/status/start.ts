@@ -13,6 +13,7 @@ import { computeWaves } from "../rollout/evaluate.ts";
 import { spendApproval } from "./approval.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { takeCauses } from "./causes.ts";
+import { findLastTried } from "./failure_origin.ts";
 import { appendOperations, appendRollout } from "./history.ts";
 import { cancelSchedule, endRemediation } from "./remediation.ts";
 import type { RolloutOrigin } from "./rollout_origin.ts";
@@ -79,7 +80,9 @@ function addRender(
   // Hook runs and prune confirmations are identified by the Render's timestamp, so it must increase.
   const time = rfc3339(Math.max(now, last ? Date.parse(last.time) + 1000 : 0));
   const others = (status.renders ?? []).filter((row) => row.renderRef !== renderRef);
-  status.renders = [...others, { ...stored, renderRef, ...pickRevisions(rendered), time }];
+  const { revision, valuesRevision } = findLastTried(status) ?? {};
+  const previous = revision && { previous: { revision, ...valuesRevision && { valuesRevision } } };
+  status.renders = [...others, { ...stored, renderRef, ...pickRevisions(rendered), ...previous, time }];
 }
 
 /**

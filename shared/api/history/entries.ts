@@ -12,7 +12,7 @@ export function isFailedResult(result: string | undefined): boolean {
 
 /** Returns each rollout followed by its operations, oldest first. */
 export function listHistoryRows(status: ReleaseStatus | undefined): HistoryRow[] {
-  return (status?.history ?? []).flatMap((entry): HistoryRow[] => {
+  return (status?.history ?? []).flatMap((entry, index, history): HistoryRow[] => {
     const { revision, valuesRevision, images, renderRef, operations = [] } = entry;
     const rows = operations.map(({ time, ...cause }) => ({
       revision,
@@ -22,7 +22,9 @@ export function listHistoryRows(status: ReleaseStatus | undefined): HistoryRow[]
       startedAt: time,
       ...cause,
     }));
-    return [entry, ...rows];
+    // `rollbackOf` is the newest revision with the failed objects, which can be another team's commit.
+    const failed = entry.rollbackOf && history.slice(0, index).findLast(({ rollbackOf }) => !rollbackOf);
+    return [failed ? { ...entry, rollbackOf: withChangingCommit(failed).revision } : entry, ...rows];
   });
 }
 

@@ -126,6 +126,22 @@ export const releaseStatus = z.object({
   })).optional().describe(
     "Up to 10 revisions that could not be rendered, and have not been applied since. The first one with an error stays longest.",
   ),
+  failures: atomicList(z.object({
+    reason: z.string().describe("The reason with which Applied or RolloutSucceeded has reported it."),
+    message: z.string().describe("The cause, without the objects that are listed next to it."),
+    objects: atomicList(z.string()).optional().describe(
+      "The first 10 rejected or unhealthy objects with this cause, as group|kind|namespace|name.",
+    ),
+    omittedObjects: int(1).optional().describe("Number of further objects."),
+    commits: atomicList(z.object({ revision: z.string().describe("Revision of the commit."), commit: commit() }))
+      .optional().describe(
+        "The commit that introduced the failure, or the newest 5 if several arrived together. Omitted if no commit did.",
+      ),
+    omittedCommits: int(1).optional().describe("Number of further commits."),
+    renderRef: z.string().optional().describe("For a failed rollout, the latest Render that has this failure."),
+  })).optional().describe(
+    "The causes of a render error, of a failed rollout and of an unconfirmed prune, up to 5 each. An entry stays during retries, until that step succeeds.",
+  ),
   handledSyncRequest: z.string().optional().describe(
     "Value of the sync-requested-at annotation that the conditions reflect.",
   ),
@@ -294,6 +310,8 @@ export const releaseStatus = z.object({
       ...retainedRender,
       valuesRevision,
       images: imageRevisions,
+      previous: z.object({ revision: z.string().describe("Revision of the source."), valuesRevision }).optional()
+        .describe("The last revisions that had the objects of the Render before it."),
       inputs: z.object({
         job: z.string().describe("Digest of all inputs."),
         read: z.string().optional().describe(

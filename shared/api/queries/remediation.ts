@@ -17,7 +17,7 @@ export function describeRollback(
   const { remediation, history } = status;
   if (!remediation?.rollback) return undefined;
   const { rollback: { renderRef }, retries, reason, message } = remediation;
-  const [failed, to] = describeSides(status, remediation, remediation.rollback);
+  const [failed, to] = describeSides(status, nameFailedSide(status), remediation.rollback);
   const last = history?.at(-1);
   const result = last?.renderRef === renderRef ? last.result : "Progressing";
   const cause = `${failed} failed${retries > 0 ? ` ${retries + 1} times` : ""} (${reason}: ${message})`;
@@ -25,6 +25,13 @@ export function describeRollback(
   return result === "Succeeded" || result === "Suspended"
     ? { reason: "RolledBack", message: `Rolled back to ${to}, because ${cause}` }
     : { reason: "RollbackFailed", message: `${cause}, and so did the rollback to ${to} (${result}: ${last?.message})` };
+}
+
+/** `remediation.revision` moves on with each commit that has the same objects, but their rollout keeps its name. */
+function nameFailedSide({ remediation, history }: ReleaseStatus): Side {
+  const { renderRef, revision } = remediation!;
+  const entry = history?.findLast((one) => one.renderRef === renderRef);
+  return { renderRef, revision: (entry?.changedBy ?? entry)?.revision ?? revision };
 }
 
 /** Names two Renders by what differs: their revisions, their values commits, their images, or else their own names. */
@@ -48,11 +55,12 @@ function describeSides({ history = [], renders = [] }: ReleaseStatus, ...sides: 
 /** Summarizes what `spec.remediation` has done and will do next. Returns undefined if no rollout has failed. */
 export function describeRemediation({ spec, status = {} }: Release): string | undefined {
   if (!status.remediation) return undefined;
-  const { revision, retries, nextRetryAt, rollbackAt, rollback } = status.remediation;
+  const { retries, nextRetryAt, rollbackAt, rollback } = status.remediation;
+  const { revision } = nameFailedSide(status);
   const { retries: limit = 0, rollback: rollsBack } = spec.remediation ?? {};
   const ofLimit = limit < 0 ? "" : ` of ${limit}`;
   if (rollback) {
-    const [failed, to] = describeSides(status, status.remediation, rollback);
+    const [failed, to] = describeSides(status, nameFailedSide(status), rollback);
     return `Returned to ${to} after ${failed} failed. A new revision or a sync ends this`;
   }
   if (nextRetryAt) {

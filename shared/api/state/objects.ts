@@ -70,7 +70,8 @@ export function rankProblem(entry: InventoryEntry): number {
   if (state === "Degraded" || cause) return 4;
   if (state === "Missing") return 3;
   if (hasDrifted(entry)) return 2;
-  return state === "Unknown" ? 1 : 0;
+  // An object that awaits deletion is not monitored.
+  return state === "Unknown" && !entry.stale ? 1 : 0;
 }
 
 /** Says why the object is not healthy, and how it has drifted. */

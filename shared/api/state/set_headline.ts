@@ -70,10 +70,10 @@ export function formatShortHeadline(set: ReleaseSet, number?: number): string {
   return summary.slice(0, -message.length) + shortenCause(reason === "Failed" ? message : parseVerdict(message));
 }
 
-export function shortenCause(message: string): string {
+export function shortenCause(message: string, max: number = MAX_CAUSE_LENGTH): string {
   return shortenMessage(
     shortenCommits(parseRootCause(message)).replace(/\s+/g, " "),
-    MAX_CAUSE_LENGTH,
+    max,
   );
 }
 

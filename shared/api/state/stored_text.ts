@@ -93,6 +93,7 @@ export function parsePodDeletions(message: string): string[] {
 const WRAPPERS: readonly (readonly [RegExp, string])[] = [
   [/^Failed on \d+ clusters?: [^;]*; (further updates are paused[^;]*; )?(\w+: )?/, ""],
   [/^Timed out after \w+: /, ""],
+  [/^\d+ of \d+ objects? of \S+ not applied: /, ""],
   [
     /^\d+ (of \d+ )?objects?( degraded)?: (\S+ \S+) \((?:Degraded: )?(.*?)\)(; (\S+ \S+ \(|and \d+ more).*)?$/,
     "$3: $4",
@@ -104,7 +105,23 @@ const WRAPPERS: readonly (readonly [RegExp, string])[] = [
 
 /** Returns the innermost cause of a failure. A message of another form stays as it is. */
 export function parseRootCause(message: string): string {
-  return WRAPPERS.reduce((text, [wrapper, rest]) => text.replace(wrapper, rest), message);
+  return omitRejectedName(WRAPPERS.reduce((text, [wrapper, rest]) => text.replace(wrapper, rest), message));
+}
+
+/** Removes the object's name from the start of an API server's rejection, which leaves the field and the reason. */
+export function omitRejectedName(message: string): string {
+  return message.replace(/(^|failed: )[\w.-]+ "[^"]*" is invalid: /, "$1")
+    .replace(/(metadata\.name: )Invalid value: "[^"]*": /g, "$1");
+}
+
+/** Removes line and column numbers from an error, because an edit elsewhere in the file moves them. */
+export function omitPositions(message: string): string {
+  return message.replace(/(\.(?:ya?ml|json|tpl|txt|jsonnet|libsonnet))(:[\d-]+)+|\b(line|column) \d+/g, "$1$3");
+}
+
+/** Returns the parent for which a child's `Applied` says that it waits, as NAMESPACE/NAME. */
+export function parseAwaitedParent(message: string): string | undefined {
+  return /^Waiting for Release (\S+), which manages /.exec(message)?.[1];
 }
 
 /** Returns what a set or a step waits for, without the counts and the advice that follow it. */

@@ -44,6 +44,7 @@ const OWNED_FIELDS = [
   "attemptedGenerators",
   "references",
   "failedRevisions",
+  "failures",
   "handledSyncRequest",
   "handledChanges",
   "approval",

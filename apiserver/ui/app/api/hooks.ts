@@ -67,6 +67,13 @@ export function useGet<T>(path: string | undefined, refresh?: unknown): Loaded<T
   return useLoaded<T>(path, async (signal, set) => set({ data: await requestJson<T>(path!, { signal }) }), refresh);
 }
 
+/** Like {@link useGet}, for several paths. The result of a failed request is undefined. */
+export function useGetAll<T>(paths: readonly string[], refresh?: unknown): Loaded<(T | undefined)[]> {
+  return useLoaded(paths.join() || undefined, async (signal, set) => {
+    set({ data: await Promise.all(paths.map((path) => requestJson<T>(path, { signal }).catch(() => undefined))) });
+  }, refresh);
+}
+
 export interface Access {
   verb: string;
   resource: Resource;

@@ -3,6 +3,7 @@ import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
   OVERALL_STATES,
   type OverallState,
+  parseAwaitedParent,
   parseStepRevision,
   STATE_WORDS,
   type StateWord,
@@ -55,6 +56,8 @@ export interface FleetRelease extends KubeObject {
   state: OverallState;
   /** The overall state and the flags. */
   words: StateWord[];
+  /** The parent that it waits for, as NAMESPACE/NAME. */
+  awaitedParent?: string | undefined;
 }
 
 export interface FleetApplication {
@@ -97,6 +100,7 @@ export function createTableFormat(): ListFormat<FleetRelease> {
           tones: getTones(statuses),
           state: words[0] as OverallState,
           words,
+          awaitedParent: parseAwaitedParent(cell("Message")),
         };
       });
     },

@@ -10,6 +10,7 @@ import { useList, useStale } from "../api/hooks.ts";
 import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
 import { Await, Badge, type Column, Empty, Icon, PageHeader, Table } from "../components/mod.ts";
 import { Causes } from "./fleet_causes.tsx";
+import { type Effects, useEffects } from "../fleet/effects.ts";
 import { Grid } from "../fleet/grid.tsx";
 import {
   buildGrid,
@@ -136,10 +137,11 @@ function Fleet(
   const shown = state ? filterByState(found, state) : found;
   const deployed = shown.filter((one) => !isRoot(one));
   const releases = shown.flatMap(({ releases }) => releases);
+  const effects = useEffects(found);
   return (
     <>
-      <Filters found={found} state={state} />
-      <Causes applications={shown} />
+      <Filters found={found} state={state} effects={effects} />
+      <Causes applications={shown} effects={effects} />
       <div class="fleet-results" key={`${filterKey} ${state}`}>
         {releases.length === 0
           ? (
@@ -164,11 +166,15 @@ function Fleet(
 }
 
 /** Counts the applications in each state, and the Releases with each flag. */
-function Filters({ found, state }: { found: FleetApplication[]; state: StateWord | undefined }): JSX.Element {
+function Filters(
+  { found, state, effects }: { found: FleetApplication[]; state: StateWord | undefined; effects: Effects },
+): JSX.Element {
   const [, setState] = useQuery("state");
   const filters = [["Application", ...useQuery("application")], ["Cluster", ...useQuery("cluster")]] as const;
   const toggle = (word: StateWord): void => setState(word === state ? "" : word.toLowerCase());
-  const applications = found.filter((one) => !isRoot(one));
+  const applications = found.filter((one) =>
+    !isRoot(one) && (one.set || !one.releases.every((release) => effects.parents.has(release)))
+  );
   const notable = found.flatMap(({ releases }) => releases.filter(isNotable));
   const flags = FLAGS.filter((flag) => flag !== "Paused" && flag !== "Drifted")
     .map((flag) => [flag, notable.filter((release) => hasState(release, flag)).length] as const)

@@ -1,6 +1,6 @@
 /** The list of what needs a person, in which each cause appears once. @module */
 import { useState } from "preact/hooks";
-import { isRoot } from "../fleet/applications.ts";
+import type { Child, Effects } from "../fleet/effects.ts";
 import type { JSX } from "preact";
 import type { Release, ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
@@ -15,8 +15,10 @@ import {
   type ReleaseState,
   shortenCause,
   type ShownCondition,
+  summarizeFailure,
   summarizeRelease,
 } from "../../../../shared/api/state/mod.ts";
+import { formatNames } from "../../../../shared/base/format/mod.ts";
 import { useGet } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
 import { Badge } from "../components/mod.ts";
@@ -39,11 +41,17 @@ interface Entry {
   row: JSX.Element;
 }
 
-export function Causes({ applications }: { applications: FleetApplication[] }): JSX.Element | null {
+export function Causes(
+  { applications, effects }: { applications: FleetApplication[]; effects: Effects },
+): JSX.Element | null {
   const [limit, setLimit] = useState(SHOWN);
+  // A filter by state can hide the parent that would stand for them.
+  const held = new Set(
+    applications.flatMap(({ releases }) => releases.flatMap((one) => effects.waiting.get(one) ?? [])),
+  );
   const entries = [
-    ...applications.flatMap(({ set }) => set ? listSetEntries(set) : []),
-    ...listReleaseEntries(applications),
+    ...applications.flatMap(({ set }) => set && !held.has(set) ? listSetEntries(set) : []),
+    ...listReleaseEntries(applications, effects, held),
   ]
     .sort((a, b) => OVERALL_STATES.indexOf(a.state) - OVERALL_STATES.indexOf(b.state));
   if (entries.length === 0) return null;
@@ -76,16 +84,17 @@ function listSetEntries(set: ReleaseSet): Entry[] {
 }
 
 /** Lists one Release for each cause: a bad revision fails on many clusters, and an outage affects many applications. */
-function listReleaseEntries(applications: FleetApplication[]): Entry[] {
-  const childStates = new Set(applications.filter((one) => !isRoot(one)).map(({ state }) => state));
+function listReleaseEntries(
+  applications: FleetApplication[],
+  { parents, waiting }: Effects,
+  held: ReadonlySet<Child>,
+): Entry[] {
   const notable = applications.flatMap((application) =>
     application.releases.filter((release) => {
-      const { state, statuses, cluster, words } = release;
+      const { state, statuses, cluster } = release;
       // The page's banner explains stale results.
       if (!isNotable(release) || (statuses.includes("Stale") && state !== "Failing")) return false;
-      if (!isRoot(application)) return !isExplainedBySet(application.set, cluster, state);
-      // The health of a root that has applied its objects is that of its children.
-      return !(statuses[0] === "True" && ["Failing", "Waiting"].includes(words.join()) && childStates.has(state));
+      return !parents.has(release) && !held.has(release) && !isExplainedBySet(application.set, cluster, state);
     })
   );
   const groups = Map.groupBy(
@@ -97,7 +106,14 @@ function listReleaseEntries(applications: FleetApplication[]): Entry[] {
   );
   return [...groups.values()].map(([release, ...others]) => ({
     state: release!.state,
-    row: <Cause key={release!.metadata.uid} release={release!} others={others.length} />,
+    row: (
+      <Cause
+        key={release!.metadata.uid}
+        release={release!}
+        others={others.length}
+        waiting={waiting.get(release!)}
+      />
+    ),
   }));
 }
 
@@ -105,7 +121,9 @@ function isUnreachable({ state, statuses }: FleetRelease): boolean {
   return state === "Failing" && statuses.includes("Unknown") && !statuses.includes("False");
 }
 
-function Cause({ release, others }: { release: FleetRelease; others: number }): JSX.Element {
+function Cause(
+  { release, others, waiting = [] }: { release: FleetRelease; others: number; waiting?: Child[] | undefined },
+): JSX.Element {
   const { metadata: { namespace = "", name, resourceVersion }, state, application, cluster } = release;
   const { data } = useGet<Release>(apiPath(RELEASES, namespace, name), resourceVersion);
   const model = data && readReleaseState(data);
@@ -113,6 +131,11 @@ function Cause({ release, others }: { release: FleetRelease; others: number }): 
   const isHeld = !cause || state === "Paused";
   const notices = data ? listNotices(data, isHeld, cause) : [];
   const message = abbreviateRevision(notices.map(({ message }) => message).join(". ") || (cause?.message ?? ""));
+  const failure = data && cause && state === "Failing" ? summarizeFailure(data, cause) : undefined;
+  const notes = [
+    failure?.origin,
+    waiting.length > 0 && `Waiting for it: ${formatNames(waiting.map(({ metadata }) => metadata.name))}`,
+  ].filter(Boolean);
   const word = isHeld ? notices[0]?.title : undefined;
   const action = data && releaseActions(data, undefined).find(({ id }) => id === notices[0]?.actionId);
   const page = objectHref(RELEASES, namespace, name);
@@ -133,7 +156,10 @@ function Cause({ release, others }: { release: FleetRelease; others: number }): 
           </a>
         )}
       </span>
-      <span class="cause muted" title={message}>{shortenCause(message)}</span>
+      <span class="cause muted" title={cause?.status === "False" ? cause.message : message}>
+        {failure?.summary ?? shortenCause(message)}
+        {notes.length > 0 && <span class="origin">{notes.join(". ")}</span>}
+      </span>
       {action
         ? <ActionLink page={page} action={action} />
         : <a class="button compact" href={explanation}>{explanation === page ? "View" : label}</a>}

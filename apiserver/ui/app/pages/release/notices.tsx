@@ -3,13 +3,21 @@ import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import {
   awaitsFirstPush,
+  describeFailure,
+  describeFailureOrigin,
   describeFirstPush,
   explainHolds,
   type Hold,
+  isEffectOfFailure,
+  isExplainedBy,
+  isRejection,
+  listFailures,
   listWarnings,
   readReleaseState,
+  summarizeRelease,
 } from "../../../../../shared/api/state/mod.ts";
 import type { Tone } from "../../components/mod.ts";
+import { useQuery } from "../../router.ts";
 import { type Action, ActionButton } from "../actions/action_bar.tsx";
 import { abbreviateRevision, shortenCommits } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
@@ -57,8 +65,20 @@ export function listHolds(release: Release): Notice[] {
 }
 
 export function Notices({ release, actions }: { release: Release; actions: Action[] }): JSX.Element {
-  const block = findBlock(release);
-  const holds = listHolds(release).filter(({ title }) => title !== block?.title);
+  const overview = summarizeRelease(readReleaseState(release));
+  const found = findBlock(release);
+  const failures = overview.overall === "Failing" ? listFailures(release, overview.cause) : [];
+  const isExplained = found?.title === "Failing" && failures.length > 0 && isExplainedBy(failures, overview.cause!);
+  const sentences = isExplained
+    ? failures.flatMap((one) => [describeFailure(one), describeFailureOrigin(one)])
+    : [found?.message, failures[0] && describeFailureOrigin(failures[0])];
+  const block = found && { ...found, message: sentences.filter(Boolean).join(". ") };
+  const [tab] = useQuery("tab");
+  // The Overview tab lists rejected objects.
+  const isListed = isExplained && ["", "overview"].includes(tab) && failures.some(isRejection);
+  const holds = listHolds(release).filter(({ title }) =>
+    title !== block?.title && !isEffectOfFailure(title as Hold, overview)
+  );
   const warnings = listWarnings(release);
   function renderLine({ title, tone, message, actionId, command }: Notice): JSX.Element {
     const action = actions.find(({ id }) => id === actionId);
@@ -77,7 +97,7 @@ export function Notices({ release, actions }: { release: Release; actions: Actio
   return (
     <>
       {release.metadata.deletionTimestamp && <Banner tone="paused">This Release is being deleted.</Banner>}
-      {block && <Banner tone={block.tone}>{renderLine(block)}</Banner>}
+      {block && !isListed && <Banner tone={block.tone}>{renderLine(block)}</Banner>}
       {holds.length > 0 && <Banner tone="paused">{holds.map(renderLine)}</Banner>}
       {warnings.length > 0 && (
         <Banner tone="warn">{warnings.map((warning) => <span key={warning} class="line">{warning}</span>)}</Banner>

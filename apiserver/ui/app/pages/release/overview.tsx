@@ -5,19 +5,26 @@ import { withChangingCommit } from "../../../../../shared/api/history/mod.ts";
 import type { LiveKey } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import {
+  describeFailureOrigin,
   describeImages,
+  type Failure as RecordedFailure,
   formatVersionChange,
   hookObject,
+  isExplainedBy,
   isHookFailing,
+  isRejection,
+  listFailedObjects,
+  listFailures,
   rankProblem,
   readChart,
   readHookState,
   readImages,
   readInventoryStaleness,
   readReleaseState,
+  summarizeRelease,
 } from "../../../../../shared/api/state/mod.ts";
 import type { Loaded, StaleCauses } from "../../api/hooks.ts";
-import { Failure, SIGNALS } from "../../components/mod.ts";
+import { Badge, Failure, SIGNALS } from "../../components/mod.ts";
 import { RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { objectHref, withQuery } from "../../router.ts";
 import { Conditions } from "../common/conditions.tsx";
@@ -36,16 +43,22 @@ export function Overview(
   const { spec: { source, render, drift }, status = {} } = release;
   const rollout = status.history?.map(withChangingCommit).at(-1);
   const { lifecycle } = status;
+  const state = readReleaseState(release, stale);
+  const { overall, cause } = summarizeRelease(state);
+  const failures = overall === "Failing" ? listFailures(release, cause) : [];
+  const explained = (status.conditions ?? []).filter((one) =>
+    failures.some(isRejection) && isExplainedBy(failures, one)
+  )
+    .map(({ type }) => [type, <span key={type}>See the cause above</span>]);
   return (
     <>
-      {inventory.data && (
-        <Problems
-          isParent={release.spec.hub !== undefined}
-          inventory={inventory.data}
-          stale={readInventoryStaleness(readReleaseState(release, stale))}
-        />
-      )}
-      <Conditions object={release} types={SIGNALS} stale={stale} />
+      <Problems
+        isParent={release.spec.hub !== undefined}
+        failures={failures}
+        inventory={inventory.data ?? { entries: [], hooks: [] }}
+        stale={readInventoryStaleness(state)}
+      />
+      <Conditions object={release} types={SIGNALS} stale={stale} messages={Object.fromEntries(explained)} />
       <Overrides release={release} />
       <div class="columns">
         <Section title="Latest rollout">
@@ -99,14 +112,23 @@ export function Overview(
 }
 
 function Problems(
-  { inventory: { entries, hooks }, stale, isParent }: { inventory: Inventory; stale: StaleCauses; isParent: boolean },
+  { inventory: { entries, hooks }, failures, stale, isParent }: {
+    inventory: Pick<Inventory, "entries" | "hooks">;
+    failures: RecordedFailure[];
+    stale: StaleCauses;
+    isParent: boolean;
+  },
 ): JSX.Element | null {
   const objects = entries.filter((entry) => rankProblem(entry) > 0).sort((a, b) => rankProblem(b) - rankProblem(a));
   const failedHooks = hooks.filter(isHookFailing);
-  if (objects.length + failedHooks.length === 0) return null;
+  const rejections = failures.filter(isRejection);
+  if (objects.length + failedHooks.length + rejections.length === 0) return null;
+  const findOrigin = (entry: LiveKey): RecordedFailure | undefined =>
+    failures.find((one) => listFailedObjects(one).some((key) => formatObject(key) === formatObject(entry)));
   return (
     <Section title="Needs attention">
       <ul class="item-list">
+        {rejections.map((failure) => <Rejection key={failure.message} failure={failure} />)}
         {failedHooks.map((hook) => (
           <li key={`${hook.phase} ${hook.name}`}>
             <div class="toolbar">
@@ -127,6 +149,7 @@ function Problems(
               {entry.drift?.state === "Drifted" && <ViewLink object={entry} view="difference" />}
             </div>
             <p class="message">{describeEntryProblem(entry)}</p>
+            <Origin failure={findOrigin(entry)} />
           </li>
         ))}
       </ul>
@@ -137,6 +160,28 @@ function Problems(
       )}
     </Section>
   );
+}
+
+/** Shows the objects that the cluster has refused for one cause. */
+function Rejection({ failure }: { failure: RecordedFailure }): JSX.Element {
+  return (
+    <li>
+      <div class="toolbar">
+        {listFailedObjects(failure).map((key) => (
+          <a key={formatObject(key)} class="problem-name" href={selectionHref(key)}>{formatObject(key)}</a>
+        ))}
+        {failure.omittedObjects && <span>and {failure.omittedObjects} more</span>}
+        <Badge tone="bad">{failure.reason}</Badge>
+      </div>
+      <p class="message">{failure.message}</p>
+      <Origin failure={failure} />
+    </li>
+  );
+}
+
+function Origin({ failure }: { failure: RecordedFailure | undefined }): JSX.Element | null {
+  const origin = failure && describeFailureOrigin(failure);
+  return origin ? <p class="message">{origin}</p> : null;
 }
 
 function ChildLink({ entry: { group, kind, namespace, name } }: { entry: LiveKey }): JSX.Element | null {
