@@ -1,4 +1,6 @@
 /** The kinds that a standalone server serves. @module */
+import { asRecord } from "../shared/base/json_fields/mod.ts";
+import { DELETION_POLICY_ANNOTATION } from "../shared/release/common/mod.ts";
 import { kindDefinitions } from "./convoy/mod.ts";
 import { builtinKinds } from "./builtin/mod.ts";
 import type { ActionHandler, KindDefinition, ReadHandler } from "./generic/mod.ts";
@@ -25,6 +27,16 @@ const BUILTIN = new Set([
 /** Kinds deleted last from a terminating namespace, because Releases need them to clean up their target clusters. */
 const DELETED_LAST = new Set(["Secret", "Cluster", "Grant", "ReleaseInventory", "Render"]);
 
+const STRATEGIES: Record<string, KindDefinition["strategy"]> = {
+  Plan: { allocate: erasePlanFiles },
+  Release: {
+    orphan(release) {
+      const metadata = asRecord(release["metadata"]);
+      metadata["annotations"] = { ...asRecord(metadata["annotations"]), [DELETION_POLICY_ANNOTATION]: "Orphan" };
+    },
+  },
+};
+
 /**
  * Returns Convoy's kinds with their subresources, and the built-in kinds that Convoy needs.
  * @param token handles the `serviceaccounts/token` subresource
@@ -40,7 +52,7 @@ export function servedKinds(
     const validate = createValidator(kind.kind);
     return {
       ...kind,
-      ...(validate ? { strategy: { validate, ...(kind.kind === "Plan" ? { allocate: erasePlanFiles } : {}) } } : {}),
+      ...(validate ? { strategy: { validate, ...STRATEGIES[kind.kind] } } : {}),
       ...(kind.kind === "Release" ? { actions: releaseActions, reads: reads.Release ?? {} } : {}),
       ...(kind.kind === "ReleaseSet" ? { actions: releaseSetActions, reads: reads.ReleaseSet ?? {} } : {}),
       ...(kind.kind === "Plan" ? { reads: reads.Plan ?? {} } : {}),

@@ -283,6 +283,11 @@ export interface KindStrategy {
   allocate?(object: JsonObject, old: JsonObject | undefined): void;
   /** Performs validation that the schema cannot express. */
   validate?(object: JsonObject, old: JsonObject | undefined): FieldError[];
+  /**
+   * Records a deletion with orphan propagation in `object`, for a kind whose own finalizer deletes its dependents. It
+   * takes the place of the `orphan` finalizer, so the garbage collector still deletes what the object owns.
+   */
+  orphan?(object: JsonObject): void;
 }
 
 /** A field error, as in k8s.io/apimachinery/pkg/util/validation/field. */

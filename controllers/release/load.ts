@@ -6,16 +6,25 @@ import {
   getClusterAccess,
   isHubOnly,
   type Release,
+  RELEASE_INVENTORIES,
   type ReleaseInventory,
   RELEASES,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { getPinnedImage, listInputs, readFreeze, type Revisions, selectMode } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { keyOf } from "../../shared/kube/client/mod.ts";
-import { membershipWriter } from "../../shared/status/inventory/mod.ts";
+import { ignoreNotFound, keyOf } from "../../shared/kube/client/mod.ts";
+import { managedEntries, membershipWriter } from "../../shared/status/inventory/mod.ts";
 import type { CacheStore } from "./caches/cache_store.ts";
-import { Blocked, checkGrants, isFrozen, isUnchecked } from "../../shared/release/common/mod.ts";
+import {
+  Blocked,
+  checkGrants,
+  DELETION_POLICY_ANNOTATION,
+  isFrozen,
+  isOrphaned,
+  isUnchecked,
+  toObjectKey,
+} from "../../shared/release/common/mod.ts";
 import { getSourceObject } from "../../shared/hub/source_use/mod.ts";
 import type { ReconcileContext, ReconcilerDeps, Uses } from "./context.ts";
 import { currentArtifact, getRevisions } from "../../shared/release/render/source.ts";
@@ -37,7 +46,8 @@ export async function load(
 ): Promise<ReconcileContext | undefined> {
   const { clock, writer, heartbeats } = deps;
   const key = keyOf(cached);
-  const release = await ensureFinalizer(deps, writer.writeCache.newest(cached), signal);
+  const finalized = await ensureFinalizer(deps, writer.writeCache.newest(cached), signal);
+  const release = await recordOrphanPropagation(deps, finalized, signal);
   if (awaitsInformers(deps, release) || deps.foreign?.isLoading(release)) return undefined;
   if (isUnchecked(release)) caches.forget(key);
   const readInventory = () => writer.writeCache.latest("ReleaseInventory", key, deps.inventories.get(key));
@@ -119,6 +129,29 @@ async function ensureFinalizer(
   const { finalizers = [], deletionTimestamp } = release.metadata;
   if (deletionTimestamp || finalizers.includes(FINALIZER)) return release;
   const metadata = { ...release.metadata, finalizers: [...finalizers, FINALIZER] };
+  const updated = await client.update<Release>(RELEASES, { ...release, metadata }, { signal });
+  writer.writeCache.record(updated);
+  return updated;
+}
+
+/**
+ * Annotates a Release that was deleted with orphan propagation on CRDs, as Convoy's API server does during the request.
+ * Kubernetes' garbage collector may have removed the `orphan` finalizer already, but only after the owner of the inventory.
+ */
+async function recordOrphanPropagation(
+  { client, writer }: ReconcilerDeps,
+  release: Release,
+  signal: AbortSignal,
+): Promise<Release> {
+  const { finalizers = [], deletionTimestamp } = release.metadata;
+  if (!deletionTimestamp || !finalizers.includes(FINALIZER) || isOrphaned(release)) return release;
+  if (!finalizers.includes("orphan")) {
+    const key = toObjectKey(release.metadata);
+    const inventory = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, key, { signal }));
+    if (managedEntries(inventory).length === 0 || inventory!.metadata.ownerReferences?.length) return release;
+  }
+  const annotations = { ...release.metadata.annotations, [DELETION_POLICY_ANNOTATION]: "Orphan" };
+  const metadata = { ...release.metadata, annotations };
   const updated = await client.update<Release>(RELEASES, { ...release, metadata }, { signal });
   writer.writeCache.record(updated);
   return updated;

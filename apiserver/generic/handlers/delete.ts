@@ -212,6 +212,11 @@ function toTerminating(
   const next = cloneJson(object);
   const meta = ensureMetadata(next);
   const finalizers = applyPropagationPolicy(options, asArray(meta.finalizers).map(String));
+  const { orphan } = served.kind.def.strategy ?? {};
+  if (orphan && finalizers.includes(ORPHAN)) {
+    orphan(next);
+    finalizers.splice(finalizers.indexOf(ORPHAN), 1);
+  }
   const spec = asRecord(next.spec);
   const namespace = isNamespace(served) && Array.isArray(spec.finalizers) && spec.finalizers.length > 0;
   if (finalizesCrds && isCrd(served) && meta.deletionTimestamp === undefined) finalizers.push(CRD_CLEANUP);

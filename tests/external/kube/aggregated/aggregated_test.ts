@@ -130,8 +130,14 @@ ownControlPlane.test("aggregated mode", async (t) => {
     await untilApplied("two");
     await create(CONFIG_MAPS, key, { data: { A: "three" } });
     await untilApplied("three");
-    await client.delete(RELEASES, key);
-    await untilDeleted(RELEASES, "varied", "default");
+  });
+
+  await t.step("kubectl delete --cascade=orphan keeps the objects of a Release, and not its records", async () => {
+    const { renderRef } = (await client.get<Release>(RELEASES, { namespace: "default", name: "varied" })).status!;
+    await kubectl("delete release varied --cascade=orphan");
+    await untilDeleted(RELEASE_INVENTORIES, "varied", "default");
+    await untilDeleted(RENDERS, renderRef!, "default");
+    assert(await exists(CONFIG_MAPS, "varied-copy", "default"));
   });
 
   await t.step("the CLI works with the host's kubeconfig, and Events and Leases are the host's", async () => {

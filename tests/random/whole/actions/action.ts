@@ -186,11 +186,12 @@ export function isWritable(
 }
 
 /** Records that the Release may be deleted, and whether its objects then have to stay. */
-export function allowDeletion(world: World, release: ReleaseModel): void {
+export function allowDeletion(world: World, release: ReleaseModel, isOrphaned = false): void {
   const { app } = release;
+  const keepsObjects = isOrphaned || app.has("orphan");
   const isObserved = app.currentSettings.observeOnly;
   release.isBeingDeleted = true;
   release.lastRequestStep = world.step;
-  release.hasOrphans ||= app.has("orphan") || isObserved || release.lastObservedStep === world.step;
-  release.mayUninstall ||= !app.has("orphan") && !(isObserved && !app.has("child"));
+  release.hasOrphans ||= keepsObjects || isObserved || release.lastObservedStep === world.step;
+  release.mayUninstall ||= !keepsObjects && !(isObserved && !app.has("child"));
 }

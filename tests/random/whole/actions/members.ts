@@ -65,19 +65,29 @@ export const MEMBERS: Record<string, Action> = {
   drop: onMember({
     weight: 3,
     followers: ["commit", "rollbackset", "waitset"],
-    async run(world, release) {
-      const { uid } = world.readRelease(release)!.metadata;
-      if (mustRecreate(world, release)) {
-        const isMet = (): boolean => (world.readRelease(release)?.metadata.uid ?? uid) !== uid;
-        world.expect(release, "delete/recreate", "its set has recreated it", isMet);
-      }
-      allowDeletion(world, release);
-      release.requests.dropped = world.step;
-      release.wasDropped = true;
-      release.deletableAt = -Infinity;
-      // The Release may not have got the template's `observeOnly` yet.
-      release.mayUninstall ||= !release.app.has("orphan") && !world.readRelease(release)!.spec.observeOnly;
-      await world.convoy.client.delete(RELEASES, { namespace: release.app.namespace, name: release.name });
-    },
+    run: (world, release) => drop(world, release, false),
+  }),
+
+  /** Like `drop`, with orphan propagation. */
+  disown: onMember({
+    weight: 1,
+    followers: ["commit", "rollbackset", "waitset"],
+    run: (world, release) => drop(world, release, true),
   }),
 };
+
+async function drop(world: World, release: ReleaseModel, isOrphaned: boolean): Promise<void> {
+  const { metadata: { uid }, spec } = world.readRelease(release)!;
+  if (mustRecreate(world, release)) {
+    const isMet = (): boolean => (world.readRelease(release)?.metadata.uid ?? uid) !== uid;
+    world.expect(release, "delete/recreate", "its set has recreated it", isMet);
+  }
+  allowDeletion(world, release, isOrphaned);
+  release.requests.dropped = world.step;
+  release.wasDropped = true;
+  release.deletableAt = -Infinity;
+  // The Release may not have got the template's `observeOnly` yet.
+  release.mayUninstall ||= !isOrphaned && !release.app.has("orphan") && !spec.observeOnly;
+  const key = { namespace: release.app.namespace, name: release.name };
+  await world.convoy.client.delete(RELEASES, key, isOrphaned ? { propagationPolicy: "Orphan" } : {});
+}

@@ -265,8 +265,8 @@ class ClusterState {
 
   /** Whether the object is a ReplicaSet or a Pod that may stem from a deleted Release or Render, or from a user's edit. */
   #isInherited(object: Manifest): boolean {
-    const { app, lastAbsentStep, lastObservedStep, snapshots } = this.release;
-    const isLeftBehind = lastAbsentStep > 0 && (app.has("orphan") || lastObservedStep >= 0);
+    const { app, hasOrphans, lastAbsentStep, lastObservedStep, snapshots } = this.release;
+    const isLeftBehind = lastAbsentStep > 0 && (hasOrphans || app.has("orphan") || lastObservedStep >= 0);
     const hasLostRenders = (this.world.readRelease(this.release)?.status?.renders?.length ?? 0) >= RETAINED_RENDERS;
     return ["ReplicaSet", "Pod"].includes(object?.kind) &&
       (isLeftBehind || hasLostRenders || snapshots.some(({ drifted }) => drifted.includes("web")));
