@@ -1,4 +1,5 @@
 /** The `releases/source` subresource, through which a team sees the state of a source that it may use but not read. @module */
+import { hasRefusedManifests } from "../../shared/api/state/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import {
   type Application,
@@ -191,7 +192,8 @@ async function respondAboutCommits(
 ): Promise<ServerResponse> {
   // The controller reads no source without a Grant, and neither may the user.
   const isAllowed = application.status &&
-    findCondition(application.status.conditions, "Applied")?.reason !== "NotGranted";
+    (findCondition(application.status.conditions, "Applied")?.reason !== "NotGranted" ||
+      hasRefusedManifests(application.status as Release["status"]));
   if (query.get("part") === "merge") {
     return respond({ merge: (isAllowed && await readMerge(client, application, asked)) || null });
   }

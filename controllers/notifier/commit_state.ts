@@ -282,7 +282,8 @@ export function recordCommit(status: NotificationStatus, { commit, isNew }: Comm
 
 /** A later wave can create an application that reads the files of an earlier commit. */
 function mayAddChildren({ status }: Release): boolean {
-  return !status?.history?.at(-1)?.rejected && (status?.waves ?? []).some(({ applied, objects }) => applied < objects);
+  return !status?.history?.at(-1)?.rejected && !status?.unapplied?.some(({ reason }) => reason === "Unconfirmed") &&
+    (status?.waves ?? []).some(({ applied, objects }) => applied < objects);
 }
 
 function isFinal({ state, watchedUntil = "" }: Commit, now: number): boolean {

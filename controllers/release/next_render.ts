@@ -5,6 +5,7 @@ import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { Blocked, catchTargetErrors } from "../../shared/release/common/mod.ts";
+import { RefusedRender } from "../../shared/release/gates/refusals.ts";
 import { repeatsRollback } from "../../shared/release/gates/rolled_back.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
@@ -32,7 +33,8 @@ export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | u
   // Keep `status.next` while the target cluster is unavailable, so that users can still review it for a manual sync.
   const isReviewed = needsSync(release) && reasonHas(reason, "targetUnavailable");
   if (status.observedSince || isReviewed) return {};
-  const isHeld = reasonHas(reason, "holdsRender");
+  // The children of a parent compare their manifests with its Render, even if that is refused.
+  const isHeld = reasonHas(reason, "holdsRender") || (blocked instanceof RefusedRender && !!release.spec.hub);
   const isPinned = (!blocked || reason === "Retired") && activePin(release, wallTime);
   if (!isHeld && !isPinned) return { next: await replaceNext(ctx, undefined) };
   // If the Release is held back, its next Render is the pinned one, if any. If the pin is already in effect, the next

@@ -16,6 +16,7 @@ import { hasSetExpression } from "../api/releaseset/mod.ts";
 import {
   getRevision,
   hasCurrentSteps,
+  hasRefusedManifests,
   hasUnrecordedInputs,
   listFileInputs,
   listNewFailures,
@@ -201,8 +202,10 @@ export class Changes {
     if (isSet(application)) return !hasUnrecordedInputs(application);
     const { reason } = findCondition(application.status?.conditions, "Applied") ?? {};
     const isFetching = this.listInputs(application).every(({ followed }) => !followed.spec.suspend);
-    return isFetching && !application.spec.pin && !["SourceFailed", "NotGranted"].includes(reason!) &&
-      !reasonHas(reason, "targetUnavailable") && !reasonHas(reason, "holdsRender");
+    const isAvailable = !reasonHas(reason, "targetUnavailable") ||
+      (reason === "NotGranted" && hasRefusedManifests(application.status));
+    return isFetching && !application.spec.pin && reason !== "SourceFailed" && isAvailable &&
+      !reasonHas(reason, "holdsRender");
   }
 
   /** Returns the commits with which the application has got other objects or another error. */

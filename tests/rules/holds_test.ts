@@ -201,11 +201,16 @@ testFleet("a sync without a fetch corrects drift, and leaves a pending Render wa
 const manifest = (kind: string, name: string, fields: object = {}, metadata: object = {}): string =>
   JSON.stringify({ apiVersion: "v1", kind, metadata: { name, ...metadata }, ...fields });
 
-const REJECTIONS: Record<keyof typeof RENDER_GATES, { prepare: Step[]; object: string; cause: RegExp }> = {
+const REJECTIONS: Record<
+  keyof typeof RENDER_GATES,
+  { prepare: Step[]; object: string; cause: RegExp; deployed: string }
+> = {
   HubScope: {
     prepare: [edit("web", { hub: {} })],
     object: manifest("GitRepository", "other", { apiVersion: API_VERSION }, { namespace: "elsewhere" }),
     cause: /spec\.hub\.scope/,
+    // A parent applies its other manifests.
+    deployed: "2 -",
   },
   Grant: {
     prepare: [cli("delete web --yes"), async (fleet) => {
@@ -229,11 +234,12 @@ const REJECTIONS: Record<keyof typeof RENDER_GATES, { prepare: Step[]; object: s
     }],
     object: manifest("ConfigMap", "other", {}, { namespace: "kube-system" }),
     cause: /Cannot apply ConfigMap kube-system\/other/,
+    deployed: "1 -",
   },
 };
 
-for (const [gate, { prepare, object, cause }] of Object.entries(REJECTIONS)) {
-  testFleet(`the gate ${gate} rejects a Render everywhere`, FILES, async (fleet) => {
+for (const [gate, { prepare, object, cause, deployed }] of Object.entries(REJECTIONS)) {
+  testFleet(`the gate ${gate} refuses an object everywhere`, FILES, async (fleet) => {
     const change = { ...UPDATE, "web/other.yaml": object };
     await install(fleet, [...prepare, cli("pause web")]);
     assert.match(await plan(fleet, change), new RegExp(`^Reject .*${cause.source}`, "m"));
@@ -242,7 +248,7 @@ for (const [gate, { prepare, object, cause }] of Object.entries(REJECTIONS)) {
     await run(fleet, [cli("unpause web")]);
     assert.match(await fleet.output("status web"), cause);
     await checkReason(fleet, "web", "RENDER_GATES", gate);
-    assert.equal(await fleet.read("web"), "1 -");
+    assert.equal(await fleet.read("web"), deployed);
   });
 }
 

@@ -1,4 +1,5 @@
 /** Helpers of the commands that store a pin or a mutation. @module */
+import { hasRefusedManifests } from "../../../shared/api/state/mod.ts";
 import { getRestoreState, parseDuration, type Release } from "../../../shared/api/mod.ts";
 import { activeMutations } from "../../../shared/cluster/apply/mod.ts";
 import { UsageError } from "../../common/output.ts";
@@ -23,12 +24,18 @@ export function warnIfInactive(
 ): void {
   const { metadata: { name }, spec, status } = release;
   const applied = status?.conditions?.find(({ type }) => type === "Applied");
+  const stops = [
+    "Suspended",
+    "ClusterUnreachable",
+    "ClusterNotFound",
+    ...hasRefusedManifests(status) ? [] : ["NotGranted"],
+  ];
   const warn = (state: string, until: string): void =>
     io.printError(`warning: release "${name}" ${state}, so its cluster does not change until ${until}`);
   if (spec.suspend) warn("is paused", `"convoy unpause ${name}"`);
   else if (spec.observeOnly) warn("only observes", "spec.observeOnly is removed");
   else if (spec.desiredState === "Retired") warn("is retired", `"convoy resume ${name}"`);
-  else if (["Suspended", "ClusterUnreachable", "ClusterNotFound", "NotGranted"].includes(applied?.reason ?? "")) {
+  else if (stops.includes(applied?.reason ?? "")) {
     warn(`reports ${applied!.reason}`, "that is resolved");
   } else if (!warnIfRestored(release, io) && unreached) io.printError(`warning: release "${name}": ${unreached}`);
 }

@@ -2,21 +2,23 @@
 import { CONFIG_MAPS, getClusterAccess, goesToHub, GROUP, type Release, SECRETS } from "../../../shared/api/mod.ts";
 import type { Gap, PlanObject } from "../../../shared/api/plan/mod.ts";
 import { specContains } from "../../../shared/api/releaseset/mod.ts";
-import { followsSource, readReleaseState } from "../../../shared/api/state/mod.ts";
+import { findUnapplied, followsSource, hasAppliedObject, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { APPLY_MANAGER, desiredObject, resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 import { getHubName, getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
-import { sha256 } from "../../../shared/hub/mod.ts";
+import { getWave, sha256 } from "../../../shared/hub/mod.ts";
 import { hasPlaceholder } from "../predict/placeholders/placeholder.ts";
 import type { Prediction, RenderedChange } from "../predict/types.ts";
 import { isRejection } from "./failures.ts";
 import { editId, FOLLOWED_RESOURCES, type PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
-import { checkHubObjects } from "../../../shared/release/gates/hub_objects.ts";
+import { findOutOfScope } from "../../../shared/release/gates/hub_objects.ts";
+import { checkRefusals } from "../../../shared/release/gates/refusals.ts";
+import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { getStableName, removeHashSuffix } from "../../../shared/render/inputs/mod.ts";
 
 export interface EditSource {
@@ -45,7 +47,7 @@ export class EditFinder {
     const { view } = this;
     const { release, rendered, isBehind } = source;
     const { grant } = getClusterAccess(view.grants("live"), release, view.cluster("live", release));
-    if (checkHubObjects(rendered.after ?? [], release, grant !== undefined)) {
+    if (checkRefusals(release, findOutOfScope(rendered.after ?? [], release, grant !== undefined))) {
       return {
         edits: [],
         // The parent's prediction reports the rejection.
@@ -61,6 +63,16 @@ export class EditFinder {
       const { object, after } = change;
       const edit = createEdit(source, change, view.location);
       const live = view.objects<Unstructured>("live", object.kind).get(edit.key);
+      const unapplied = isEdited(change) ? undefined : findUnapplied(release.status, entryId(object));
+      if (unapplied && live && (object.kind === "Release" || object.kind === "ReleaseSet")) {
+        const holds = [`It waits for Release ${release.metadata.name}, which has not applied its manifest`];
+        return void found.edits.push({ ...edit, base: live, merged: live, holds });
+      }
+      if (after && findOutOfScope([after], release, grant !== undefined).size > 0) {
+        const message = "It is not planned, because spec.hub does not allow it";
+        if (isEdited(change)) found.notChecked.push({ cause: "Limitation", object, message });
+        return;
+      }
       if (!isEdited(change) && (!isBehind || await this.#isApplied(object, after!))) return;
       const result = object.group === GROUP ? await this.#admit(release, edit, live) : edit;
       if (!("cause" in result)) found.edits.push(result);
@@ -199,9 +211,12 @@ function listChanges({ release, rendered, prediction }: EditSource): ManifestCha
 
 function createEdit(source: EditSource, { object, before, after, isDeleted }: ManifestChange, location: string): Edit {
   const { release, prediction, inheritedHolds } = source;
-  const hasHold = isDeleted ? prediction.holds.length > 0 : prediction.isRolloutHeld;
+  const id = entryId(object);
+  const { holds, isRolloutHeld, heldObjects } = prediction;
+  const hasHold = isDeleted ? holds.length > 0 || heldObjects !== undefined : isRolloutHeld || heldObjects?.has(id);
+  const isLeftOut = release.status?.unapplied && !(after && hasAppliedObject(release.status, id, getWave(after)));
   // The prediction has no holds if the change leaves the Release as it is.
-  const isHeld = prediction.isChanged ? hasHold : !followsSource(readReleaseState(release));
+  const isHeld = prediction.isChanged ? hasHold : !followsSource(readReleaseState(release)) || isLeftOut;
   const own = isHeld ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
   const merged = isDeleted ? null : after;
   return {

@@ -243,7 +243,9 @@ async function describeMember(
     const merged = await previewMember(ctx, estimate, content, live);
     if (!isEdited) {
       const followsSource = live && set.spec.strategy.commits === "Follow";
-      const edits = lifted.length > 0 ? listEdits(view, change, merged) : [];
+      // A set reads no commit until its parent has applied its manifest.
+      const edits = listEdits(view, change, merged)
+        .filter(({ kind, holds }) => lifted.length > 0 || (kind === "ReleaseSet" && holds.length > 0));
       return { ...subject, base: merged, merged, edits, holds: followsSource ? [] : memberHolds };
     }
     const base = old && live &&

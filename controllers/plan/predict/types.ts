@@ -94,6 +94,8 @@ export interface Prediction {
   holds: string[];
   /** Whether a hold concerns more than deletions. */
   isRolloutHeld?: boolean;
+  /** The IDs of the manifests that a parent withholds, and of those that wait for them. */
+  heldObjects?: ReadonlySet<string>;
   charts?: ChangedVersion[];
   diff?: UnformattedDiff | undefined;
   renderRef?: string | undefined;

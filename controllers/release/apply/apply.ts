@@ -13,7 +13,7 @@ const MAX_NAMES = 3;
 
 /** Whether the result needs a user's intervention. */
 export function isRejected(result: ApplyResult | undefined): boolean {
-  return result?.state === "failed" || result?.state === "conflict";
+  return result?.state === "failed" || result?.state === "conflict" || result?.state === "withheld";
 }
 
 /**

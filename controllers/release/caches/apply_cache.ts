@@ -1,6 +1,7 @@
 /** Cached results of the current apply. @module */
 import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
+import type { WithheldObject } from "../../../shared/release/gates/withheld.ts";
 import { isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 
 export type ApplyResult =
@@ -9,6 +10,8 @@ export type ApplyResult =
   | { state: "waiting"; detail: string }
   /** `isTransient`: the target responded with 429 or 5xx. `isUnserved`: it does not serve the object's kind. */
   | { state: "failed"; detail: string; isTransient?: boolean; isUnserved?: boolean }
+  /** A parent does not send the object. */
+  | { state: "withheld"; reason: WithheldObject["reason"]; detail: string }
   /** `owner`: `namespace/name` of the Release that owns the object. */
   | { state: "conflict"; detail: string; owner: string };
 

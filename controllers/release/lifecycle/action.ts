@@ -36,7 +36,7 @@ export async function reconcileAction(
  */
 export function evaluateAction(
   { release, status }: Uses<"release" | "status">,
-  { applied, verdict, entries, healthOutage }: RolloutResult,
+  { applied, verdict, entries, healthOutage, unapplied }: RolloutResult,
   blocked: Blocked | undefined,
 ): ActionProgress | undefined {
   const { lifecycle, history } = status;
@@ -45,7 +45,9 @@ export function evaluateAction(
   if (undone) return { failed: undone };
   if (lifecycle.action === "Rollback" && blocked) return blockedActionProgress(blocked);
   if (appliedStatus(applied.reason) === "Unknown") return waitingFor(applied.message);
-  if (applied.reason !== "Applied" && applied.reason !== "PruneBlocked") return { failed: applied.message };
+  if (unapplied || (applied.reason !== "Applied" && applied.reason !== "PruneBlocked")) {
+    return { failed: applied.message };
+  }
   if (lifecycle.action === "Rollback") {
     if (verdict.status === "Unknown") return waitingFor(verdict.message);
     return verdict.status === "True"

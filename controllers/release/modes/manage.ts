@@ -13,7 +13,9 @@ import { awaitSource, checkRollout, needsFullApply } from "../restore/restore.ts
 import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
 import { storeReviewedRender } from "../next_render.ts";
 import { checkPreconditions } from "../preconditions.ts";
-import { checkUninstallingEdits } from "../prune/prune.ts";
+import { explainEmptyRender } from "../prune/prune.ts";
+import { listUnapplied, toResults } from "../apply/withheld.ts";
+import { decideWithheld } from "../../../shared/release/gates/withheld.ts";
 import { reconcileRollout } from "../rollout/rollout.ts";
 import { evaluateSettled } from "../rollout/settled.ts";
 import { awaitValueReaders } from "../status/value_readers.ts";
@@ -141,7 +143,12 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   const result = await catchTargetErrors(release, async () => {
     // `spec.hub.maxDelete` is checked here and not in a gate. A user's confirmation refers to a specific rollout, so
     // `recordStart` must have added that rollout to the status first.
-    const rollout = await checkUninstallingEdits(rolloutCtx, items) ?? await reconcileRollout(rolloutCtx, desired);
+    const withheld = await decideWithheld(
+      { ...rolloutCtx, explainEmptyRender: (child) => explainEmptyRender(rolloutCtx, child) },
+      items,
+    );
+    if (plan.rollout) outcome.started = { ...outcome.started, unapplied: listUnapplied(items, toResults(withheld)) };
+    const rollout = await reconcileRollout(rolloutCtx, desired, withheld);
     if (rollout instanceof Blocked) return selectBlocked(blocked, rollout);
     return { rollout, action: await reconcileAction(rolloutCtx, items, rollout, blocked) };
   });

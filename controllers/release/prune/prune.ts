@@ -20,10 +20,9 @@ import {
   POLL_MS,
   requeueDelay,
 } from "../../../shared/release/common/mod.ts";
-import type { RolloutContext, Uses } from "../context.ts";
+import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import { loadLastManifests } from "../../../shared/hub/mod.ts";
-import { checkEdits } from "../../../shared/release/changes/fleet_limit.ts";
 import { handOver } from "./handover.ts";
 import { findContent, type RemoveContext, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
 import { orphanEntries, removeEntries } from "./remove.ts";
@@ -182,11 +181,6 @@ async function pruneEntries(
   const delay = pending.length > 0 && !failed ? deletionPollDelay(polls) : requeueDelay(polls, 300_000);
   const requeueAfter = done.length < entries.length ? delay : undefined;
   return { removed: new Set(done.map(entryId)), pending, held, requeueAfter };
-}
-
-/** Blocks an apply that could uninstall too many Releases, whichever object and field causes that. */
-export function checkUninstallingEdits(ctx: RolloutContext, items: readonly ApplyItem[]): Promise<Blocked | undefined> {
-  return checkEdits({ ...ctx, explainEmptyRender: (release) => explainEmptyRender(ctx, release) }, items);
 }
 
 /**

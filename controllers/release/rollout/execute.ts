@@ -1,10 +1,11 @@
 /** Executes the steps that {@link ./plan.ts nextStep} returns until there is something to wait for. @module */
-import { type InventoryEntry, isReleaseSet, type ReleaseInventory } from "../../../shared/api/mod.ts";
-import { entryId, entryKey, hookId } from "../../../shared/status/inventory/mod.ts";
+import { GROUP, type InventoryEntry, isReleaseSet, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { entryId, entryKey, formatObjectRef, hookId } from "../../../shared/status/inventory/mod.ts";
 import { isRejected } from "../apply/apply.ts";
 import { recheckHealth } from "../apply/recheck_health.ts";
 import { type SendContext, sendObjects } from "../apply/send.ts";
 import { earliestRequeue, isHealthyOrSuspended, isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
+import type { Withheld } from "../../../shared/release/gates/withheld.ts";
 import type { RolloutContext, Uses } from "../context.ts";
 import { type ApplyItem, findNamespaces, findPrerequisites } from "../../../shared/release/desired/mod.ts";
 import { type HookContext, hookKey } from "../hooks/context.ts";
@@ -44,6 +45,7 @@ export async function executePlan(
   ctx: RolloutContext & HookContext,
   items: readonly ApplyItem[],
   stale: StaleObjects,
+  { objects: withheld, unconfirmed }: Withheld,
 ): Promise<Execution> {
   const { status, applyCache: { results } } = ctx;
   const isDone = isRolloutSucceeded(status);
@@ -76,11 +78,18 @@ export async function executePlan(
       healthPoll = await recheck();
     } else if (next.do === "hooks") {
       await startHooksInNamespaces(ctx, items, next.start);
+    } else if (next.do === "prune" && unconfirmed) {
+      pruned = { removed: new Set(), pending: [], held: stale.entries.map(formatObjectRef), blocked: unconfirmed };
     } else if (next.do === "prune") {
       pruned = await prune(ctx, items, stale.entries, stale.handoverErrors);
       await dropEntries(ctx, pruned.removed);
     } else {
-      if (next.do === "wait" && next.for !== "hooks") pruned ??= await pruneBlockers(ctx, items, stale, next.objects);
+      if (next.do === "wait" && next.for !== "hooks") {
+        // A renamed child needs its predecessor to be deleted, also while another manifest holds the wave.
+        const children = state.objects.filter((o) => o.group === GROUP && o.sent === "accepted" && !o.isHealthy);
+        const awaited = [...next.objects, ...next.for === "objects" ? children : []];
+        pruned ??= await pruneBlockers(ctx, items, stale, awaited.filter((o) => !withheld.has(entryId(o))));
+      }
       const requeueAfter = next.do === "apply"
         ? 1
         : earliestRequeue(healthPoll, hooks.requeueAfter, pruned?.requeueAfter);

@@ -42,6 +42,7 @@ export interface RolloutResult {
   completed: { renderRef: string; source: ReleaseStatus["source"] } | undefined;
   /** The new `status.corrections`, or undefined to keep them. */
   corrections?: ReleaseStatus["corrections"];
+  unapplied?: ReleaseStatus["unapplied"];
   /** The new `status.unpruned`. */
   unpruned?: string | undefined;
   deferredPrune?: string | undefined;
@@ -114,11 +115,7 @@ export function toRolloutResult(
     isBystander(entry);
   const verdict = evaluateRollout({
     entries: entries.filter((entry) => !isIgnored(entry)),
-    applied: {
-      // PruneBlocked does not fail the rollout, because the Render itself is fully applied.
-      status: applied.reason === "PruneBlocked" ? "True" : appliedStatus(applied.reason),
-      message: applied.message,
-    },
+    applied: { status: judgeApply(result), message: applied.message },
     succeeded: isRolloutSucceeded(status),
     startedAt: Math.max(rolloutStart(status) ?? now, notBefore),
     timeout: durationMs(spec.timeout),
@@ -136,4 +133,11 @@ export function toRolloutResult(
   const requeueAfter = earliestRequeue(result.requeueAfter, verdict.requeueAfter);
   const unpruned = pruning?.held.length ? formatList(pruning.held) : undefined;
   return { ...result, unpruned, waves, verdict, requeueAfter, healthOutage: ctx.healthOutage };
+}
+
+/** A wait for a confirmation does not fail the rollout before its timeout. */
+function judgeApply({ applied, unapplied, rejected }: Observations): RolloutInput["applied"]["status"] {
+  if (applied.reason !== "PruneBlocked") return appliedStatus(applied.reason);
+  if (!unapplied) return "True";
+  return rejected?.length ? "False" : "Unknown";
 }

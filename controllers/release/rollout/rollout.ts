@@ -13,6 +13,9 @@ import { installCrds } from "../apply/crds.ts";
 import { createNamespace } from "../apply/namespace.ts";
 import { selectObjects } from "../apply/select.ts";
 import { selectUnchanged } from "../apply/unchanged.ts";
+import { listUnapplied, toResults } from "../apply/withheld.ts";
+import { GROUP } from "../../../shared/api/mod.ts";
+import type { Withheld } from "../../../shared/release/gates/withheld.ts";
 import { awaitsDependency } from "../caches/apply_cache.ts";
 import { correctsDrift } from "../caches/drift_cache.ts";
 import { type Blocked, earliestRequeue, POLL_MS, requeueDelay } from "../../../shared/release/common/mod.ts";
@@ -40,12 +43,18 @@ const MAX_TRANSIENT_ATTEMPTS = 4;
 const MAX_QUICK_OBJECTS = 20;
 
 /** Advances the rollout until it has to wait. */
-export async function reconcileRollout(ctx: RolloutContext, desired: DesiredState): Promise<RolloutResult | Blocked> {
+export async function reconcileRollout(
+  ctx: RolloutContext,
+  desired: DesiredState,
+  withheld: Withheld,
+): Promise<RolloutResult | Blocked> {
   const { release, status, now, applyCache: cache, rendered: { renderRef, revision } } = ctx;
   const { items, objects, plan, inputs, source } = desired;
   const isRetryDue = selectObjects(ctx, desired);
+  for (const [id, { state }] of cache.results) if (state === "withheld") cache.results.delete(id);
+  const allowed = items.filter(({ id }) => !withheld.objects.has(id));
   await selectUnchanged(ctx, desired);
-  const stale = await writeInventory(ctx, items);
+  const stale = await writeInventory(ctx, items, withheld);
   const isQuick = status.renders?.length === 1 && items.length <= MAX_QUICK_OBJECTS && items.length === objects.length;
   // A chart always needs the checkpoint, which records its Render in the status. After a crash without it, the chart
   // would be rendered again, and could generate other values than those already applied, such as a new password.
@@ -61,17 +70,19 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   const missingCrds = plan.scope !== "Drifted" && cache.results.size === 0 ? await installCrds(ctx) : undefined;
   if (missingCrds) return missingCrds;
   const withHooks = { ...ctx, ...rolloutHookContext(ctx) };
-  const conflict = await checkOwnershipBeforeHooks(withHooks, items);
+  const conflict = await checkOwnershipBeforeHooks(withHooks, allowed);
   if (conflict) return conflict;
+  for (const [id, result] of toResults(withheld)) cache.results.set(id, result);
 
   const countAccepted = () => items.filter((item) => cache.isAccepted(item.id)).length;
   const acceptedBefore = countAccepted();
   // Drift is corrected before the planner runs. The planner stops at a wave with a rejected object, which would keep
   // the objects of later waves from being corrected.
   const correction = corrects ? await correctDrift(ctx, items) : undefined;
-  const execution = await executePlan(withHooks, items, stale);
+  const execution = await executePlan(withHooks, items, stale, withheld);
   const { next, hooks, pruned } = execution;
-  const summary = summarizeApply(items, cache.results, revision, describeWait(next), findRolloutCommit(ctx));
+  const summary = summarizeApply(allowed, cache.results, revision, describeWait(next), findRolloutCommit(ctx));
+  const isComplete = summary.complete && withheld.objects.size === 0;
 
   const hasFailures = cache.results.size > countAccepted();
   if (hasFailures && isRetryDue) {
@@ -86,9 +97,10 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   const requeueAfter = earliestRequeue(
     execution.requeueAfter,
     correction?.blocked?.requeueAfter,
+    withheld.unconfirmed?.requeueAfter,
     hasFailures ? cache.retry.dueAt - now : undefined,
   );
-  const isSettled = summary.complete && requeueAfter === undefined && next.do === "nothing" && !hooks.hasWork;
+  const isSettled = isComplete && requeueAfter === undefined && next.do === "nothing" && !hooks.hasWork;
   cache.settled = isSettled ? { inputs, renderRef } : undefined;
 
   const pruning = pruned ?? { pending: stale.entries.map(formatObjectRef), held: [] };
@@ -97,19 +109,25 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   // No commit counts as harmless while objects await pruning: they may be children, or move to another Release.
   const { reads: _, ...withoutReads } = source;
   const isPruned = pruning.pending.length + pruning.held.length === 0;
+  const isTransient = summary.onlyTransient === true && cache.retry.attempts < MAX_TRANSIENT_ATTEMPTS;
+  const rejected = items.map(({ id }) => id).filter((id) => {
+    const reason = withheld.objects.get(id)?.reason;
+    return reason ? reason === "NotGranted" : !summary.onlyTransient && isRejected(cache.results.get(id));
+  });
   const result = toRolloutResult(ctx, {
-    applied: correction?.blocked ?? describeApplied(summary, execution, pruning),
+    applied: correction?.blocked ?? addWithheld(describeApplied(summary, execution, pruning), summary, withheld),
+    unapplied: release.spec.hub && listUnapplied(items, cache.results, isTransient),
     corrections,
     entries: rolloutEntries(ctx, items, execution.inventory, renderRef),
-    completed: summary.complete ? { renderRef, source: isPruned ? source : withoutReads } : undefined,
+    completed: isComplete ? { renderRef, source: isPruned ? source : withoutReads } : undefined,
     hooks: evaluateHooks(next, hooks.all),
     pruning,
     // It lasts until the objects are gone, also while pruning is not due.
     deferredPrune: pruned?.deferred ?? (pruning.pending.length > 0 ? status.deferredPrune : undefined),
     heldBy: pruned?.heldBy ?? (pruning.pending.length > 0 ? status.heldBy : undefined),
-    rejected: summary.onlyTransient ? [] : items.map(({ id }) => id).filter((id) => isRejected(cache.results.get(id))),
+    rejected,
     rejections: summary.rejections,
-    isTransient: summary.onlyTransient === true && cache.retry.attempts < MAX_TRANSIENT_ATTEMPTS,
+    isTransient: isTransient && withheld.objects.size === 0,
     requeueAfter: isSettled ? untilDue : earliestRequeue(requeueAfter ?? POLL_MS, corrects ? untilDue : undefined),
   });
   result.hooksPending = hooks.all.some(({ phase, state }) =>
@@ -147,6 +165,19 @@ function describeApplied(
   return { reason: summary.reason, message: `${summary.message}; to be deleted: ${formatList(remaining)}` };
 }
 
+/** A wait for a confirmation comes first, because a user can confirm only what `Applied` reports. */
+function addWithheld(
+  applied: RolloutResult["applied"],
+  summary: ApplySummary,
+  { unconfirmed, refused }: Withheld,
+): RolloutResult["applied"] {
+  if (!unconfirmed && !refused) return applied;
+  const limit = unconfirmed ?? (applied.reason === "PruneBlocked" ? applied : undefined);
+  const failure = applied.reason === "HookFailed" ? applied : summary.complete ? undefined : summary;
+  const parts = [limit, refused, failure].filter((part) => part !== undefined);
+  return { reason: parts[0]!.reason, message: parts.map(({ message }) => message).join(". ") };
+}
+
 /** Explains why the remaining objects have not been sent. */
 function describeWait(next: Step): string | undefined {
   if (next.do === "apply") return "the remaining objects are being applied";
@@ -180,10 +211,16 @@ function evaluateHooks(next: Step, all: readonly HookState[]): HooksVerdict | un
  */
 async function writeInventory(
   ctx: HandoverContext & Uses<"status" | "rendered" | "objects" | "client" | "writer" | "inventory">,
-  items: readonly ApplyItem[],
+  all: readonly ApplyItem[],
+  withheld: Withheld,
 ): Promise<StaleObjects> {
   const { release, rendered: { digest, revision, renderRef, isFallback } } = ctx;
   const known = await loadOrRecoverEntries(ctx);
+  // An entry would let the observer read a refused object, and other Releases hand it over.
+  const listed = new Set(known.map(entryId));
+  const isOmitted = ({ id }: ApplyItem): boolean =>
+    withheld.objects.get(id)?.reason === "NotGranted" && !listed.has(id);
+  const items = all.filter((item) => !isOmitted(item));
   const unchanged = await findUnchangedManifests(ctx, items, known);
   const { entries, stale } = planInventory(renderRef, items, known);
   const marked = entries.map((entry) => ({
@@ -192,7 +229,9 @@ async function writeInventory(
     stale: entry.renderRef !== renderRef,
   }));
   await membershipWriter.run({ writer: ctx.writer, release, inventory: ctx.inventory(), entries: marked });
-  if (digest !== undefined && !isFallback) {
+  // Peers would take a missing entry as proof that their object has not moved here, and delete it.
+  const hidesClaim = all.some((item) => isOmitted(item) && item.group !== GROUP);
+  if (digest !== undefined && !isFallback && !hidesClaim) {
     ctx.peers.recordRender(keyOf(release), { generation: release.metadata.generation, digest, revision, renderRef });
   }
   if (stale.length === 0) return { entries: [], handoverErrors: new Map() };

@@ -83,6 +83,10 @@ export function computeStatus(
   const needsNoApply = retirement || applied.reason === "RenderFailed" || applied.reason === "RestoreBlocked";
   if (outcome.isSyncHandled || needsNoApply || !activeRender(status)) status.handledSyncRequest = ctx.syncRequest;
   if (rollout) recordRollout(builder, rollout);
+  // The whole Release lacks a Grant now, which readers must not take for the refusal of a manifest.
+  else if (applied.reason === "NotGranted") {
+    status.unapplied &&= status.unapplied.filter(({ reason }) => reason !== "NotGranted");
+  }
   if (rollout?.completed && !blocked) endRemediation(builder, rollout.completed.renderRef);
   recordFailedRevisions(builder, outcome);
   if (retirement) recordRetirement(builder, retirement);
@@ -168,6 +172,7 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   const { status, release } = builder;
   const { waves, verdict, entries, completed, corrections } = rollout;
   status.waves = waves;
+  status.unapplied = rollout.unapplied;
   status.unpruned = rollout.unpruned;
   status.deferredPrune = rollout.deferredPrune;
   status.heldBy = rollout.heldBy;
@@ -209,6 +214,7 @@ function recordRetirement(builder: StatusBuilder, retirement: Outcome["retiremen
   }
   status.interruptedBy = "Retirement";
   delete status.observedSince;
+  delete status.unapplied;
   delete status.appliedGeneration;
   if (retirement !== "Done") return;
   delete status.renderRef;

@@ -178,6 +178,8 @@ function openRollout(
   const isAutomaticRetry = plan.rollout === "Retry" && status.interruptedBy === "Remediation" && !cause;
   status.history = appendRollout(status.history, { ...row, ...origin, ...cause }, now, isAutomaticRetry);
   if (!reopened) status.waves = computeWaves(items.map((item) => ({ ...item, applied: false })), [], now);
+  // An edit stays unconfirmed until the new rollout has examined it.
+  status.unapplied &&= status.unapplied.filter(({ reason }) => reason === "Unconfirmed");
   if (clusterReplaced) delete status.renderRef;
   if (reopened || status.interruptedBy === "Retirement") {
     const hooksCompleted = reopened ? true : undefined;

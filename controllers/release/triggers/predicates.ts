@@ -44,6 +44,9 @@ export function applyChanged(old: Release, release: Release): boolean {
     status?.sourceRender ?? null,
     status?.renderRef ?? "",
     status?.waves?.map(({ applied, objects }) => applied === objects) ?? [],
+    status?.unapplied
+      ? [status.unapplied.map(({ object }) => object), status.waves?.map(({ applied }) => applied) ?? []]
+      : [],
     findCondition(status?.conditions, "Applied")?.reason ?? "",
   ]);
 }

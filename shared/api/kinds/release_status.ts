@@ -166,6 +166,16 @@ export const releaseStatus = z.object({
   interruptedBy: z.enum(["Suspend", "Retirement", "Remediation"]).optional().describe(
     "Why the rollout has to start again when the Release continues.",
   ),
+  unapplied: atomicList(z.object({
+    object: z.string().describe("The object, as group|kind|namespace|name."),
+    wave: int().describe("Number of its wave."),
+    reason: z.enum(["NotGranted", "Unconfirmed", "Rejected", "Waiting"]).describe(
+      "NotGranted: it exceeds spec.hub or a Grant. Unconfirmed: it exceeds spec.hub.maxDelete. Rejected: the API server refuses it, or it has another owner. Waiting: it is retried.",
+    ),
+    message: z.string().describe("The beginning of the explanation."),
+  })).optional().describe(
+    "For a parent, up to 100 manifests of the active Render that it cannot apply. Later waves wait for them.",
+  ),
   unpruned: z.string().optional().describe("The objects that are not pruned yet, and what each waits for."),
   deferredPrune: z.string().optional().describe(
     "A digest of the postponed deletions that a ReleaseSet's later steps must not carry out first. Without heldBy, they keep the step from passing.",

@@ -24,6 +24,7 @@ export * from "./references.ts";
 export * from "./release_state.ts";
 export * from "./restore_gap.ts";
 export * from "../queries/input_revisions.ts";
+export * from "../queries/unapplied_objects.ts";
 export * from "./selected_images.ts";
 export * from "./sets/set_actions.ts";
 export * from "./sets/set_approval.ts";

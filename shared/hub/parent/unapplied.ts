@@ -9,6 +9,7 @@ import {
   releaseSetSpec,
   releaseSpec,
 } from "../../api/mod.ts";
+import { hasAppliedObject } from "../../api/state/mod.ts";
 import { equalJson, isObject } from "../../base/json/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../kube/client/mod.ts";
 import { entryId, type EntryKey, managedEntries } from "../../status/inventory/mod.ts";
@@ -33,7 +34,7 @@ const finders = new WeakMap<readonly Unstructured[], Finder>();
  */
 export async function describeUnapplied(deps: ParentDeps, child: Child, parent: Release): Promise<string | undefined> {
   const { namespace = "", name } = child.object.metadata;
-  const { sourceRender, renders = [], renderRef, waves } = parent.status!;
+  const { sourceRender, renders = [], renderRef } = parent.status!;
   const { revision } = sourceRender!;
   const findDesired = await loadFinder(deps, parent, sourceRender!.renderRef);
   if (!findDesired) return `has not stored its Render of ${revision}`;
@@ -53,8 +54,7 @@ export async function describeUnapplied(deps: ParentDeps, child: Child, parent: 
   if (before.every(isSame) || (hasSpec && hasChangedFields(kind, child, desired, before))) return undefined;
   // Another tool applies the objects of an observed parent, and nothing records when.
   if (!hasSpec && parent.spec.observeOnly) return undefined;
-  const wave = waves?.find((candidate) => candidate.wave === getWave(desired));
-  const isApplied = isSame(before.at(-1)) && wave !== undefined && wave.applied === wave.objects;
+  const isApplied = isSame(before.at(-1)) && hasAppliedObject(parent.status, entryId(key), getWave(desired));
   if (isApplied && (!hasSpec || await isNewest(deps, kind, child))) return undefined;
   return `has not applied its ${hasSpec ? "spec" : "data"} of ${revision}`;
 }

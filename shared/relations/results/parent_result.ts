@@ -16,7 +16,8 @@ export function hasAppliedCommit(scope: CommitScope, stored: Release): boolean {
   const { status, reason } = readReleaseState(parent).conditions.Applied.current ?? {};
   const own = scope.age === undefined ? undefined : scope.changes!.listObjects(stored, scope.age);
   const { history, waves } = parent.status ?? {};
-  const { rejected, revision } = history?.at(-1) ?? {};
+  const { revision } = history?.at(-1) ?? {};
+  const rejected = parent.status?.unapplied?.map(({ object }) => object) ?? history?.at(-1)?.rejected;
   const unapplied = waves?.reduce((sum, { objects, applied }) => sum + objects - applied, 0);
   if (own && rejected && rejected.length === unapplied && scope.isIn(revision)) {
     if (!own.some(({ object }) => rejected.includes(object))) return true;
@@ -84,8 +85,12 @@ export function readParentResult(
   const others = new Set(own.map(({ object }) => object).filter((id) => !isChildId(id)));
   const later = history.slice(index + 1).find((entry) => entry.changes?.some(({ object }) => others.has(object)));
   if (later) return supersede(later.revision);
-  if (history[index]!.rejected && others.values().every((id) => needsNoHealth(id, own))) return SUCCEEDED;
-  if (rollout.rejected) return { state: "Waiting", message: cause, hold };
+  const isPartial = (entry: HistoryEntry): boolean =>
+    entry.rejected !== undefined || (entry === history.at(-1) && parent.status!.unapplied !== undefined);
+  if (
+    (isPartial(history[index]!) || isPartial(history.at(-1)!)) && others.values().every((id) => needsNoHealth(id, own))
+  ) return SUCCEEDED;
+  if (isPartial(rollout)) return { state: "Waiting", message: cause, hold };
   const isAlone = rollout === history.at(-1) && rollout.changes?.every((change) => own.includes(change));
   if ((others.size === 0 && !isAlone) || rollout.result === "Succeeded") return SUCCEEDED;
   if (rollout.result === "Superseded") return supersede(history[history.indexOf(rollout) + 1]?.revision);

@@ -1,11 +1,11 @@
 /** Compares the Renders that a commit gives Releases with what they have applied. @module */
 import { GROUP, type Release, type ReleaseSet, SET_ITEM, SET_ROLLOUT } from "../../api/mod.ts";
-import { parseStepRevision, readReleaseState } from "../../api/state/mod.ts";
+import { hasAppliedObject, parseStepRevision, readReleaseState } from "../../api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import { createManifestFinder, getWave, loadStoredObjects } from "../../hub/mod.ts";
 import { ignoreForbidden, keyOf, type Unstructured } from "../../kube/client/mod.ts";
-import type { EntryKey } from "../../status/inventory/mod.ts";
+import { entryId, type EntryKey } from "../../status/inventory/mod.ts";
 import { deploysCommits } from "../branch_inputs.ts";
 import { type NeighborContent, toRenderedContent } from "../claims.ts";
 import { awaitsInstallPreviews, loadSetPreview } from "../set_previews.ts";
@@ -80,13 +80,11 @@ export class CommitRenders {
     const renders = await Promise.all([renderRef, ...earlier].map((one) => this.#load(release, one)));
     if (!renders[0]) return undefined;
     const desired = renders[0].find(key);
-    const { history, waves } = release.status!;
+    const { history } = release.status!;
     if (desired && history?.at(-1)?.renderRef === renderRef) {
       // `Applied` becomes True only after the readers have read the change. A removal needs the end of the rollout.
       if (readReleaseState(release).conditions.Applied.current?.status === "True") return true;
-      if (isOrdered && waves?.some(({ wave, applied, objects }) => wave === getWave(desired) && applied === objects)) {
-        return true;
-      }
+      if (isOrdered && hasAppliedObject(release.status, entryId(key), getWave(desired))) return true;
     }
     if (renders.some((one) => one && !equalJson(one.find(key) ?? null, desired ?? null))) return false;
     return renders.includes(undefined) ? undefined : true;

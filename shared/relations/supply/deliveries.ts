@@ -19,6 +19,7 @@ import {
   findRollout,
   getRevision,
   getRolloutCondition,
+  hasRefusedManifests,
   hasUnrecordedInputs,
   type Input,
   isCurrent,
@@ -178,7 +179,9 @@ export class Deliveries {
       return { state: hasFailed ? "Failed" : "Waiting", reason: "its GitRepository has not fetched the commit" };
     }
     const { reason } = readReleaseState(release).conditions.Applied.current!;
-    const canRead = reason !== "SourceFailed" && !reasonHas(reason, "targetUnavailable") &&
+    const isAvailable = !reasonHas(reason, "targetUnavailable") ||
+      (reason === "NotGranted" && hasRefusedManifests(release.status));
+    const canRead = reason !== "SourceFailed" && isAvailable &&
       !reasonHas(reason, "holdsRender");
     if (canRead && !listFileInputs(release).every((input) => this.#isWanted(release, input, input.selected))) {
       return { state: "Reading" };

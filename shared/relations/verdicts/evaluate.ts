@@ -11,6 +11,7 @@ import {
 import {
   findRollout,
   getSelectedRevisions,
+  hasRefusedManifests,
   type Input,
   isWithheld,
   listFailedPolls,
@@ -66,7 +67,7 @@ export function evaluateRolloutWait(
     : { pending: "the controller has not reconciled the current spec" };
   if (!("pending" in progress)) return progress;
   // Without a Grant the controller reads no revision, so the expected one would never arrive.
-  if (applied?.reason === "NotGranted") {
+  if (applied?.reason === "NotGranted" && !hasRefusedManifests(release.status)) {
     return { pending: describe(applied), failsIfLasting: notApplied(release, describe(applied)).failed };
   }
   const delayed = findCondition(release.status?.conditions, "Delayed");

@@ -8,20 +8,26 @@ import {
   type Release,
   type ReleaseStatus,
 } from "../../api/mod.ts";
-import type { KubeObject } from "../../kube/client/mod.ts";
+import { keyOf, type KubeObject } from "../../kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
 import { Blocked, POLL_MS } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/mod.ts";
-import { findUninstalls, type UninstallContext } from "./fleet_limit/find_uninstalls.ts";
+import { findCauses } from "./fleet_limit/find_causes.ts";
+import { findUninstalls, predictChanges, type UninstallContext } from "./fleet_limit/find_uninstalls.ts";
+import { isHubInput, loadFinder } from "./fleet_limit/hub_changes.ts";
+import type { Uninstall } from "./fleet_limit/set_effect.ts";
 
 const FLEET_KINDS: ReadonlySet<string> = new Set([
   ...["Release", "ReleaseSet", "Cluster"].map((kind) => `${GROUP}/${kind}`),
   "/Namespace",
 ]);
 
+const LOOSEN = "retire or remove the deletion guards of";
+
 type LimitContext = Uses<"release" | "status" | "rendered">;
+type Affected = EntryKey & { effect?: string };
 
 /** Whether the object counts toward `spec.hub.maxDelete`. */
 export function isFleetObject(release: Release, { group = "", kind }: EntryKey): boolean {
@@ -35,13 +41,13 @@ export function isFleetObject(release: Release, { group = "", kind }: EntryKey):
 export function checkFleetLimit(
   { release, status, rendered }: LimitContext,
   change: string,
-  affected: readonly (EntryKey & { effect?: string })[],
+  affected: readonly Affected[],
   before: readonly EntryKey[],
 ): Blocked | undefined {
   const max = release.spec.hub?.maxDelete ?? 0;
   const total = before.filter((key) => isFleetObject(release, key)).length;
   if (!isOverLimit(affected.length, total, max) || isConfirmed(release, status)) return undefined;
-  const names = formatList(affected.map((key) => formatObjectRef(key) + (key.effect ? ` (${key.effect})` : "")));
+  const names = formatAffected(affected);
   const sets = affected.filter((key) => !key.effect && isReleaseSet(key));
   const risk = sets.length < affected.length ? ", which can uninstall their applications" : "";
   const kept = sets.length > 0 ? `. ${explainDeletedSets(sets)}` : "";
@@ -53,14 +59,28 @@ export function checkFleetLimit(
   );
 }
 
-/** Like {@link checkUninstallingEdits}, but the caller decides how an edited Release is rendered. */
-export async function checkEdits(
-  ctx: LimitContext & UninstallContext,
+export type EditContext = LimitContext & UninstallContext;
+
+export interface UnconfirmedEdits {
+  blocked: Blocked;
+  /** What each manifest that needs the confirmation would do, by entry ID. The others uninstall nothing. */
+  causes: Map<string, string>;
+}
+
+/**
+ * Returns the hold if the apply could uninstall too many Releases, whichever object and field causes that.
+ * @param refused the IDs of the items that are not going to be applied
+ */
+export async function findUnconfirmedEdits(
+  ctx: EditContext,
   items: readonly ApplyItem[],
-): Promise<Blocked | undefined> {
+  refused: ReadonlySet<string>,
+): Promise<UnconfirmedEdits | undefined> {
   const { release, status } = ctx;
   if (!release.spec.hub || isConfirmed(release, status)) return undefined;
-  const { uninstalls, members } = await findUninstalls(ctx, items);
+  const prediction = await predictChanges(ctx, items, refused);
+  const { uninstalls, members } = await findUninstalls(ctx, prediction, prediction.changes);
+  if (uninstalls.length === 0) return undefined;
   const toKey = ({ kind = "Release", metadata: { namespace = "", name } }: KubeObject): EntryKey => ({
     group: GROUP,
     kind,
@@ -68,16 +88,29 @@ export async function checkEdits(
     name,
   });
   const before = managedEntries(ctx.inventory());
-  const affected = uninstalls.map(({ object, cause }) => ({ ...toKey(object), effect: cause }));
-  const total = [...before, ...members.map(toKey)];
-  const blocked = checkFleetLimit(ctx, "retire or remove the deletion guards of", affected, total);
+  const toAffected = ({ object, cause }: Uninstall): Affected => ({ ...toKey(object), effect: cause });
+  // The objects that the same change adds must not raise a percentage.
+  const findApplied = await loadFinder(ctx, status.renderRef);
+  const total = [...before.filter((entry) => !findApplied || findApplied(entry)), ...members.map(toKey)];
+  const blocked = checkFleetLimit(ctx, LOOSEN, uninstalls.map(toAffected), total);
   if (!blocked) return undefined;
   // The same confirmation also allows this rollout's prune, so the message must list the objects to be pruned too.
   const ids = new Set(items.map(({ id }) => id));
   const stale = release.spec.prune ? before.filter((entry) => !ids.has(entryId(entry))) : [];
   const pruned = `. It also prunes ${formatCount(stale.length, "object")}: ${formatList(stale.map(formatObjectRef))}`;
+  const found = await findCauses(ctx, prediction);
+  const causes = new Map<string, string>();
+  for (const item of items.filter((item) => isHubInput(ctx, item))) {
+    const change = prediction.changes.get(item.kind, keyOf({ metadata: item }));
+    const effects = change && found.get(change);
+    if (effects) causes.set(item.id, `would ${LOOSEN} ${formatAffected(effects.map(toAffected))}`);
+  }
   // The result depends on other objects, whose changes do not enqueue this Release.
-  return new Blocked(blocked.reason, blocked.message + (stale.length > 0 ? pruned : ""), POLL_MS);
+  return { blocked: new Blocked(blocked.reason, blocked.message + (stale.length > 0 ? pruned : ""), POLL_MS), causes };
+}
+
+function formatAffected(affected: readonly Affected[]): string {
+  return formatList(affected.map((key) => formatObjectRef(key) + (key.effect ? ` (${key.effect})` : "")));
 }
 
 /**

@@ -210,14 +210,14 @@ function isChild({ group, kind }: ManagedEntry): boolean {
   return group === GROUP && kind === "Release";
 }
 
-/** Yields the removed children that have an application to uninstall, each with its own peers and objects. */
+/** Yields the removed children that have an application, each with its own peers and objects. */
 export async function* listRemovedChildren(
   ctx: Context,
   stale: readonly ManagedEntry[],
 ): AsyncGenerator<{ entry: ManagedEntry; child: Context; objects: ManagedEntry[] }> {
   for (const entry of ctx.release.spec.hub ? stale.filter(isChild) : []) {
     const release = await ignoreNotFound(ctx.client.get<Release>(RELEASES, entry));
-    if (!release || !activeRender(release.status) || isOrphaned(release) || isDeletedOrRetired(release)) continue;
+    if (!release || !activeRender(release.status) || isDeletedOrRetired(release)) continue;
     const peers = await readPeersOf(ctx, release);
     yield { entry, child: { ...ctx, release, peers }, objects: await peers.readEntries(keyOf(release)) };
   }
@@ -228,7 +228,7 @@ export async function waitForSuccessorsOfChildren(ctx: Context, stale: readonly 
   const changes: ChangeSet = new Map();
   const removed = new Set(stale.filter(isChild).map((metadata) => keyOf({ metadata })));
   for await (const { entry, child, objects } of listRemovedChildren(ctx, stale)) {
-    const wait = await findSuccessorWait(child, objects, removed);
+    const wait = !isOrphaned(child.release) && await findSuccessorWait(child, objects, removed);
     if (!wait) continue;
     const message = `waits because ${describeSuccessorWait(wait, child.release)}`;
     changes.set(entry, {

@@ -10,8 +10,9 @@ import { checkPromotion } from "./promotion.ts";
 import { checkFreeze, checkFrozenUninstall } from "./freeze.ts";
 import type { GateContext, Uses } from "../context.ts";
 import type { Blocked } from "../common/mod.ts";
-import { checkHubObjects } from "./hub_objects.ts";
-import { checkGrantedObjects } from "./granted_objects.ts";
+import { findOutOfScope } from "./hub_objects.ts";
+import { findUngrantedObjects } from "./granted_objects.ts";
+import { checkRefusals } from "./refusals.ts";
 import { checkClusterPause, checkPause, checkPin } from "./pause.ts";
 import { checkOrderIsPossible, checkPredecessors } from "./predecessors.ts";
 import { checkApproval } from "./manual_sync.ts";
@@ -26,20 +27,22 @@ export type Gate<T, Context = GateContext> = {
   check(ctx: Context, subject: T): Blocked | undefined | Promise<Blocked | undefined>;
 }["check"];
 
-/** These reject a Render, so waiting does not help. */
+/** These reject a Render, so waiting does not help. A parent withholds only the refused manifests. */
 export const RENDER_GATES = {
   /**
    * An object for the hub exceeds [`spec.hub.scope`](docs/reference/gitops.md#permissions).
    * @reason NotGranted
    * @end Change the object or the scope.
    */
-  HubScope: ({ release }, { objects, target }) => checkHubObjects(objects, release, target.grant !== undefined),
+  HubScope: ({ release }, { objects, target }) =>
+    checkRefusals(release, findOutOfScope(objects, release, target.grant !== undefined)),
   /**
    * An object exceeds the Release's [Grant](docs/reference/grants.md).
    * @reason NotGranted
    * @end Change the object or the Grant.
    */
-  Grant: ({ release }, { objects, target }) => checkGrantedObjects(objects, release, target),
+  Grant: async ({ release }, { objects, target }) =>
+    checkRefusals(release, await findUngrantedObjects(objects, release, target)),
 } satisfies Record<string, Gate<Uses<"objects" | "target">, Uses<"release">>>;
 
 /** These make a valid Render wait. */

@@ -1,20 +1,20 @@
-/** Rejects a Render that exceeds its Grant before any of it is applied. The target's client enforces the same limits. @module */
+/** Finds the objects that exceed a Grant, before any is applied. The target's client enforces the same limits. @module */
 import { checkGrantedObject, goesToHub, type Release } from "../../api/mod.ts";
 import { findSkipMarker, resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isPrerequisite } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/mod.ts";
 import { formatObjectRef } from "../../status/inventory/mod.ts";
 import { findCustomKinds, findResource } from "../desired/mod.ts";
 
-/** Checks objects and hooks. A chart's `crds/` is exempt, because a CRD that already exists is not written. */
-export async function checkGrantedObjects(
+/** Returns the message for each such object or hook. A chart's `crds/` is exempt, because a CRD that already exists is not written. */
+export async function findUngrantedObjects(
   objects: readonly Unstructured[],
   release: Release,
   target: Target,
-): Promise<Blocked | undefined> {
-  if (!target.grant) return undefined;
+): Promise<Map<Unstructured, string>> {
+  const refusals = new Map<Unstructured, string>();
+  if (!target.grant) return refusals;
   const crds = findCustomKinds(objects);
   for (const object of objects) {
     if (isPrerequisite(object) || findSkipMarker(object)) continue;
@@ -26,7 +26,7 @@ export async function checkGrantedObjects(
     if (!scope) continue;
     const key = { group, kind, namespace: resolveObjectNamespace(object, release, scope), name: object.metadata.name };
     const denied = checkGrantedObject(target.grant, key);
-    if (denied) return new Blocked("NotGranted", `Cannot apply ${formatObjectRef(key)}: ${denied}`);
+    if (denied) refusals.set(object, `Cannot apply ${formatObjectRef(key)}: ${denied}`);
   }
-  return undefined;
+  return refusals;
 }

@@ -1,4 +1,4 @@
-/** Rejects a Render whose hub objects exceed `spec.hub.scope`. The API server decides everything else. @module */
+/** Finds the hub objects that exceed `spec.hub.scope`. The API server decides everything else. @module */
 import {
   getClusterRef,
   goesToHub,
@@ -12,24 +12,19 @@ import { equalJson } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, isHook, isPrerequisite } from "../../render/pipeline/mod.ts";
-import { Blocked } from "../common/mod.ts";
 import { formatObjectRef } from "../../status/inventory/mod.ts";
 
 /**
- * The kinds that `spec.hub.scope: Release` allows. Only for these can the controller check that an object stays within
- * the permissions of the Release that applies it.
- */
-
-/**
- * Returns `Blocked` for the first object that the Release may not apply to the hub.
+ * Returns the message for each object that the Release may not apply to the hub.
  *
  * @param hasGrant whether a Grant limits the Release on its cluster
  */
-export function checkHubObjects(
+export function findOutOfScope(
   objects: readonly Unstructured[],
   release: Release,
   hasGrant: boolean,
-): Blocked | undefined {
+): Map<Unstructured, string> {
+  const refusals = new Map<Unstructured, string>();
   for (const object of objects) {
     const { group, kind } = getGroupVersionKind(object);
     if (!goesToHub(release, group)) continue;
@@ -39,9 +34,9 @@ export function checkHubObjects(
       : checkMaxDelete(object, release) ?? checkScope(object, namespace, release, hasGrant);
     if (!denied) continue;
     const name = formatObjectRef({ group, kind, namespace: "", ...object.metadata });
-    return new Blocked("NotGranted", `Cannot apply ${name}: ${denied}`);
+    refusals.set(object, `Cannot apply ${name}: ${denied}`);
   }
-  return undefined;
+  return refusals;
 }
 
 function isRelease(object: Unstructured): boolean {

@@ -39,7 +39,7 @@ export interface ObjectPreview {
   owner?: string;
   error?: string;
   /** Why the cluster does not accept the change. An `error` without it means that the object could not be read. */
-  cause?: StatusError | "Conflict" | "Unserved" | "Irreversible" | "PodSecurity" | "Quota";
+  cause?: StatusError | "NotGranted" | "Conflict" | "Unserved" | "Irreversible" | "PodSecurity" | "Quota";
   note?: string | undefined;
   /** What the server has said about a request that it accepts. It is not redacted. */
   warnings?: string[] | undefined;

@@ -53,6 +53,7 @@ import { mapLimit } from "../../base/runtime/mod.ts";
 import type { ChangeSet } from "../changes/change_set.ts";
 import { previewPrune, toObjectPreviews } from "./preview_removal.ts";
 import { findFirstHold, RENDER_GATES } from "../gates/gates.ts";
+import { findRefusedItems } from "../gates/refusals.ts";
 
 /**
  * @param isInventoryOnly omits `spec.createNamespace`, the CRDs from `crds/` and what a restore has left untracked
@@ -102,6 +103,8 @@ function toSides(results: readonly ObjectPreview[]): RolloutPreview {
 export async function previewObjects(input: ObjectsInput, isInventoryOnly = false): Promise<{
   results: ObjectPreview[];
   items: ApplyItem[];
+  /** With overrides, and including hooks. */
+  objects: readonly Unstructured[];
   holds: string[];
   warning: string | undefined;
 }> {
@@ -118,12 +121,18 @@ export async function previewObjects(input: ObjectsInput, isInventoryOnly = fals
   // The replica count stays while its autoscaler moves to another Release.
   const isMoving = removals.some(({ key, effect }) => effect === "HandOver" && isAutoscaler(key));
   const manifests = isMoving ? undefined : rendered.objects;
+  const refused = await findRefusedItems({ ...input, objects }, items);
   const untrackedIds = new Set(untracked.entries.map(entryId));
   const results = [
     ...isInventoryOnly ? [] : await previewPrerequisites(input, items, objects.filter(isPrerequisite)),
+    ...items.filter(({ id }) => refused.has(id)).map((item): ObjectPreview => ({
+      key: entryKey(item),
+      cause: "NotGranted",
+      error: `NotGranted: ${refused.get(item.id)}`,
+    })),
     ...await previewItems(
       input,
-      items.filter(({ object }) => input.plan?.isChanged(object) ?? true),
+      items.filter(({ id, object }) => !refused.has(id) && (input.plan?.isChanged(object) ?? true)),
       objects,
       manifests,
     ),
@@ -132,6 +141,7 @@ export async function previewObjects(input: ObjectsInput, isInventoryOnly = fals
   return {
     results,
     items,
+    objects,
     holds,
     warning: untracked.listErrors.length === 0
       ? undefined

@@ -62,6 +62,7 @@ const OWNED_FIELDS = [
   "unpruned",
   "deferredPrune",
   "heldBy",
+  "unapplied",
   "otherPaths",
   "freeze",
   "pin",

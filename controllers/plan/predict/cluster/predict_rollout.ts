@@ -31,7 +31,7 @@ import {
   type ObjectsInput,
 } from "../../../../shared/release/preview/object_preview.ts";
 import { previewObjects } from "../../../../shared/release/preview/preview_rollout.ts";
-import { checkEdits } from "../../../../shared/release/changes/fleet_limit.ts";
+import { decideWithheld } from "../../../../shared/release/gates/withheld.ts";
 import type { ClusterContext, Rollout } from "./cluster_context.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
 import { type Edit, listEdits } from "../diff.ts";
@@ -68,7 +68,7 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   if (typeof preview === "string") return await reportBlocked(ctx, rollout, input, preview);
   if (preview.warning) findings.addGap("Limitation", undefined, preview.warning);
   findings.prediction.holds.push(...preview.holds);
-  findings.addHold(await findFleetHold(ctx, input, preview.items));
+  await reportWithheld(ctx, input, preview);
 
   findings.addHold(await findBrokenParent(ctx));
   const hooks = listHooks(ctx, input, merged);
@@ -287,21 +287,27 @@ async function findBrokenParent(ctx: ClusterContext): Promise<string | undefined
   return wait && `${wait.message}. That ends with the commit that repairs it`;
 }
 
-/** Returns the message of `spec.hub.maxDelete` for edits that can uninstall Releases. */
-async function findFleetHold(
+/** Reports the hold of `spec.hub.maxDelete` on edits, and records which manifests of a parent are not applied. */
+async function reportWithheld(
   ctx: ClusterContext,
   { rendered }: ObjectsInput,
-  items: readonly ApplyItem[],
-): Promise<string | undefined> {
+  { items, objects }: { items: readonly ApplyItem[]; objects: Objects },
+): Promise<void> {
   // A confirmation of the current rollout does not carry over to a new one.
   const { renders: _, ...status } = ctx.release.status ?? {};
-  const blocked = await checkEdits({
+  const withheld = await decideWithheld({
     ...ctx,
+    objects,
     status,
     rendered,
     renderer: { loadContent: (release, renderRef) => tryGetRender(ctx.client, release.metadata, renderRef) },
     // The controller renders the edited spec with its real Secrets, which a plan must not do.
     explainEmptyRender: () => Promise.resolve("has allowEmpty, so this applies if it renders no objects"),
   }, items);
-  return blocked?.message;
+  const { prediction } = ctx.findings;
+  if (withheld.unconfirmed) prediction.holds.push(withheld.unconfirmed.message);
+  const first = Math.min(...items.filter(({ id }) => withheld.objects.has(id)).map(({ wave }) => wave));
+  const stops = ctx.release.spec.waves?.some(({ wave, onFailure }) => wave === first && onFailure === "Stop");
+  const held = items.filter(({ id, wave }) => withheld.objects.has(id) || wave > first || (stops && wave === first));
+  if (held.length > 0) prediction.heldObjects = new Set(held.map(({ id }) => id));
 }

@@ -20,19 +20,31 @@ import {
 
 export type UninstallContext = ChangeContext & SetContext;
 
+/** The live objects that an apply might affect. A set that the apply creates has no `before`. */
+export interface Subjects {
+  releases: Release[];
+  sets: { key: string; before: ReleaseSet | undefined }[];
+}
+
+export interface PredictedChanges extends Subjects {
+  changes: HubChanges;
+}
+
 /**
  * Compares each Release before and after the apply. That includes the Releases of ReleaseSets, and Releases that the
  * Render does not contain but whose sources, Clusters or values it changes. `members` are those of the compared sets.
  */
 export async function findUninstalls(
   ctx: UninstallContext,
-  items: readonly ApplyItem[],
+  { releases, sets }: Subjects,
+  changes: HubChanges,
 ): Promise<{ uninstalls: Uninstall[]; members: Release[] }> {
-  const { changes, releases, sets } = await predictChanges(ctx, items);
   const uninstalls: Uninstall[] = [];
   const members: Release[] = [];
   const compared = new Set<string>();
-  for (const { before, after } of sets) {
+  for (const { key, before } of sets) {
+    const after = changes.get<ReleaseSet>("ReleaseSet", key)?.after ?? before;
+    if (!after) continue;
     const found = await findSetUninstalls(ctx, changes, before, after);
     uninstalls.push(...found.uninstalls);
     for (const member of found.members) compared.add(keyOf(member));
@@ -51,15 +63,18 @@ export async function findUninstalls(
   return { uninstalls, members };
 }
 
-/** Returns the changes, with the live Releases and the sets that they might affect. */
-async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]): Promise<{
-  changes: HubChanges;
-  releases: Release[];
-  sets: { before: ReleaseSet | undefined; after: ReleaseSet }[];
-}> {
+/**
+ * Returns the changes, with the live Releases and the sets that they might affect.
+ * @param refused the IDs of the items that are not going to be applied
+ */
+export async function predictChanges(
+  ctx: UninstallContext,
+  items: readonly ApplyItem[],
+  refused: ReadonlySet<string>,
+): Promise<PredictedChanges> {
   const changes = new HubChanges();
   const isSubject = ({ kind }: { kind: string }): boolean => kind === "Release" || kind === "ReleaseSet";
-  const hubItems = await listHubItems(ctx, items);
+  const hubItems = await listHubItems(ctx, items.filter(({ id }) => !refused.has(id)));
   for (const { item, isEdited } of hubItems.filter(({ item }) => isSubject(item))) {
     const isSet = item.kind === "ReleaseSet";
     const { spec, metadata } = item.object;
@@ -99,9 +114,13 @@ async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]
     for (const item of inputs) changes.add(await predictChange(ctx, item, await readLive(ctx, item)));
     for (const removal of removals) changes.add(removal);
   }
-  return changes.list().length === 0
-    ? { changes, releases: [], sets: [] }
-    : { changes, releases: [...releases.values()], sets: atRisk.filter(({ after }) => mightRead(after, changes)) };
+  if (changes.list().length === 0) return { changes, releases: [], sets: [] };
+  const readers = atRisk.filter(({ after }) => mightRead(after, changes));
+  return {
+    changes,
+    releases: [...releases.values()],
+    sets: readers.map(({ before, after }) => ({ key: keyOf(after), before })),
+  };
 }
 
 /** Whether the spec retires the Release or has `allowEmpty`. Without one of these, no change can uninstall it. */

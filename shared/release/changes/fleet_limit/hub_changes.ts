@@ -1,11 +1,12 @@
 /** Predicts what applying a Render would do to the objects in the hub. @module */
 import { goesToHub, grantSpec, GROUP, releaseSetSpec, releaseSpec } from "../../../api/mod.ts";
+import { findUnapplied, MAX_UNAPPLIED } from "../../../api/state/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { APPLY_MANAGER } from "../../../cluster/apply/mod.ts";
 import { getOwner } from "../../../cluster/target/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
 import { entryId, type EntryKey, managedEntries } from "../../../status/inventory/mod.ts";
-import { getRelease } from "../../../hub/mod.ts";
+import { createManifestFinder, getRelease } from "../../../hub/mod.ts";
 import type { HubChange } from "../../../releaseset/resolve/mod.ts";
 import { DELETION_POLICY_ANNOTATION } from "../../common/mod.ts";
 import type { Uses } from "../../context.ts";
@@ -14,26 +15,42 @@ import { GUARD_FIELDS } from "./guards.ts";
 
 export type ChangeContext =
   & Uses<
-    "release" | "status" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
+    "release" | "status" | "rendered" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
   >
   & { renderer: Pick<Uses<"renderer">["renderer"], "loadContent"> };
 
 /** Whether the object is in the hub and can influence a Release. */
-function isHubInput({ release }: ChangeContext, { group = "", kind }: EntryKey): boolean {
+export function isHubInput({ release }: ChangeContext, { group = "", kind }: EntryKey): boolean {
   return goesToHub(release, group) && (group === GROUP || (group === "" && ["ConfigMap", "Secret"].includes(kind)));
 }
 
-/** Returns the hub objects, and whether their manifests differ from the applied Render. */
+/** Returns a lookup in a stored Render, or undefined if there is none. */
+export async function loadFinder(
+  { release, renderer }: ChangeContext,
+  renderRef: string | undefined,
+): Promise<ReturnType<typeof createManifestFinder> | undefined> {
+  const content = renderRef === undefined ? undefined : await renderer.loadContent(release, renderRef);
+  return content && createManifestFinder(content.objects, release);
+}
+
+/**
+ * Returns the hub objects, and whether their manifests may differ from those that were applied. The previous Render may
+ * have been applied in part, and what it has left unapplied is still an edit.
+ */
 export async function listHubItems(
   ctx: ChangeContext,
   items: readonly ApplyItem[],
 ): Promise<{ item: ApplyItem; isEdited: boolean }[]> {
-  const { release, status, renderer } = ctx;
-  const applied = status.renderRef === undefined ? undefined : await renderer.loadContent(release, status.renderRef);
-  const identify = (object: Unstructured): string => `${object.kind} ${keyOf(object)}`;
-  const manifests = new Map(applied?.objects.map((object) => [identify(object), object]));
-  return items.filter((item) => isHubInput(ctx, item))
-    .map((item) => ({ item, isEdited: !equalJson(manifests.get(identify(item.object)), item.object) }));
+  const { status, rendered } = ctx;
+  const isApplied = status.renderRef === rendered.renderRef && status.appliedGeneration !== undefined;
+  const previous = isApplied ? undefined : status.history?.findLast((one) => one.renderRef !== rendered.renderRef);
+  const renderRefs = new Set([status.renderRef, previous?.renderRef ?? status.renderRef]);
+  const finders = await Promise.all(renderRefs.values().map((renderRef) => loadFinder(ctx, renderRef)));
+  const isTruncated = status.unapplied?.length === MAX_UNAPPLIED;
+  const isEdited = (item: ApplyItem): boolean =>
+    isTruncated || findUnapplied(status, item.id) !== undefined ||
+    finders.some((find) => !equalJson(find?.(item), item.object));
+  return items.filter((item) => isHubInput(ctx, item)).map((item) => ({ item, isEdited: isEdited(item) }));
 }
 
 /** Returns the deletions of the hub objects that are no longer rendered. */
