@@ -6,7 +6,9 @@ import {
   CONFIG_MAPS,
   GRANTS,
   NAMESPACES,
+  RELEASE_INVENTORIES,
   RELEASE_SET,
+  type ReleaseInventory,
   RELEASES,
   SECRETS,
 } from "../../shared/api/mod.ts";
@@ -251,6 +253,23 @@ for (const [gate, { prepare, object, cause, deployed }] of Object.entries(REJECT
     assert.equal(await fleet.read("web"), deployed);
   });
 }
+
+testFleet(
+  "a parent withholds only what exceeds its Grant, and does not list it in its inventory",
+  FILES,
+  async (fleet) => {
+    const { prepare, object } = REJECTIONS.Grant;
+    await install(fleet, [...prepare, edit("web", { hub: {} }), commit({ ...UPDATE, "web/other.yaml": object })]);
+    await fleet.expect({ web: "2 -" });
+    await checkReason(fleet, "web", "RENDER_GATES", "Grant");
+    const { client } = fleet.convoy;
+    const { inventory } = await client.get<ReleaseInventory>(RELEASE_INVENTORIES, {
+      namespace: "default",
+      name: "web",
+    });
+    assert.deepEqual(inventory!.filter(({ name }) => name === "other"), []);
+  },
+);
 
 const protect = (finalizers: string[]): Step => (fleet) =>
   fleet.platform.clusters["c1"]!.client
