@@ -93,6 +93,17 @@ function readPruneCauses(status: ReleaseStatus, { blocked }: Outcome): Cause[] |
 function readRolloutCauses(status: ReleaseStatus, { blocked, rollout }: Outcome): Cause[] | undefined {
   // The result of an automatic rollback says nothing about the revision that has failed.
   if (status.remediation?.rollback) return undefined;
+  const withheld = rollout?.unapplied?.filter(({ reason }) => reason === "NotGranted" || reason === "Unconfirmed") ??
+    [];
+  if (withheld.length > 0 && status.history?.at(-1)?.result !== "HookFailed") {
+    // The wait for a confirmation is a failure of the stage Prune, even after the rollout has timed out.
+    return [
+      ...withheld.filter(({ reason }) => reason === "NotGranted")
+        .map(({ object, message }) => ({ reason: "ApplyFailed", message, objects: [object] })),
+      ...(rollout!.rejections ?? []).map((rejection) => ({ ...rejection, reason: "ApplyFailed" })),
+      ...listHealthCauses("Failed", rollout!.entries),
+    ];
+  }
   if (rollout?.rejections?.length && getFailureStage(rollout.applied.reason) === "Rollout") {
     return rollout.rejections.map((rejection) => ({ ...rejection, reason: rollout.applied.reason }));
   }

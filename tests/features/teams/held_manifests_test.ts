@@ -1,6 +1,6 @@
 /** One manifest of a parent is refused or awaits a confirmation. The other applications keep deploying. */
 import assert from "node:assert/strict";
-import { API_VERSION, CONFIG_MAPS, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { API_VERSION, CONFIG_MAPS, parseCommit, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { child, type Files, installRoot, manifest, set } from "../reporting/commit_cases.ts";
 import { folder, pipeline, testShop } from "./shop.ts";
@@ -12,6 +12,10 @@ const readRelease = (fleet: SimulatedFleet, name: string): Promise<Release> =>
 const listUnapplied = async (fleet: SimulatedFleet): Promise<string[] | undefined> =>
   (await readRelease(fleet, "root")).status!.unapplied?.map(({ object, reason }) =>
     `${object.split("|").at(-1)} ${reason}`
+  );
+const listFailures = async (fleet: SimulatedFleet): Promise<string[] | undefined> =>
+  (await readRelease(fleet, "root")).status!.failures?.map(({ reason, commits = [] }) =>
+    `${reason} ${commits.map(({ revision }) => parseCommit(revision)!.slice(0, 7))}`
   );
 /** Edits the manifest of a child together with its files. */
 const move = (name: string, version: string, spec: object = {}): Files => ({
@@ -27,7 +31,8 @@ const inWave = (files: Files, wave: number): Files =>
     }),
   );
 async function forbidDeletions(fleet: SimulatedFleet): Promise<void> {
-  await fleet.convoy.client.patch(RELEASES, key("root"), { type: "merge", body: { spec: { hub: { maxDelete: 0 } } } });
+  const body = { spec: { hub: { maxDelete: 0 }, timeout: "1m" } };
+  await fleet.convoy.client.patch(RELEASES, key("root"), { type: "merge", body });
   await fleet.run(5);
 }
 async function isPlannedToWait(fleet: SimulatedFleet, change: Files, name: string): Promise<boolean> {
@@ -67,6 +72,8 @@ testShop("a guard stays until its removal is confirmed, while other manifests ar
   await shop.expect("cart/app", "1 1");
   assert.equal((await readRelease(fleet, "cart-c1")).spec.prune, false);
   assert.deepEqual(await listUnapplied(fleet), ["cart Unconfirmed"]);
+  await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^TimedOut/);
+  assert.deepEqual(await listFailures(fleet), [`PruneBlocked ${unguarded!.slice(0, 7)}`]);
   await shop.expectStatus(unguarded, "pending: Release root waits: PruneBlocked");
 
   await shop.run("sync root --confirm-prune");
@@ -88,6 +95,7 @@ testShop("a refused manifest fails its own commit, and the sets keep deploying",
   assert.match(await fleet.describe(RELEASES, "root", "Applied"), /^NotGranted: Cannot apply Release.*maxDelete/);
   assert.equal(await fleet.describe(RELEASES, "team", "Applied"), "");
   assert.deepEqual(await listUnapplied(fleet), ["team NotGranted"]);
+  assert.deepEqual(await listFailures(fleet), [`ApplyFailed ${refused!.slice(0, 7)}`]);
   await shop.expectStatus(refused, "failure");
   for (const commit of commits) {
     await shop.expectStatus(commit, "success");
