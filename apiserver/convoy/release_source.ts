@@ -63,7 +63,8 @@ const ALL_SOURCES = {
  * repository, and `part=images&registry=NAME` a registry of its images. `part=carried` adds the status fields of the
  * Release that follow from commits that do not affect it, because the paths that a commit changes are not shown.
  * `part=supply` responds with what keeps the values of `revision` from the Release, or from those that the label selector `releases` matches.
- * `part=commit` responds with the commit that stands for `revision`, and `part=family` with its result below a parent.
+ * `part=commit` responds with the commit that stands for `revision`. `step` adds its result up to that step, or with 0 in the whole application.
+ * `part=family` responds with its result below a parent.
  * `part=changes` lists the commits between `from` and `revision`. `part=report` responds with where `revision` is in all
  * applications that the user may read. `part=merge` responds with the commit that has brought `revision` from another branch.
  */
@@ -198,7 +199,9 @@ async function respondAboutCommits(
     return respond({ merge: (isAllowed && await readMerge(client, application, asked)) || null });
   }
   if (query.get("part") !== "changes") {
-    return respond({ standIn: (isAllowed && await readStandIn(client, application, asked)) || null });
+    const step = query.get("step");
+    const result = step === null ? undefined : { now: asked.clock.now(), step: Number(step) || undefined };
+    return respond({ standIn: (isAllowed && await readStandIn(client, application, { ...asked, result })) || null });
   }
   const range = { from: query.get("from") ?? "", to: asked.revision ?? "" };
   return respond({ changes: (isAllowed && await readCommitRange(client, application, range, asked.signal)) || null });

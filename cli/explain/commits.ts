@@ -9,9 +9,9 @@ import {
   describeCommits,
   describeKnownBranch,
   describeOtherBranch,
+  describePlacement,
   formatRevert,
   needsRevert,
-  PLACEMENTS,
 } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
@@ -88,7 +88,7 @@ function formatApplication(
 ): string {
   const places = clusters.map(({ stepName, names, count, state, since, version, laterCommit, problem }) => [
     `  ${stepName && stepName !== names.join() ? `${stepName}: ` : ""}${formatNames(names, 3, count)}`,
-    PLACEMENTS[state] + (since ? ` since ${since}` : ""),
+    describePlacement({ state, laterCommit }) + (since ? ` since ${since}` : ""),
     [
       version && `runs ${version}`,
       laterCommit && `${state === "Reverted" ? "reverted by" : "at the later commit"} ${describeCommit(laterCommit)}`,

@@ -3,6 +3,7 @@ import {
   type GitRepository,
   type HelmRegistry,
   matchesRevision,
+  parseCommit,
   type Release,
   type ReleaseSet,
   type SetRevisionStatus,
@@ -22,7 +23,7 @@ import {
   RevisionTracker,
   selectReaders,
 } from "../../shared/relations/mod.ts";
-import { describeSkipped, resolveCommit } from "../wait/commit.ts";
+import { describeCarrier, describeSkipped, judgeResults, resolveCommit } from "../wait/commit.ts";
 import { createMergeCheck } from "../wait/merge.ts";
 import { mayGetLaterValues, type Observation, pollWithValues } from "../wait/suppliers.ts";
 import {
@@ -52,6 +53,8 @@ export interface SetWaitOptions extends WaitContext, Pick<PollOptions, "timeoutM
   step?: number | undefined;
   /** An ID, a commit or a version. By default, the revision with what the sources have fetched last. */
   revision?: string | undefined;
+  /** The commit by which the user has named a revision whose ID is given. */
+  commit?: string | undefined;
 }
 
 export interface SetWaitResult {
@@ -65,6 +68,10 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   if (set.spec.items?.pullRequests) return await waitForEnvironments(client, set, options);
   let result = await waitForPass(client, set, options, false);
   const { step, revision } = options;
+  if (result.isRecorded) {
+    for (const text of new Set(result.warnings)) options.report(`warning: ${text}`);
+    return { set: result.set, summary: summarize(result, step, []) };
+  }
   const { onFailure } = result.set.spec.strategy;
   // Without followed sources, a commit or version is not part of the revision, so only the Releases show it.
   const isUnpinned = !result.set.status?.sources?.length;
@@ -112,6 +119,9 @@ interface Pass {
   /** The IDs of the revision that was awaited, and of the one that has passed. */
   expected: string;
   passed: string;
+  /** Whether the set has gone on to a later commit, so that its Releases no longer show the result. */
+  isRecorded?: boolean;
+  carriedBy?: string | undefined;
   warnings: string[];
 }
 
@@ -130,27 +140,41 @@ function waitForPass(
   const evaluate = async (signal: AbortSignal): Promise<Progress<Pass>> => {
     const warnings: string[] = [];
     set = await rereadSet(client, set, signal, (text) => warnings.push(text));
+    const commit = getRevision(set, revision) ? options.commit : revision;
+    const standIn = await resolveCommit(client, set, commit, signal, { now: options.clock.now(), step });
+    const recorded = standIn?.result && judgeResults([standIn.result]);
+    const readRecord = (): Progress<Pass> => {
+      if (!("done" in recorded!)) return recorded!;
+      const { carriedBy, warnings: later } = recorded.done;
+      const id = findRevisions(set, parseCommit(carriedBy) ?? standIn!.revision)[0]?.revision ?? carriedBy ?? commit!;
+      return {
+        done: { set, expected: id, passed: id, isRecorded: true, carriedBy, warnings: [...warnings, ...later] },
+      };
+    };
+    // While a request has not been handled, a failure may be about to get another attempt.
     const outdated = checkStatus(set);
-    if (outdated) return outdated;
+    if (outdated && !(recorded && "done" in recorded)) return outdated;
+    if (recorded && commit === revision) return readRecord();
     // A commit can form a second revision, when its values arrive after its files.
     const isSameCommit = revision !== undefined || equalJson(set.status?.sources, tracked?.sources);
     if (isSameCommit && !equalJson(set.status?.references, tracked?.references)) tracker = undefined;
     if (!tracker) {
       const isListed = revision === undefined || findRevisions(set, revision).length > 0;
-      const standIn = isListed ? undefined : await resolveCommit(client, set, revision, signal);
-      if (standIn?.isSkipped) return { failed: describeSkipped(revision!, formatSet(set), standIn) };
-      const commit = standIn?.revision ?? revision;
+      if (!isListed && standIn?.isSkipped) return { failed: describeSkipped(revision!, formatSet(set), standIn) };
+      const listed = isListed ? revision : standIn?.revision ?? revision;
       const found = revision === undefined
         ? await findNewest(client, set, fetched, options.report, signal)
-        : findExpected(set, commit!);
+        : findExpected(set, listed!);
       if (!("done" in found)) return (!isListed && !standIn && await checkMerge(set, signal)) || found;
       // If the set holds its Releases at no commit or version, they are checked for it afterward.
       const isInRevision = set.status?.sources?.length || getRevision(set, revision);
       tracked = set.status;
-      tracker = new RevisionTracker(found.done, isInRevision ? commit : undefined);
+      tracker = new RevisionTracker(found.done, isInRevision ? listed : undefined);
     }
     const { revision: id } = tracker.revision;
     let progress = tracker.evaluate(set, step, options.clock.now());
+    // An earlier step can still skip the approved revision for a later one.
+    if ("failed" in progress && recorded) return readRecord();
     // If the Releases follow a source themselves, this failure can be that of an earlier commit, so they decide.
     const isFinished = getRevision(set, id)?.finishedAt !== undefined && !set.status?.sources?.length;
     if ("failed" in progress && isFinished && getRolloutCondition(set)?.status === "False") {
@@ -262,13 +286,19 @@ async function waitForMembers(
   throw new Error(`${formatSet(set)} has no Release that can deploy the revision: ${describeRollout(set)}`);
 }
 
-function summarize({ set, expected, passed }: Pass, step: number | undefined, deployed: readonly string[]): string {
+function summarize(
+  { set, expected, passed, carriedBy }: Pass,
+  step: number | undefined,
+  deployed: readonly string[],
+): string {
   const skipped = set.status?.history?.filter((entry) =>
     entry.revision === passed && entry.result === "Skipped" && entry.step <= (step ?? Infinity)
   );
+  const { suffix, lines } = describeCarrier(carriedBy);
   return [
-    step ? `passed ${describeStep(set, step)}` : "rolled out",
+    (step ? `passed ${describeStep(set, step)}` : "rolled out") + suffix,
     `revision: ${describeRevision(set, passed)}`,
+    ...lines,
     ...passed === expected ? [] : [`this revision has superseded ${describeRevision(set, expected)}`],
     ...describeOtherRevisions(set, passed, step),
     ...deployed.length > 0 ? [`source: ${formatNames(deployed, MAX_NAMES)}`] : [],

@@ -3,6 +3,8 @@ import {
   API_VERSION,
   isHash,
   matchesRevision,
+  MIN_HASH_LENGTH,
+  parseCommit,
   type Release,
   RELEASE_SETS,
   RELEASES,
@@ -23,6 +25,7 @@ import {
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import {
   type Application,
+  type CommitResult,
   type CommitRow,
   EFFECTS,
   isSet,
@@ -31,6 +34,7 @@ import {
   readStandIn,
   type RevisionQuery,
   type StandIn,
+  type StandInQuery,
 } from "../../shared/relations/mod.ts";
 import { poll, type PollOptions } from "./poll.ts";
 
@@ -41,11 +45,12 @@ export async function askServer<T>(
   client: KubeClient,
   application: Application,
   part: string,
-  { revision, from, signal }: Omit<RevisionQuery, "clock"> & { from?: string },
+  { revision, from, result, signal }: StandInQuery & { from?: string },
 ): Promise<T | undefined> {
   const { namespace, name } = application.metadata;
   const { plural } = isSet(application) ? RELEASE_SETS : RELEASES;
   const parameters = new URLSearchParams({ part, ...revision && { revision }, ...from && { from } });
+  if (result) parameters.set("step", String(result.step ?? 0));
   const path = `/apis/${API_VERSION}/namespaces/${namespace}/${plural}/${name}/source?${parameters}`;
   return await ifReadable(client.raw<T>({ method: "GET", path, signal }));
 }
@@ -56,9 +61,10 @@ export async function resolveCommit(
   application: Application,
   revision: string | undefined,
   signal: AbortSignal = new AbortController().signal,
+  result?: StandInQuery["result"],
 ): Promise<StandIn | undefined> {
   if (!isHash(revision ?? "")) return undefined;
-  const query = { revision, signal };
+  const query = { revision, signal, result };
   const { standIn } = await askServer<{ standIn?: StandIn | null }>(client, application, "commit", query) ?? {};
   return standIn === undefined ? await ignoreForbidden(readStandIn(client, application, query)) : standIn ?? undefined;
 }
@@ -120,18 +126,16 @@ export function describeSkipped(revision: string, title: string, { replacedBy }:
 
 /** Follows the result of a revision in the applications below a parent. */
 export class FamilyWait {
-  /** The applications that have succeeded or rested during this wait. A later commit can erase the evidence. */
-  readonly #confirmed = new Set<string>();
-  #last: { progress: Progress<string[]>; validUntil: number } | undefined;
+  #last: { progress: Progress<Success>; validUntil: number } | undefined;
 
   constructor(private readonly client: KubeClient) {}
 
-  /** `done` has the warnings. @throws Error if the user may not read a child */
-  async check(parent: Release, query: RevisionQuery): Promise<Progress<string[]>> {
+  /** @throws Error if the user may not read a child */
+  async check(parent: Release, query: RevisionQuery): Promise<Progress<Success>> {
     const { clock } = query;
     const start = clock.monotonic();
     if (this.#last && start < this.#last.validUntil) return this.#last.progress;
-    const first = this.#judge(await this.#read(parent, query));
+    const first = judgeResults(await this.#read(parent, query));
     if ("pending" in first) {
       this.#last = {
         progress: { pending: first.pending },
@@ -141,7 +145,7 @@ export class FamilyWait {
       return first;
     }
     // The objects are not read at one moment, so a child may have been read before another Release changed it.
-    const second = this.#judge(await this.#read(parent, query));
+    const second = judgeResults(await this.#read(parent, query));
     return "done" in second && !("done" in first) ? { pending: "the result has just changed" } : second;
   }
 
@@ -157,32 +161,36 @@ export class FamilyWait {
       );
     }
   }
+}
 
-  #judge(rows: readonly CommitRow[]): Progress<string[]> {
-    const getEffect = ({ state, application, relation, isParent, isReplaced }: CommitRow): string =>
-      state === "Superseded" && relation === "Descendant" && isReplaced && !isParent && this.#confirmed.has(application)
-        ? "Warns"
-        : EFFECTS[state].wait;
-    // A child names the cause more precisely than its parent.
-    const byEffect = Map.groupBy(
-      rows.toSorted((a, b) => Number(a.isParent ?? false) - Number(b.isParent ?? false)),
-      getEffect,
-    );
-    const open = byEffect.get("Continues") ?? [];
-    if (open.every(({ relation, isParent }) => relation === "Descendant" && !isParent)) {
-      for (const { application, state, relation } of rows) {
-        if (application && relation === "Descendant" && (state === "Succeeded" || state === "Held")) {
-          this.#confirmed.add(application);
-        }
-      }
-    }
-    const failures = byEffect.get("Fails") ?? [];
-    const failure = failures.find(({ state }) => state === "Failed") ?? failures[0];
-    if (failure) return { failed: failure.message };
-    const lasting = byEffect.get("FailsIfLasting")?.find(({ isParent }) => !isParent || open.length === 0);
-    if (lasting) return { pending: lasting.message, failsIfLasting: lasting.message };
-    return open[0]
-      ? { pending: open[0].message }
-      : { done: byEffect.get("Warns")?.map(({ message }) => message) ?? [] };
-  }
+export interface Success {
+  warnings: string[];
+  /** The revision of the later commit with which the awaited one was rolled out. */
+  carriedBy?: string | undefined;
+}
+
+/** Turns the results of a commit into the progress of a wait. */
+export function judgeResults(rows: readonly (CommitResult & Pick<CommitRow, "isParent">)[]): Progress<Success> {
+  // A child names the cause more precisely than its parent. An earlier server has further states for a replaced commit.
+  const byEffect = Map.groupBy(
+    rows.toSorted((a, b) => Number(a.isParent ?? false) - Number(b.isParent ?? false)),
+    ({ state }) => EFFECTS[state]?.wait ?? "Warns",
+  );
+  const open = byEffect.get("Continues") ?? [];
+  const failures = byEffect.get("Fails") ?? [];
+  const failure = failures.find(({ state }) => state === "Failed") ?? failures[0];
+  if (failure) return { failed: failure.message };
+  const lasting = byEffect.get("FailsIfLasting")?.find(({ isParent }) => !isParent || open.length === 0);
+  if (lasting) return { pending: lasting.message, failsIfLasting: lasting.message };
+  if (open[0]) return { pending: open[0].message };
+  const warnings = byEffect.get("Warns")?.map(({ message }) => message) ?? [];
+  return { done: { warnings, carriedBy: rows.find(({ carriedBy }) => carriedBy)?.carriedBy } };
+}
+
+/** Returns the end of a success's first line, and the line from which a script reads the commit. */
+export function describeCarrier(carriedBy: string | undefined): { suffix: string; lines: string[] } {
+  const commit = parseCommit(carriedBy);
+  return commit
+    ? { suffix: ` with ${commit.slice(0, MIN_HASH_LENGTH)}`, lines: [`commit: ${commit}`] }
+    : { suffix: "", lines: [] };
 }

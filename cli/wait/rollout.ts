@@ -17,7 +17,7 @@ import {
   type Progress,
   type Sources,
 } from "../../shared/relations/mod.ts";
-import { describeSkipped, FamilyWait, resolveCommit } from "./commit.ts";
+import { describeSkipped, FamilyWait, judgeResults, resolveCommit, type Success } from "./commit.ts";
 import { createMergeCheck } from "./merge.ts";
 import { type PollOptions, rereadRelease } from "./poll.ts";
 import { addEarlierCommits, addUnrecordedCommits, readSources } from "./sources.ts";
@@ -37,6 +37,8 @@ export async function waitForRollout(
     report?(text: string): void;
     /** Warnings then name the Release, because the user has named only its set. */
     isSetMember?: boolean;
+    /** Receives the revision whose rollout has the result, if the Release has gone on to a later commit. */
+    onEarlierResult?(carriedBy: string | undefined): void;
     /** Does not wait for the suppliers of values. */
     skipsValues?: boolean;
     /** Returns a result that replaces the evaluation of the rollout. */
@@ -50,6 +52,8 @@ export async function waitForRollout(
   let attempted: string | undefined;
   let rolledOutAt: number | undefined;
   const { clock } = options;
+  // A request, such as a sync or a pin, is answered by the conditions.
+  const isPlain = !options.isSynced && !options.evaluateFirst && !release.spec.hub;
   const evaluate = async (signal: AbortSignal): Promise<Progress<{ warnings: string[] }>> => {
     // The sources are read first, so the Release's status is never older than what it is compared with.
     const { generation } = release.metadata;
@@ -58,18 +62,26 @@ export async function waitForRollout(
     release = await rereadRelease(client, release, signal, (text) => stale.push(text));
     reportWaves?.(release);
     if (release.metadata.generation !== generation) return { pending: "the Release's spec has changed" };
-    const standIn = await resolveCommit(client, release, options.revision, signal);
+    const standIn = await resolveCommit(
+      client,
+      release,
+      options.revision,
+      signal,
+      isPlain ? { now: clock.now() } : undefined,
+    );
     const revision = standIn?.revision ?? options.revision;
     release = await addUnrecordedCommits(client, release, sources, { signal, revision });
-    const checkFamily = (): Promise<Progress<string[]>> =>
+    const checkFamily = (): Promise<Progress<Success>> =>
       family.check(release, { revision: options.revision, clock, signal });
     const finish = (warnings: string[]): Progress<{ warnings: string[] }> => ({
       done: { warnings: [sources.pauseWarning ?? [], stale, warnings, listWarnings(release)].flat() },
     });
     // The conditions of a parent also describe the applications that the commit does not change.
-    if (release.spec.hub && standIn && !options.isSynced) {
-      const progress = await checkFamily();
-      return "done" in progress ? finish(progress.done) : progress;
+    if (standIn && (standIn.result || (release.spec.hub && !options.isSynced))) {
+      const progress = standIn.result ? judgeResults([standIn.result]) : await checkFamily();
+      if (!("done" in progress)) return progress;
+      if (standIn.replacedBy || progress.done.carriedBy) options.onEarlierResult?.(progress.done.carriedBy);
+      return finish(progress.done.warnings);
     }
     const isAttempted = revision !== undefined &&
       listInputs(release, sources.generators).some(({ image, selected }) =>
@@ -92,14 +104,14 @@ export async function waitForRollout(
       return "done" in progress ? { pending: result.failed, failsIfLasting: result.failed } : progress;
     }
     if (!("done" in result)) return result;
-    const children = replaced || !release.spec.hub ? { done: [] } : await checkFamily();
+    const children = replaced || !release.spec.hub ? { done: { warnings: [] } } : await checkFamily();
     if (!("done" in children)) return children;
     const unhealthy = release.spec.hub && standIn ? undefined : checkHealth(release, revision !== undefined);
     rolledOutAt ??= options.clock.monotonic();
     if (undoesDrift && options.clock.monotonic() - rolledOutAt < (unhealthy ? RECOVER_MS : REASSESS_MS)) {
       return { pending: unhealthy?.pending ?? "the health of the corrected objects is being assessed" };
     }
-    return unhealthy ?? finish([...children.done, ...describeUnpruned(release)]);
+    return unhealthy ?? finish([...children.done.warnings, ...describeUnpruned(release)]);
   };
   // A request, such as a rollback, is not about a commit.
   const needsValues = !options.skipsValues && !options.evaluateFirst &&

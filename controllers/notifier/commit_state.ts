@@ -159,7 +159,7 @@ export class CommitTracker {
     const isOpen = own.state === "Pending" || (own.state === "Success" && before !== "Success");
     const missing = isOpen ? await this.#describeMissingReleases(scope, rows.length > 0, only) : undefined;
     const { state, description, hold } = missing && (missing.hold || own.state === "Success") ? missing : own;
-    if (before === "Success" && scope.age !== 0 && (state !== "Failure" || rows.some((row) => row.isReplaced))) {
+    if (before === "Success" && scope.age !== 0 && state !== "Failure") {
       return { commit: known };
     }
     if (state === "Superseded" && before && before !== "Pending") return {};
@@ -174,7 +174,7 @@ export class CommitTracker {
       ? { ...known, applications, releases }
       : known;
     if (state === "Failure" && before === state) {
-      if (unfinished.some((row) => row.isReplaced && EFFECTS[row.state].status === "Failure")) return {};
+      if (unfinished.some((row) => row.isFinal && EFFECTS[row.state].status === "Failure")) return {};
       const refreshes = (known.refreshes ?? 0) + 1;
       if (!description || description === known.failure || refreshes > MAX_REFRESHES) return { commit };
       return {

@@ -1,5 +1,5 @@
 /** Turns the results of a commit into one status. Its description names only the Releases that the Notification selects. @module */
-import type { NotificationStatus, ReleaseSet } from "../../shared/api/mod.ts";
+import { MIN_HASH_LENGTH, type NotificationStatus, parseCommit, type ReleaseSet } from "../../shared/api/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { type CommitRow, EFFECTS } from "../../shared/relations/mod.ts";
 
@@ -38,26 +38,33 @@ export function summarizeRows(
     return { state: "Failure", description: `${failed.length} of ${total} failed: ${format(failed)}` };
   }
   if (stopped.length > 0) return { state: "Failure", description: `Failed in a step before ${format(stopped)}` };
-  if (failures.length > 0) return { state: "Failure", description: "Failed in a child of a parent Release" };
+  if (failures.length > 0) {
+    const place = failures.every(({ relation }) => relation === "Manager") ? "a" : "a child of a";
+    return { state: "Failure", description: `Failed in ${place} parent Release` };
+  }
   const open = select("Pending");
   const superseded = select("Superseded");
   // No later commit would report a failure in an application that only this one changes.
   if (superseded.length > 0 && !open.some(({ isReplaced }) => isReplaced === false)) {
     const named = superseded.filter(({ relation }) => relation === "Root");
     const others = countRoots(select("Success"));
-    if (named.length === 0 || others === 0) return SUPERSEDED;
-    return {
-      ...SUPERSEDED,
-      description: `${SUPERSEDED.description} in ${format(named)}; rolled out to ${formatCount(others, "Release")}`,
-    };
+    const { summary = SUPERSEDED.description } = superseded[0]!;
+    const rest = named.length > 0 && others > 0
+      ? ` in ${format(named)}; rolled out to ${formatCount(others, "Release")}`
+      : "";
+    return { state: "Superseded", description: summary + rest };
   }
   const roots = open.filter(({ relation }) => relation === "Root");
   if (open.length === 0 || (before === "Success" && roots.every(({ isDeployed }) => isDeployed))) {
     const hasChildren = rows.some(({ relation }) => relation === "Descendant");
-    const other = hasChildren ? "Rolled out to the children of a parent Release" : "Changes no application";
+    const carriers = [
+      ...new Set(rows.flatMap(({ carriedBy }) => parseCommit(carriedBy)?.slice(0, MIN_HASH_LENGTH) ?? [])),
+    ];
+    const verb = carriers.length > 0 ? `Rolled out with ${formatNames(carriers, 3)}` : "Rolled out";
+    const other = hasChildren ? `${verb} to the children of a parent Release` : "Changes no application";
     const keeping = rows.filter(({ relation, keepsObjects }) => relation === "Root" && keepsObjects);
     const rest = keeping.length > 0 ? `; removed objects remain in ${format(keeping)}` : "";
-    return { state: "Success", description: count > 0 ? `Rolled out to ${total}${rest}` : other };
+    return { state: "Success", description: count > 0 ? `${verb} to ${total}${rest}` : other };
   }
   // Unknown health does not show that a failure has ended.
   if (before === "Failure" && roots.some(({ isDeployed, state }) => isDeployed && state !== "RollingOut")) {

@@ -15,6 +15,7 @@ import { manageMode } from "./modes/manage.ts";
 import { observeMode } from "./modes/observe.ts";
 import { retireMode } from "./modes/retire.ts";
 import { renderForApproval, retainRenders } from "./next_render.ts";
+import { CommitRecorder } from "./records/recorder.ts";
 import { computeStatus } from "./status/compute.ts";
 import { recordFailures } from "./status/failures.ts";
 import { report } from "./status/report.ts";
@@ -30,6 +31,7 @@ const MODES: Readonly<Record<ModeName, Mode<unknown>>> = {
 /** Reconciles Releases. Different keys may run concurrently, but each key only once at a time. */
 export class ReleaseReconciler {
   readonly #caches = new CacheStore();
+  readonly #recorder = new CommitRecorder();
   readonly #throttle = new WriteThrottle();
   readonly #tracer = new ReleaseTracer();
 
@@ -61,8 +63,9 @@ export class ReleaseReconciler {
     if (!outcome) return undefined;
     const approvalCandidate = await renderForApproval(ctx, outcome);
     const result = { ...decision.attempt, ...outcome, approvalCandidate };
-    const { status: computed, requeueAfter } = computeStatus(ctx, result);
-    const status = await recordFailures(ctx, computed, result);
+    const computed = computeStatus(ctx, result);
+    const withFailures = await recordFailures(ctx, computed.status, result);
+    const { status, requeueAfter } = await this.#recorder.record(ctx, withFailures, result);
     const writeDelay = await report(ctx, this.#throttle, status);
 
     // Renders are stored and deleted last, so that a failure here cannot delay the status.
@@ -70,6 +73,7 @@ export class ReleaseReconciler {
     await finishCatchUp({ ...ctx, status }, outcome);
     const untilFreezeEnd = status.freeze && Date.parse(status.freeze.expiresAt) - ctx.wallTime;
     return earliestRequeue(
+      computed.requeueAfter,
       requeueAfter,
       writeDelay,
       parentPoll,
@@ -80,6 +84,7 @@ export class ReleaseReconciler {
 
   #forget(key: string): undefined {
     this.#caches.forget(key);
+    this.#recorder.forget(key);
     this.#throttle.forget(key);
     this.#tracer.forget(key, this.deps.clock.now());
     this.deps.peers.forget(key);

@@ -9,6 +9,7 @@ import type { SetDeps } from "./deps.ts";
 import type { Pass } from "./load.ts";
 import { recordOutage } from "./observe/observed_health.ts";
 import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
+import { recordAttempts } from "./revisions/attempts.ts";
 import { digestInputs } from "./revisions/legacy.ts";
 import { applyRetention } from "./revisions/retention.ts";
 import { recordVersions } from "./revisions/versions.ts";
@@ -62,6 +63,8 @@ export async function report(
     wait: "message" in newest ? newest : undefined,
     now,
   });
+  const commitLog = await recordAttempts(deps, set, status);
+  if (commitLog) status.commitLog = commitLog;
   const soaking = set.spec.strategy.onChange === "Queue" ? assigned : clusters;
   if (heartbeats) recordOutage(heartbeats, status, plan, soaking.flatMap(({ members }) => members), now);
   return { stored: await writeStatus(deps, set, status, signal), retained: inputs && retained };

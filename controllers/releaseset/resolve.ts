@@ -40,7 +40,7 @@ export async function resolveNewest(
     if (wait || hasMoved) return undefined;
   }
   if (isNew) await cache.store.add(set, revisions, inputs, selected);
-  else cache.store.keep(revisions, inputs);
+  else await cache.store.keep(set, revisions, inputs);
   noteSources(revisions.progress.revisions[0]!, listItemSources(deps, set, inputs));
   return inputs;
 }

@@ -1,6 +1,6 @@
 /** Decides which applications a commit changes. One counts as changed unless the records show that it is not. @module */
 import { posix } from "node:path";
-import type { HistoryEntry } from "../api/history/mod.ts";
+import type { Attempt, HistoryEntry } from "../api/history/mod.ts";
 import {
   followsSameRef,
   getPullRequestRef,
@@ -19,9 +19,7 @@ import {
   hasRefusedManifests,
   hasUnrecordedInputs,
   listFileInputs,
-  listNewFailures,
   listReferences,
-  listShownSources,
   listSuppliers,
   reasonHas,
 } from "../api/state/mod.ts";
@@ -34,11 +32,18 @@ import { type Followed, listReadSources, qualify } from "../releaseset/order/mod
 import { removeHashSuffix } from "../render/inputs/mod.ts";
 import { listValuesPaths } from "../render/pipeline/mod.ts";
 import { entryId } from "../status/inventory/mod.ts";
-import { type BranchInput, type BranchLookup, groupBranchInputs, hasItemsInBranch } from "./branch_inputs.ts";
+import { findNewestAge, listLoggedAttempts } from "./attempts.ts";
+import { ParentChanges } from "./parent_changes.ts";
+import {
+  type BranchInput,
+  type BranchLookup,
+  deploysCommits,
+  groupBranchInputs,
+  hasItemsInBranch,
+} from "./branch_inputs.ts";
 import { type Application, formatApplication, getChildId, isChildId, isSet, type RelationView } from "./view.ts";
 
 export type ChangeView = BranchLookup & Pick<RelationView, "listParents">;
-export type ChangedObject = NonNullable<HistoryEntry["changes"]>[number];
 
 /** The files that an application reads in the branch. */
 interface Reads {
@@ -53,9 +58,33 @@ interface Reads {
 export class Changes {
   readonly #reads = new Map<Application, Reads>();
   readonly #concerns = new Map<string, boolean>();
-  readonly #objects = new Map<string, readonly ChangedObject[] | undefined>();
+  readonly #objects = new Map<string, readonly string[] | undefined>();
+  readonly #logs = new Map<Release, ParentChanges>();
+  readonly #starts = new Map<Application, Set<number>>();
+  #withGuesses: Changes | undefined;
 
-  constructor(readonly view: ChangeView, readonly branch: Branch) {}
+  /**
+   * @param mayGuess whether a commit counts for each object that it may have changed, until a parent has recorded it. A
+   * guard needs that. A result must not blame a commit for another one's application.
+   */
+  constructor(readonly view: ChangeView, readonly branch: Branch, private readonly mayGuess = true) {}
+
+  get withGuesses(): Changes {
+    return this.mayGuess ? this : this.#withGuesses ??= new Changes(this.view, this.branch);
+  }
+
+  getLog(parent: Release): ParentChanges {
+    return this.#logs.getOrInsertComputed(parent, () => new ParentChanges(parent, this.branch));
+  }
+
+  /** Whether a parent has yet to tell apart several commits up to this one. */
+  isGuessing(revision: string | undefined): boolean {
+    const until = this.branch.findAge(revision);
+    return until !== undefined && this.view.listParents().some((parent) => {
+      const { through } = parent.status?.changeLog ?? {};
+      return through && this.branch.listSince(through, until).filter((age) => this.concerns(parent, age)).length > 1;
+    });
+  }
 
   /** Whether the commit changes the application's files, its manifest, or an object that it uses. */
   concerns(application: Application, age: number): boolean {
@@ -63,9 +92,19 @@ export class Changes {
     if (!this.#concerns.has(id)) {
       // A root can manage itself, and Releases can supply each other.
       this.#concerns.set(id, false);
-      this.#concerns.set(id, this.#changesFiles(application, age) || this.changesThroughOthers(application, age));
+      const isChanged = this.#changesFiles(application, age) || this.changesThroughOthers(application, age);
+      this.#concerns.set(id, isChanged && !this.#isAddedAfter(application, age));
     }
     return this.#concerns.get(id)!;
+  }
+
+  /** An application that has moved from elsewhere has attempts from before its parent added it. */
+  #isAddedAfter(application: Application, age: number): boolean {
+    const owned = this.view.findSet(application as Release) ?? application;
+    const parent = this.view.listParents().find((one) => keyOf(one) === getOwner(owned)?.release);
+    if (!parent || !this.getLog(parent).isAddedAfter(getChildId(owned), age)) return false;
+    const [attempt] = listLoggedAttempts(application);
+    return !attempt || findNewestAge(this.branch, attempt.first) < age;
   }
 
   /** Like {@link concerns}, but not for a commit that counts only until a Release has read it. */
@@ -92,7 +131,7 @@ export class Changes {
     const parents = view.listParents().filter((one) => getChildId(one) !== getChildId(application));
     for (const parent of parents.filter((one) => this.concerns(one, age))) {
       const objects = this.listObjects(parent, age);
-      if (objects?.some(({ object }) => usesObject(application, object))) return true;
+      if (objects?.some((id) => usesObject(application, id))) return true;
       if (!objects && [...suppliers, ...this.#listOwners(application)].includes(keyOf(parent))) return true;
     }
     // Other suppliers do not record their changes, so the reader has to show one.
@@ -101,34 +140,56 @@ export class Changes {
       const isGenerator = !isSet(application) &&
         listGeneratorNames(application).includes(supplier?.metadata.name ?? "");
       if (supplier) {
-        return !supplier.spec.hub && this.concerns(supplier, age) && (isGenerator || this.hasReacted(application, age));
+        return !supplier.spec.hub && this.concerns(supplier, age) &&
+          (isGenerator || !deploysCommits(supplier) || this.#mayGetValues(application, age));
       }
       const removed = entryId({ group: GROUP, kind: "Release", name: "", ...parseReleaseKey(key) });
-      return parents.some((one) => this.listObjects(one, age)?.some(({ object }) => object === removed) ?? true);
+      return parents.some((one) => this.listObjects(one, age)?.includes(removed) ?? true);
     });
   }
 
-  /** Returns what the commit has changed in a parent's rollouts so far, or undefined if that is not recorded. */
-  listObjects(parent: Release, age: number): readonly ChangedObject[] | undefined {
+  /** A held Release reads no values. A set has only its revisions. */
+  #mayGetValues(application: Application, age: number): boolean {
+    if (isSet(application)) return this.#hasReacted(application, age);
+    return application.spec.suspend || application.status?.pin !== undefined ||
+      listLoggedAttempts(application).some((attempt) => this.bringsValues(application, attempt, age));
+  }
+
+  /** Whether the row records values from the rollout with which a supplier has first applied the commit. */
+  bringsValues(application: Application, { results, first }: Attempt, age: number): boolean {
+    if (results[0] !== "Supplied") return false;
+    return listValueSuppliers(application).flatMap((key) => this.view.releases.get(key) ?? []).some((supplier) => {
+      const own = this.concerns(supplier, age) &&
+        listLoggedAttempts(supplier).find((one) => one.id && findNewestAge(this.branch, one.first) <= age);
+      return own && findNewestAge(this.branch, own.first) === findNewestAge(this.branch, first);
+    });
+  }
+
+  /** Returns the IDs of the objects that the commit changes in a parent, or undefined if it may change any. */
+  listObjects(parent: Release, age: number): readonly string[] | undefined {
     const id = `${keyOf(parent)} ${age}`;
     if (!this.#objects.has(id)) {
       this.#objects.set(id, []);
-      if (this.concerns(parent, age)) this.#objects.set(id, this.#findObjects(parent, age));
+      if (this.concerns(parent, age)) {
+        const isKnown = this.readsOnlyBranch(parent) && age < this.branch.commits.length - 1 &&
+          !this.changesThroughOthers(parent, age);
+        this.#objects.set(id, isKnown ? this.getLog(parent).listObjects(age, this.mayGuess) : undefined);
+      }
     }
     return this.#objects.get(id);
   }
 
-  #findObjects(parent: Release, age: number): readonly ChangedObject[] | undefined {
-    const { branch } = this;
-    const { history = [] } = parent.status ?? {};
-    const isDirect = this.listInputs(parent).map(({ kind }) => kind).join() === "Source";
-    if (!isDirect || age >= branch.commits.length - 1 || this.changesThroughOthers(parent, age)) return undefined;
-    const first = history.find(({ revision }) => (branch.findAge(revision) ?? Infinity) <= age);
-    const isForgotten = first === history[0] && branch.findAge(first?.revision) !== age;
-    if (first && (!first.changes || isForgotten)) return undefined;
-    return history.flatMap(({ revision, changes = [] }) =>
-      changes.filter(({ commits }) => commits.some((one) => (branch.findAge(one) ?? branch.findAge(revision)) === age))
-    );
+  /** Whether a parent has yet to record what the commit changes. It takes its time for one that changes none of its files. */
+  isAwaited(parent: Release, age: number): boolean {
+    const { changeLog, source } = parent.status ?? {};
+    const isCarried = this.branch.findAge(changeLog?.through) === this.branch.findAge(source?.revision) &&
+      carryRevisions(this.view, parent) !== parent;
+    return this.concerns(parent, age) && this.getLog(parent).isAwaited(age) && !isCarried;
+  }
+
+  /** Whether the Release gets the branch's commits through its source alone. */
+  readsOnlyBranch(release: Release): boolean {
+    return this.listInputs(release).map(({ kind }) => kind).join() === "Source";
   }
 
   /** Returns the Releases that apply the application's manifest, or that of its source. */
@@ -138,18 +199,11 @@ export class Changes {
     return objects.flatMap((object) => getOwner(object)?.release ?? []);
   }
 
-  /** Whether the application has begun, rendered or failed anything since the commit was fetched, or is held from that. */
-  hasReacted(application: Application, age: number): boolean {
+  /** Whether the set has got a revision since the commit was fetched, or is kept from that. */
+  #hasReacted(set: ReleaseSet, age: number): boolean {
     const since = Date.parse(this.branch.commits[age]!.fetchedAt) || 0;
-    const isRecent = (time = ""): boolean => Date.parse(time) >= since;
-    if (application.spec.suspend) return true;
-    if (isSet(application)) {
-      return !hasCurrentSteps(application) || isRecent(application.status?.revisions?.[0]?.createdAt);
-    }
-    const { history, next, pin, failedRevisions, conditions } = application.status ?? {};
-    const applied = findCondition(conditions, "Applied")?.lastTransitionTime;
-    return pin !== undefined ||
-      [history?.at(-1)?.startedAt, next?.time, failedRevisions?.at(-1)?.time, applied].some(isRecent);
+    return set.spec.suspend || !hasCurrentSteps(set) ||
+      Date.parse(set.status?.revisions?.[0]?.createdAt ?? "") >= since;
   }
 
   /** Returns the inputs through which a Release gets each commit. A set selects the commits of its Releases. */
@@ -175,11 +229,20 @@ export class Changes {
     if (branch.touches(age, this.listPaths(application))) return true;
     if (recorded && reads.age !== undefined && !this.#isTouchedBetween(recorded, reads.age, age)) return false;
     // It may read other files at this commit, which only its own records show.
-    const fetch = branch.listFetch(age);
     if (this.#isAboutToRead(application, age)) return true;
-    const noticed = this.#listNoticed(application);
-    return noticed.some((one) => one === age || one === fetch[0]) &&
-      !fetch.some((one) => this.#isExplained(application, one));
+    return this.#hasAttempt(application, age) &&
+      !branch.listFetch(age).some((one) => this.#isExplained(application, one));
+  }
+
+  /** Whether the commit, or the fetch that has brought it, has given the application other objects or an error. */
+  #hasAttempt(application: Application, age: number): boolean {
+    const { branch } = this;
+    const [head] = branch.listFetch(age);
+    const starts = this.#starts.getOrInsertComputed(
+      application,
+      () => new Set(listLoggedAttempts(application).map(({ first }) => findNewestAge(branch, first))),
+    );
+    return starts.has(age) || starts.has(head!);
   }
 
   #isTouchedBetween(paths: readonly string[], a: number, b: number): boolean {
@@ -193,7 +256,7 @@ export class Changes {
     const { directories = [], files = [] } = set.spec.items?.git ?? {};
     if (!hasItemsInBranch(this.view, set, branch.repository)) return false;
     if (!branch.touches(age, [...directories, ...files].map((pattern) => toFixedPath(pattern)))) return false;
-    return (branch.findAge(set.status?.itemsRevision) ?? Infinity) > age || this.hasReacted(set, age);
+    return (branch.findAge(set.status?.itemsRevision) ?? Infinity) > age || this.#hasAttempt(set, age);
   }
 
   /** Whether only a reconcile is missing before the application has read the commit. */
@@ -206,23 +269,6 @@ export class Changes {
       (reason === "NotGranted" && hasRefusedManifests(application.status));
     return isFetching && !application.spec.pin && reason !== "SourceFailed" && isAvailable &&
       !reasonHas(reason, "holdsRender");
-  }
-
-  /** Returns the commits with which the application has got other objects or another error. */
-  #listNoticed(application: Application): (number | undefined)[] {
-    const { branch } = this;
-    if (isSet(application)) {
-      return (application.status?.revisions ?? []).flatMap(listShownSources).map(({ revision }) =>
-        branch.findAge(revision)
-      );
-    }
-    const { history = [] } = application.status ?? {};
-    const started = history.filter(({ action }) => action !== "Rollback").flatMap((
-      one,
-    ) => [(one.changedBy ?? one).revision, one.valuesRevision]);
-    const revisions = [...started, ...listNewFailures(application).map(({ revision }) => revision)];
-
-    return revisions.map((one) => branch.findAge(one));
   }
 
   /** Returns the age of the newest commit that all inputs of the application have read, or Infinity. */
@@ -299,16 +345,6 @@ export class Changes {
   #isUnlisted(key: string): boolean {
     const { repository } = this.branch;
     return key !== keyOf(repository) && Boolean(repository.spec.include || repository.spec.exclude);
-  }
-
-  /** Returns the render error that the commit has caused. One that an earlier commit had already is not its own. */
-  findOwnError(release: Release, age: number): string | undefined {
-    const { branch } = this;
-    const fetch = branch.listFetch(age);
-    const { message } = listNewFailures(release).find(({ revision }) => branch.findAge(revision) === fetch[0]) ?? {};
-    const list = (one: number): string[] => branch.listChanged(one, this.listPaths(release));
-    const named = fetch.filter((one) => list(one).some((path) => message?.includes(path)));
-    return (named.length > 0 ? named.includes(age) : this.concerns(release, age)) ? message : undefined;
   }
 
   /**

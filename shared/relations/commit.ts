@@ -4,8 +4,9 @@ import { mayBeRepaired, readSelectedProgress } from "../api/state/mod.ts";
 import { ignoreNotFound, keyOf } from "../kube/client/mod.ts";
 import { findCondition } from "../kube/controller/mod.ts";
 import { deploysCommits } from "./branch_inputs.ts";
+import { usesObject } from "./changed.ts";
 import { bypassesSteps, describeParents, type Family, hasIgnoredHealth, listFamily, type Relative } from "./family.ts";
-import { hasAppliedCommit, readParentResult } from "./results/parent_result.ts";
+import { findParentFault, hasAppliedCommit, readParentResult } from "./results/parent_result.ts";
 import { findExcuse, readReleaseResult } from "./results/release_result.ts";
 import { readMemberResult, readNewest, readSetResult } from "./results/set_result.ts";
 import { type CommitResult, type CommitRow, type CommitState, EFFECTS, SUCCEEDED } from "./results/states.ts";
@@ -71,6 +72,7 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
       add({ state: "Unrelated", message });
     }
     if (!isConcerned || isExempt(scope, application, relation)) continue;
+    if (!only && isUnchangedParent(scope, application)) continue;
     let result = readResult(scope, application, relation, family);
     const awaitsSpec = parent && scope.concerns(parent) && !hasAppliedCommit(scope, parent) &&
       !findExcuse(scope, parent);
@@ -121,6 +123,12 @@ function readResult(
   return results.find(({ state }) => state !== "Succeeded") ?? SUCCEEDED;
 }
 
+/** A parent's directory can also have files that do not reach its Render, such as those of another environment. */
+function isUnchangedParent({ changes, age }: CommitScope, application: Application): boolean {
+  return age !== undefined && !isSet(application) && application.spec.hub !== undefined &&
+    changes!.getLog(application).isUnchanged(age) && changes!.listObjects(application, age) !== undefined;
+}
+
 /** A child whose health is ignored counts only if it reads the commit itself. */
 function isExempt(scope: CommitScope, application: Application, relation: Relative["relation"]): boolean {
   if (relation === "Root") return false;
@@ -145,11 +153,11 @@ async function readManagers(
   for (const parent of managers.filter((one) => !relatives.has(formatApplication(one)) && deploysCommits(one))) {
     if (scope.listInputs(parent).length === 0 || !scope.concerns(parent)) continue;
     const row = { application: formatApplication(parent), relation: "Manager", message: "", isParent: true } as const;
-    if (!hasAppliedCommit(scope, parent)) {
-      if (await supply.mayChangeChildren(parent)) rows.push({ ...row, state: "Waiting" });
-    } else if (scope.age !== undefined && scope.changes!.findOwnError(parent, scope.age)) {
-      rows.push({ ...row, state: "Superseded" });
-    }
+    const isUsed = (id: string): boolean => relatives.values().some(({ application }) => usesObject(application, id));
+    const fault = findParentFault(scope, parent, isUsed);
+    if (!hasAppliedCommit(scope, parent) && await supply.mayChangeChildren(parent)) {
+      rows.push({ ...row, state: "Waiting" });
+    } else if (fault) rows.push({ ...row, state: "Failed" });
   }
   return rows;
 }
@@ -192,32 +200,35 @@ function listProblems(scope: CommitScope, application: Application, isConcerned:
   return [findExcuse(scope, application)?.message || (isFailing ? unchanged : [])].flat();
 }
 
-/** An application that was removed after the commit has taken its result with it. */
+/** An application that was removed after the commit has left only the range of commits that had succeeded in it. */
 function listRemoved(scope: CommitScope, { relatives }: Family, only: ReadonlySet<string> | undefined): CommitRow[] {
   const toRow = (application: string, cause: string): CommitRow => ({
     application,
     relation: "Descendant",
     state: "Superseded",
     message: `Revision ${scope.revision} was superseded by ${cause}`,
+    summary: "Its application was removed",
   });
   if (only) {
     return [...only].filter((title) => !relatives.has(title)).map((title) => toRow(title, `the removal of ${title}`));
   }
   const { changes, age } = scope;
   if (age === undefined) return [];
+  const { branch } = changes!;
   const rows: CommitRow[] = [];
   for (const parent of scope.view.listParents().filter((one) => relatives.has(formatApplication(one)))) {
-    const own = changes!.listObjects(parent, age) ?? [];
-    for (const { revision, changes: all = [] } of parent.status?.history ?? []) {
-      for (const { object, commits, path } of all.filter(({ object, removed }) => removed && isChildId(object))) {
-        const [, kind, namespace, name] = object.split("|");
-        const title = `${kind} ${namespace}/${name}`;
-        const isLater = commits.length > 0 && commits.every((one) => (changes!.branch.findAge(one) ?? Infinity) < age);
-        const wasChanged = own.some((one) => one.object === object) || (path && changes!.branch.touches(age, [path]));
-        if (isLater && wasChanged && !relatives.has(title)) {
-          rows.push(toRow(title, `${revision}; ${formatApplication(parent)} has removed ${title}`));
-        }
+    const log = changes!.getLog(parent);
+    for (const { object, path, failedAt, succeededAt, age: removal } of log.listRemovedAfter(age)) {
+      const [, kind, namespace, name] = object.split("|");
+      const title = `${kind} ${namespace}/${name}`;
+      if (!isChildId(object) || relatives.has(title) || log.isAddedAfter(object, age)) continue;
+      const wasChanged = changes!.listObjects(parent, age)?.includes(object) || (path && branch.touches(age, [path]));
+      if (!wasChanged || log.listRemoved(age).includes(object) || (scope.isIn(succeededAt) && !scope.isIn(failedAt))) {
+        continue;
       }
+      rows.push(
+        toRow(title, `${branch.commits[removal]!.revision}; ${formatApplication(parent)} has removed ${title}`),
+      );
     }
   }
   return rows;

@@ -9,6 +9,7 @@ import {
   type ReleaseSet,
   releaseSpec,
 } from "../api/mod.ts";
+import { type CommitChange, formatChangeLog } from "../api/history/mod.ts";
 import { appliedStatus } from "../api/state/mod.ts";
 import { OWNER_ANNOTATION } from "../cluster/target/mod.ts";
 import { Branch, NO_REGISTRIES } from "../hub/unaffected/mod.ts";
@@ -21,10 +22,13 @@ const revision = (n: number) => `main@sha1:${String(n).repeat(40)}`;
 const rollout = (n: number, result = "Succeeded", fields = {}) => ({
   revision: revision(n),
   renderRef: `r${n}`,
-  startedAt: TIME,
+  startedAt: `2026-01-01T00:00:0${n}Z`,
   result,
   ...fields,
 });
+const hash = (n: number) => String(n).repeat(10);
+const NO_CHANGE = { changed: [], added: [], removed: [], rejected: [] };
+const change = (name: string) => ({ changed: [`${GROUP}|Release|n|${name}`] });
 const edits = (...all: [name: string, commit: number, removed?: boolean][]) => ({
   changes: all.map(([name, n, removed]) => ({
     object: `${GROUP}|Release|n|${name}`,
@@ -42,6 +46,8 @@ interface State {
   broken?: number[];
   reason?: string;
   spec?: object;
+  /** The rows of a parent's log of changes. Without them, the parent is as an earlier version has left it. */
+  changes?: Record<number, Partial<CommitChange>>;
 }
 
 function createRelease(name: string, head: number, state: State = {}): Release {
@@ -82,7 +88,15 @@ function createRelease(name: string, head: number, state: State = {}): Release {
       attemptedRevision: revision(read),
       renderRef: last.renderRef,
       history: [rollout(0), ...history],
-      failedRevisions: broken.map((n) => ({ revision: revision(n), message: `Cannot render: ${name}/pay.yaml` })),
+      changeLog: state.changes && formatChangeLog(
+        { since: hash(0), through: hash(read) },
+        Object.entries(state.changes).map(([n, row]) => ({ ...NO_CHANGE, commit: hash(Number(n)), ...row })),
+      ),
+      failedRevisions: broken.map((n) => ({
+        revision: revision(n),
+        message: `Cannot render: ${name}/pay.yaml`,
+        time: rollout(n).startedAt,
+      })),
     },
   } as Release;
 }
@@ -101,7 +115,7 @@ const CASES: Record<string, [commits: string, states: Record<string, State>, res
     "cart Succeeded",
     "pay Failed",
   ]],
-  "a burst of one team": ["cart+ cart", { cart: { history: [rollout(2)] } }, ["cart Superseded", "cart Succeeded"]],
+  "a burst of one team": ["cart+ cart", { cart: { history: [rollout(2)] } }, ["cart Succeeded", "cart Succeeded"]],
   "a rollout that outlasts other commits": ["cart README.md", { cart: { history: [rollout(1, "Progressing")] } }, [
     "cart RollingOut",
     "",
@@ -111,11 +125,22 @@ const CASES: Record<string, [commits: string, states: Record<string, State>, res
     "cart Succeeded",
   ]],
   "a replaced rollout": ["cart cart", { cart: { history: [rollout(1, "Superseded"), rollout(2)] } }, [
-    "cart Superseded",
+    "cart Succeeded",
     "cart Succeeded",
   ]],
+  "a rollout that was replaced while its Pods crashed": ["cart cart", {
+    cart: { history: [rollout(1, "Superseded", { message: "is crashing" }), rollout(2)] },
+  }, ["cart Failed", "cart Succeeded"]],
+  "a burst whose rollout fails": ["cart+ cart cart", { cart: { history: [rollout(2, "TimedOut"), rollout(3)] } }, [
+    "cart Failed",
+    "cart Failed",
+    "cart Succeeded",
+  ]],
+  "a retry after another team's commit": ["cart pay cart", {
+    cart: { history: [rollout(1, "Failed"), rollout(2, "Succeeded", { renderRef: "r1" }), rollout(3)] },
+  }, ["cart Succeeded"]],
   "a success before a failure": ["cart cart", { cart: { history: [rollout(1), rollout(2, "Failed")] } }, [
-    "cart LaterFailed",
+    "cart Unrelated",
     "cart Failed",
   ]],
   "a paused child": ["cart", { cart: { read: 0, reason: "Suspended", spec: { suspend: true } } }, ["cart Unrelated"]],
@@ -128,10 +153,17 @@ const CASES: Record<string, [commits: string, states: Record<string, State>, res
     "hub Succeeded, cart Succeeded, pay Succeeded",
   ]],
   "a syntax error in the parent": ["hub/cart.yaml+ hub/pay.yaml cart hub/new.yaml", {
-    hub: { broken: [2, 3, 4] },
+    hub: {
+      broken: [2, 3, 4],
+      changes: { 1: change("cart"), 2: { error: "hub/pay.yaml", isUnrendered: true }, 4: { isUnrendered: true } },
+    },
     cart: { history: [rollout(3)] },
-  }, ["hub Waiting", "hub Failed", "cart Succeeded", "hub Waiting"]],
-  "a manifest that is reverted within a burst": ["hub/pay.yaml+ hub/pay.yaml", {}, ["hub Superseded", "hub Succeeded"]],
+  }, ["hub Waiting, cart Succeeded", "hub Failed", "cart Succeeded", "hub Waiting"]],
+  "a burst below a generating root": ["hub/tags+ hub/tags+ hub/tags", {
+    hub: { history: [rollout(3, "Failed")], changes: { 1: change("cart"), 2: change("pay") } },
+    cart: { history: [rollout(3)] },
+    pay: { history: [rollout(3, "Failed")] },
+  }, ["hub Succeeded, cart Succeeded", "hub Succeeded, pay Failed", ""]],
   "another team's unconfirmed removal": ["hub/old.yaml hub/cart.yaml", {
     hub: {
       reason: "PruneBlocked",

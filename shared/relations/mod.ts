@@ -11,7 +11,7 @@ export {
   wasSetRemoved,
 } from "./view.ts";
 export { type CommitResult, type CommitRow, EFFECTS, SUCCEEDED } from "./results/states.ts";
-export { readFamily, readStandIn, readSupplyLags, type RevisionQuery } from "./queries.ts";
+export { readFamily, readStandIn, readSupplyLags, type RevisionQuery, type StandInQuery } from "./queries.ts";
 export {
   checkStatus,
   describeMissingClusters,
@@ -42,8 +42,11 @@ export {
   hasItemsInBranch,
   listBranchSuppliers,
 } from "./branch_inputs.ts";
-export { describeSetHold, readSetResult } from "./results/set_result.ts";
-export { type ChangedObject, Changes, listNamedPaths, usesObject } from "./changed.ts";
+export { describeSetHold } from "./results/set_record.ts";
+export { readSetResult } from "./results/set_result.ts";
+export { findRolledOutRange, trimAttempts } from "./attempts.ts";
+export { type ChangedObject } from "./parent_changes.ts";
+export { Changes, listNamedPaths, usesObject } from "./changed.ts";
 export { readCommit } from "./commit.ts";
 export { readRollout } from "./results/release_result.ts";
 export { type Problem, readSignals, type Staleness } from "./verdicts/signals.ts";

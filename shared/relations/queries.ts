@@ -1,13 +1,16 @@
 /** Answers the questions of a wait from the API. The API server runs these, or the CLI on a kube-apiserver. @module */
+import type { Attempt } from "../api/history/mod.ts";
 import { getPullRequestRef, isHash, isRenderName, type Release } from "../api/mod.ts";
 import { findRollout, listFileInputs, listReferences } from "../api/state/mod.ts";
 import type { Clock } from "../base/runtime/mod.ts";
 import { getOwner } from "../cluster/target/mod.ts";
-import { type Branch, loadBranch } from "../hub/unaffected/mod.ts";
+import { type Branch, loadBranch, MAX_COMMITS } from "../hub/unaffected/mod.ts";
 import { keyOf, type KubeClient } from "../kube/client/mod.ts";
 import { getFollowed, listReadSources } from "../releaseset/order/mod.ts";
+import { findLastAge, listLoggedAttempts } from "./attempts.ts";
 import { Changes } from "./changed.ts";
 import { readCommit } from "./commit.ts";
+import { readDirectResult } from "./results/direct_result.ts";
 import type { CommitRow } from "./results/states.ts";
 import { CommitScope } from "./scope.ts";
 import { findStandIn, type StandIn } from "./stand_in.ts";
@@ -25,11 +28,16 @@ export interface RevisionQuery {
   signal: AbortSignal;
 }
 
+export interface StandInQuery extends Omit<RevisionQuery, "clock"> {
+  /** Asks for the commit's result too. A set has one for each step. */
+  result?: { now: number; step?: number | undefined } | undefined;
+}
+
 /** Returns undefined unless the revision is a recent commit of a branch that the application or its parent follows. */
 export async function readStandIn(
   client: KubeClient,
   application: Application,
-  query: Omit<RevisionQuery, "clock">,
+  query: StandInQuery,
 ): Promise<StandIn | undefined> {
   if (!isHash(query.revision ?? "")) return undefined;
   const hub = new StoredHub(client, application.metadata.namespace!, query.signal);
@@ -38,18 +46,28 @@ export async function readStandIn(
   const branch = await findBranch(view, application, query.revision);
   const age = branch?.findAge(query.revision);
   if (age === undefined) return undefined;
-  const changes = new Changes(view, branch!);
   const set = view.findSet(application);
-  return findStandIn(
-    changes,
+  const standIn = findStandIn(
+    new Changes(view, branch!),
     set && set.spec.strategy.commits !== "Follow" ? set : application,
     age,
     isSet(application) ? undefined : application,
   );
+  if (!query.result) return standIn;
+  // Only the Releases know why a step has moved on without a result.
+  const isOpen = (attempt: Attempt): boolean =>
+    attempt.results.includes("Replaced") && findLastAge(branch!, attempt) <= age;
+  if (standIn.replacedBy && isSet(application) && listLoggedAttempts(application).some(isOpen)) {
+    await hub.loadMembers(application);
+  }
+  const scope = new CommitScope(hub.toView(), branch, query.revision, query.result.now);
+  const loaded = (isSet(application) ? scope.view.sets : scope.view.releases).get(keyOf(application)) ?? application;
+  return { ...standIn, result: readDirectResult(scope, loaded, query.result.step) };
 }
 
 /**
- * Unless the revision is a recent commit, the rows cover all descendants, and not the parent itself.
+ * Unless the revision is a recent commit, the rows cover all descendants, and not the parent itself. Those that the
+ * newest commit has carried come first.
  * @throws StatusError if the client may not read a child
  */
 export async function readFamily(
@@ -78,7 +96,13 @@ export async function readFamily(
     const row = { application: formatApplication(reader), relation: "Supplier", state: "Unrelated" } as const;
     rows.push(...explainMissing(hub, reader).map(({ message }) => ({ ...row, message })));
   }
-  return [...Map.groupBy(rows, ({ state }) => state).values()].flatMap((group) => group.slice(0, MAX_ROWS));
+  // The CLI of an earlier version does not know RolledBack, which means the same to a wait.
+  const sent = rows.map((row): CommitRow => row.state === "RolledBack" ? { ...row, state: "Blocked" } : row)
+    .sort((a, b) =>
+      (scope.changes?.branch.findAge(a.carriedBy) ?? MAX_COMMITS) -
+      (scope.changes?.branch.findAge(b.carriedBy) ?? MAX_COMMITS)
+    );
+  return [...Map.groupBy(sent, ({ state }) => state).values()].flatMap((group) => group.slice(0, MAX_ROWS));
 }
 
 /**

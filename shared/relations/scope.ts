@@ -8,19 +8,13 @@ import {
   type ReleaseSet,
   requestedArtifact,
 } from "../api/mod.ts";
-import {
-  type AwaitedCommit,
-  type DesignedWait,
-  DesignedWaits,
-  type Input,
-  listInputs,
-  listSuppliers,
-} from "../api/state/mod.ts";
+import type { Attempt } from "../api/history/mod.ts";
+import { type DesignedWait, DesignedWaits, type Input, listInputs } from "../api/state/mod.ts";
 import { equalJson } from "../base/json/mod.ts";
-import { getOwner } from "../cluster/target/mod.ts";
 import { getSourceArtifact } from "../hub/source_use/mod.ts";
 import { Branch } from "../hub/unaffected/mod.ts";
 import { type Followed, getFollowed, isSameSource, listReadSources } from "../releaseset/order/mod.ts";
+import { findLastAge } from "./attempts.ts";
 import { Changes } from "./changed.ts";
 import { findStandIn, type StandIn } from "./stand_in.ts";
 import type { Staleness } from "./verdicts/signals.ts";
@@ -44,7 +38,7 @@ export class CommitScope {
     readonly now: number,
     readonly heartbeats?: Staleness,
   ) {
-    this.changes = origin instanceof Branch ? new Changes(view, origin) : undefined;
+    this.changes = origin instanceof Branch ? new Changes(view, origin, false) : undefined;
     this.age = this.changes?.branch.findAge(revision);
   }
 
@@ -75,6 +69,12 @@ export class CommitScope {
     return (this.changes!.branch.findAge(revision) ?? Infinity) <= this.age;
   }
 
+  /** Whether the revision is a later commit than all that have the attempt's result. */
+  isAfter(revision: string, attempt: Attempt): boolean {
+    const { branch } = this.changes!;
+    return (branch.findAge(revision) ?? Infinity) < findLastAge(branch, attempt);
+  }
+
   locate(application: Application): Partial<StandIn> {
     const { changes, age, revision, head } = this;
     if (revision === undefined) return {};
@@ -103,15 +103,5 @@ export class CommitScope {
   findWait(application: Application): DesignedWait | undefined {
     const create = (namespace: string): DesignedWaits => new DesignedWaits(() => this.view.listNeighbors(namespace));
     return this.#waits.getOrInsertComputed(application.metadata.namespace!, create).find(application);
-  }
-
-  /** Describes the commit for the rules about held children. */
-  describeFor(application: Application): AwaitedCommit {
-    const { view } = this;
-    const { revision = "", replacedBy } = this.locate(application);
-    const keys = [getOwner(view.findSet(application) ?? application)?.release ?? "", ...listSuppliers(application)];
-    const managers = keys.flatMap((key) => view.releases.get(key) ?? []);
-    const revisions = this.changes?.branch.commits.map((commit) => commit.revision) ?? [];
-    return { revision, revisions, isReplaced: replacedBy !== undefined, managers };
   }
 }

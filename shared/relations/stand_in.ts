@@ -4,6 +4,7 @@ import { parseCommit, type Release } from "../api/mod.ts";
 import { getOwner } from "../cluster/target/mod.ts";
 import { carryRevisions } from "../hub/unaffected/mod.ts";
 import { type Changes, listSourceRevisions } from "./changed.ts";
+import type { CommitResult } from "./results/states.ts";
 import { type Application, isSet } from "./view.ts";
 
 export interface StandIn {
@@ -19,6 +20,8 @@ export interface StandIn {
   changedBy?: HistoryEntry["changedBy"];
   /** The revision of a Release's pending or retained Render with these inputs. */
   rendered?: string | undefined;
+  /** The commit's result, if the application's conditions do not describe it. */
+  result?: CommitResult | undefined;
 }
 
 /** @param release the Release whose Renders are searched */
@@ -28,17 +31,19 @@ export function findStandIn(changes: Changes, application: Application, age: num
   const read = changes.findReadAge(application);
   let newest = age;
   let oldest = age;
-  while (newest > 0 && !changes.isKnownToChange(application, newest - 1)) newest--;
+  while (newest > 0 && !changes.withGuesses.isKnownToChange(application, newest - 1)) newest--;
   while (oldest < branch.commits.length - 1 && !changes.concerns(application, oldest)) oldest++;
   const replacedBy = newest > 0 ? branch.commits[newest - 1]!.revision : undefined;
   const { revision, commit } = branch.commits[oldest]!;
   const isApplied = release !== undefined &&
     (branch.findAge(carryRevisions(view, release).status?.source?.revision) ?? Infinity) <= age;
-  const own = { revision: hash(age), isApplied, replacedBy };
+  const own = { revision: hash(age), isApplied, replacedBy, changedBy: { revision, commit } };
   const known = listRecords(changes, application).flatMap((one) => branch.findAge(one) ?? []);
   // The spec that belongs to a commit is unknown if the commit has broken the parent.
   const parent = view.releases.get(getOwner(application)?.release ?? "");
-  if (!known.includes(age) && parent && changes.findOwnError(parent, age)) return { ...own, isSkipped: read < age };
+  if (!known.includes(age) && parent && changes.concerns(parent, age) && changes.getLog(parent).findError(age)) {
+    return { ...own, isSkipped: read < age };
+  }
   const earlier = known.filter((one) => one >= age && one <= oldest).sort((a, b) => a - b);
   const later = known.filter((one) => one < age && one >= newest).sort((a, b) => b - a);
   const readsBranch =
@@ -56,7 +61,6 @@ export function findStandIn(changes: Changes, application: Application, age: num
   const applied = isEqual(source) ? renders.find((row) => row.renderRef === renderRef) : undefined;
   return {
     ...own,
-    changedBy: { revision, commit },
     revision: hash(found),
     rendered: ([setPreview, ...renders, next].findLast(isEqual) ?? applied)?.revision,
   };

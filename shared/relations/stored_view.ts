@@ -19,7 +19,7 @@ import {
 } from "../api/mod.ts";
 import { getRolloutCondition, isVacant, listReferences, listSuppliers } from "../api/state/mod.ts";
 import { getOwner } from "../cluster/target/mod.ts";
-import { parseReleaseKey } from "../hub/mod.ts";
+import { parseReleaseKey, setLabel } from "../hub/mod.ts";
 import {
   ifReadable,
   ignoreForbidden,
@@ -83,6 +83,13 @@ export class StoredHub {
         if (next) chain.getOrInsert(formatApplication(next), next);
       }
     }
+  }
+
+  async loadMembers(set: ReleaseSet): Promise<void> {
+    const { namespace = "", name } = set.metadata;
+    const options = { namespace, labelSelector: `${RELEASE_SET}=${setLabel(name)}`, signal: this.signal };
+    const { items } = await this.client.list<Release>(RELEASES, { ...options, dropManagedFields: true });
+    for (const member of items) this.releases.set(keyOf(member), member);
   }
 
   /** Reads everything. Releases come first, so that the other objects show what those have applied. */

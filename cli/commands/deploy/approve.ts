@@ -41,6 +41,7 @@ import {
   type SetRequestResult,
   warnIfPaused,
 } from "../common/set_run.ts";
+import { followCarrier } from "../../set/carried_commit.ts";
 import { addStepOption, findOnlyRevision, unknownRevision } from "../../set/selection.ts";
 import { waitForUnmatchedDeletion } from "../../set/unmatched.ts";
 import { waitForSet } from "../../set/wait.ts";
@@ -170,8 +171,13 @@ async function approveStep(
   const { skip, waive, dryRun = false } = options;
   const isApproval = !skip && !waive;
   const named = options.revision && await findOnlyRevision(context.client, before, options.revision);
-  if (options.revision && !named) throw unknownRevision(before, options.revision);
+  const isUnknown = options.revision && !named;
   const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, context.api.clock.now());
+  const commit = isApproval && !getRevision(before, options.revision) ? options.revision : undefined;
+  const carried = commit && (isUnknown || typeof target === "string") &&
+    await followCarrier(before, commit, options, context);
+  if (carried) return carried;
+  if (isUnknown) throw unknownRevision(before, options.revision!);
   if (typeof target === "string") {
     const isEarly = isApproval && !options.step &&
       listSteps(before).every(({ state }) => state !== "WaitingForApproval");
@@ -229,7 +235,7 @@ async function approveStep(
   const timeoutNote = `The ${skip ? "skip" : waive ? "waiver" : "approval"} is stored and still applies`;
   return {
     set,
-    wait: (wait) => waitForSet(context.client, set, { ...wait, step, revision, timeoutNote }),
+    wait: (wait) => waitForSet(context.client, set, { ...wait, step, revision, commit, timeoutNote }),
     describe: (title, waited) => `${title}: ${outcome}${waited ? `\n${title} ${waited}` : ""}`,
   };
 }

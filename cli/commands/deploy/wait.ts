@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
-import { hasReason } from "../../../shared/kube/client/mod.ts";
+import { hasReason, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { describeCurrentProblem } from "../../../shared/relations/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
@@ -9,7 +9,7 @@ import { parseFormat, UsageError } from "../../common/output.ts";
 import { requestSetSync } from "../../set/client.ts";
 import { addStepOption, RELEASES_OR_SETS, resolveStep, selectsSets, type StepOptions } from "../../set/selection.ts";
 import { waitForSet, waitForSetSync } from "../../set/wait.ts";
-import { awaitCreation } from "../../wait/commit.ts";
+import { awaitCreation, describeCarrier } from "../../wait/commit.ts";
 import { runSetRequest, type SetOptions } from "../common/set_run.ts";
 import { runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../../common/targets.ts";
@@ -54,6 +54,7 @@ export function addWait(program: Command, io: CommandIo): void {
       if (selectsSets(selection, options)) return await waitForSets(selection, options, io);
       const timeoutMs = parseTimeout(options.timeout);
       const { revision } = options;
+      const earlier = new Map<string, string | undefined>();
       await withConnection(
         options,
         io.clock,
@@ -81,16 +82,22 @@ export function addWait(program: Command, io: CommandIo): void {
                 timeoutMs,
                 timeoutMessage: `Release "${release.metadata.name}" was not rolled out`,
                 onProgress: (message) => context.report(`waiting: ${message}`),
+                onEarlierResult: (carriedBy) => earlier.set(keyOf(release), carriedBy),
               });
               // After the other commands, InSync may still describe the drift that they have just corrected.
               const drift = describeCurrentProblem(done, "InSync");
               if (drift) context.report(`warning: ${drift}`);
               return done;
             },
-            describe({ spec, status }, title) {
+            describe(release, title) {
+              const { spec, status } = release;
+              const carriedBy = earlier.get(keyOf(release));
+              const { suffix, lines } = describeCarrier(carriedBy);
               // A parent that another commit has broken stays at an earlier revision.
               const isBehind = spec.hub && findCondition(status!.conditions, "Applied")?.status === "False";
-              return `${title} rolled out\nrevision: ${(isBehind && revision) || status!.source?.revision}`;
+              const isOther = isBehind || (earlier.has(keyOf(release)) && !spec.hub);
+              const rolledOut = carriedBy ?? ((isOther && revision) || status!.source?.revision);
+              return [`${title} rolled out${suffix}`, `revision: ${rolledOut}`, ...lines].join("\n");
             },
           }),
       );

@@ -1,5 +1,6 @@
-/** Turns a rollout's success into a failure if the Pods that it started do not stay up. @module */
-import type { InventoryEntry, ReleaseStatus } from "../../../shared/api/mod.ts";
+/** Holds it against a rollout if the Pods that it started do not stay up. @module */
+import type { InventoryEntry, ReleaseInventory, ReleaseStatus } from "../../../shared/api/mod.ts";
+import { isContainerFailure } from "../../../shared/cluster/health/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
@@ -32,6 +33,22 @@ export function recordEarlyCrash(ctx: StatusInputs & Uses<"status" | "inventory"
   }
   if (revoked.includes(history.at(-1)!)) deriveRolloutSucceeded(builder, verdict, false);
   return status;
+}
+
+/** Gives an unfinished rollout a cause if its Pods are failing, so that the one that replaces it does not hide that. */
+export function noteCrash(
+  history: ReleaseStatus["history"],
+  inventory: ReleaseInventory | undefined,
+): ReleaseStatus["history"] {
+  const last = history?.at(-1);
+  if (last?.result !== "Progressing") return history;
+  for (const entry of managedEntries(inventory)) {
+    const { pods, cause = "", stale, assessedRenderRef } = entry;
+    if (stale || assessedRenderRef !== last.renderRef || pods?.unchanged) continue;
+    const fault = isContainerFailure(cause) ? cause : pods?.fault;
+    if (fault) return history!.with(-1, { ...last, message: `${formatObjectRef(entry)}: ${fault}` });
+  }
+  return history;
 }
 
 function describeFault({ pods, state, stale }: InventoryEntry): string | undefined {

@@ -13,6 +13,7 @@ import { computeWaves } from "../rollout/evaluate.ts";
 import { spendApproval } from "./approval.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { takeCauses } from "./causes.ts";
+import { noteCrash } from "./early_crash.ts";
 import { findLastTried } from "./failure_origin.ts";
 import { appendOperations, appendRollout } from "./history.ts";
 import { cancelSchedule, endRemediation } from "./remediation.ts";
@@ -176,7 +177,10 @@ function openRollout(
       .some(holdsWorkloads),
   };
   const isAutomaticRetry = plan.rollout === "Retry" && status.interruptedBy === "Remediation" && !cause;
-  status.history = appendRollout(status.history, { ...row, ...origin, ...cause }, now, isAutomaticRetry);
+  const history = status.history?.at(-1)?.renderRef === renderRef
+    ? status.history
+    : noteCrash(status.history, inventory());
+  status.history = appendRollout(history, { ...row, ...origin, ...cause }, now, isAutomaticRetry);
   if (!reopened) status.waves = computeWaves(items.map((item) => ({ ...item, applied: false })), [], now);
   // An edit stays unconfirmed until the new rollout has examined it.
   status.unapplied &&= status.unapplied.filter(({ reason }) => reason === "Unconfirmed");

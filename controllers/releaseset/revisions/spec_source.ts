@@ -17,17 +17,22 @@ import type { SetDeps } from "../deps.ts";
 
 export type CommittedSource = NonNullable<SetRevisionStatus["specSource"]>;
 
-/** Adds the last commit that changed the set, if that is not the fetched one. */
+/**
+ * Adds the last commit that changed the set, if that is not the fetched one.
+ * @param onGuess is called if a parent has yet to record which commit that was
+ */
 export async function addChangingCommit(
   deps: SetDeps,
   set: ReleaseSet,
-  source: CommittedSource,
+  { changedBy: _, ...source }: CommittedSource,
   reads: ReleaseSetStatus["reads"],
+  onGuess: () => void,
 ): Promise<CommittedSource> {
   const key = `${source.namespace ?? set.metadata.namespace}/${source.name}`;
   const repository = source.kind === "GitRepository" && !source.reference && deps.repositories.get(key);
   if (!repository) return source;
   const changes = new Changes(createView(deps), await loadBranch(deps.client, repository));
+  if (getOwner(set) && changes.isGuessing(source.revision)) onGuess();
   const changedBy = changes.findLastChange(set, source.revision, reads?.[key] ?? []);
   return changedBy ? { ...source, changedBy } : source;
 }

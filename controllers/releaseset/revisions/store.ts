@@ -1,5 +1,5 @@
 /** Keeps the revisions of one set: it records a new one, loads the retained ones and deletes the others. @module */
-import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
+import type { Cluster, ReleaseSet, SetRevisionStatus } from "../../../shared/api/mod.ts";
 import { getRevision, listSteps } from "../../../shared/api/state/mod.ts";
 import { cloneJson } from "../../../shared/base/json/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
@@ -32,6 +32,7 @@ export interface Revisions {
 export class RevisionStore {
   /** By the name of the Render, which this process has read or written. */
   readonly #byRender = new Map<string, SetRevision | undefined>();
+  #isNameGuessed = false;
 
   constructor(private readonly deps: SetDeps) {}
 
@@ -79,15 +80,8 @@ export class RevisionStore {
     // The newest revision is stored again if its Render was lost.
     if (progress.revisions[0]?.revision === revision) progress.revisions[0].renderRef = renderRef;
     else {
-      const name = (source: CommittedSource): Promise<CommittedSource> =>
-        addChangingCommit(this.deps, set, source, inputs.sources.reads);
-      addRevision(this.deps, set, progress, {
-        revision,
-        renderRef,
-        sources: await mapLimit(sources, name),
-        specSource: specSource && await name(specSource),
-        now,
-      });
+      addRevision(this.deps, set, progress, { revision, renderRef, sources, specSource, now });
+      await this.#name(set, progress.revisions[0]!, inputs);
     }
     if (isLegacy) {
       const { startedAt, finishedAt, steps = [] } = set.status!;
@@ -123,8 +117,18 @@ export class RevisionStore {
   }
 
   /** Keeps the newest revision, and notes that the current source revisions belong to it. */
-  keep({ progress }: Revisions, inputs: CurrentInputs): void {
+  async keep(set: ReleaseSet, { progress }: Revisions, inputs: CurrentInputs): Promise<void> {
     noteSources(progress.revisions[0]!, inputs.sources.sources);
+    if (this.#isNameGuessed) await this.#name(set, progress.revisions[0]!, inputs);
+  }
+
+  /** Names the revision after the last commit that has changed the set. */
+  async #name(set: ReleaseSet, revision: SetRevisionStatus, inputs: CurrentInputs): Promise<void> {
+    this.#isNameGuessed = false;
+    const name = (source: CommittedSource): Promise<CommittedSource> =>
+      addChangingCommit(this.deps, set, source, inputs.sources.reads, () => this.#isNameGuessed = true);
+    if (revision.sources) revision.sources = await mapLimit(revision.sources, name);
+    if (revision.specSource) revision.specSource = await name(revision.specSource);
   }
 
   /**

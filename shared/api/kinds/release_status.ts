@@ -4,6 +4,7 @@ import {
   atomicList,
   changedBy,
   commit,
+  commitLog,
   conditions,
   expiredTimes,
   int,
@@ -70,6 +71,32 @@ const healthSummary = z.object({
   recovering: count("that are degraded without a new fault so far, as after an eviction").optional(),
   undeployed: count("that are children and may not have deployed their spec to every cluster").optional(),
 }).describe("Object counts by health state.");
+
+const objectPositions = (qualifier: string) =>
+  atomicList(int(0)).optional().describe(`Positions in objects of those that ${qualifier}.`);
+
+const changeLog = z.object({
+  since: z.string().describe("The commit after which the log begins."),
+  through: z.string().describe("The last commit that it covers."),
+  objects: atomicList(z.string()).describe("The objects that the commits refer to, as group|kind|namespace|name."),
+  commits: atomicList(z.object({
+    commit: z.string().describe("The commit, abbreviated."),
+    changed: objectPositions("it changed"),
+    added: objectPositions("it added"),
+    removed: atomicList(z.object({
+      object: int(0).describe("Position in objects."),
+      path: z.string().optional().describe("For a child, its directory in Git."),
+      failedAt: z.string().optional().describe("For a child, the last commit that had failed in it."),
+      succeededAt: z.string().optional().describe("For a child, the last commit that it had rolled out."),
+    })).optional().describe("The objects that it removed."),
+    rejected: objectPositions("could not be applied as it left them"),
+    refusal: z.string().optional().describe("Why the first of those could not be applied."),
+    error: z.string().optional().describe("The start of the render error that it introduced."),
+    isUnrendered: z.boolean().optional().describe("Whether its changes are unknown until a commit can be rendered."),
+    isUnknown: z.boolean().optional().describe("Whether it may have changed any object."),
+    isTogether: z.boolean().optional().describe("Whether its changes cannot be told from those of its neighbors."),
+  })).describe("The commits that have changed an object or could not be rendered, oldest first."),
+}).describe("For a parent, what each of the branch's last 1,000 commits has changed in its Render.");
 
 /** Each status field has exactly one writer. See docs/development/status-ownership.md. */
 export const releaseStatus = z.object({
@@ -142,6 +169,8 @@ export const releaseStatus = z.object({
   })).optional().describe(
     "The causes of a render error, of a failed rollout and of an unconfirmed prune, up to 5 each. An entry stays during retries, until that step succeeds.",
   ),
+  commitLog: commitLog(),
+  changeLog: changeLog.optional(),
   handledSyncRequest: z.string().optional().describe(
     "Value of the sync-requested-at annotation that the conditions reflect.",
   ),
@@ -252,7 +281,9 @@ export const releaseStatus = z.object({
         .describe(
           "Result of the rollout. Superseded means that a newer rollout started first. Suspended means that it was applied with zero replicas, so its health is unverified.",
         ),
-      message: z.string().optional().describe("Cause of the failure."),
+      message: z.string().optional().describe(
+        "Cause of the failure. A superseded rollout has one if its Pods were crashing or could not pull their image.",
+      ),
       hadFailed: z.boolean().optional().describe(
         "Whether the rollout of a parent had failed before its children recovered, possibly through a later commit.",
       ),

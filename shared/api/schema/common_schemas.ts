@@ -197,3 +197,8 @@ export const registryStatus = z.object({
   handledSyncRequests: handledSyncRequests(),
   dependencies: dependencies(),
 }).describe("Observed state of the registry. Written by Convoy.");
+
+export const commitLog = () =>
+  atomicList(z.string()).optional().describe(
+    "What came of the branch's last 1,000 commits, oldest first, with one row for each rollout. It is for Convoy's own readers, so use convoy status --revision.",
+  );

@@ -118,6 +118,13 @@ export function describeCommit({ sha, subject, author }: CommitInfo): string {
   return [sha.slice(0, MIN_HASH_LENGTH), subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
 }
 
+/** A later commit may have undone the change in a way that Convoy does not recognize, so only the newest one is "deployed". */
+export function describePlacement({ state, laterCommit }: Pick<CommitClusters, "state" | "laterCommit">): string {
+  return state === "Deployed" && laterCommit
+    ? `included in ${describeCommit({ sha: laterCommit.sha })}`
+    : PLACEMENTS[state];
+}
+
 export function formatRevert({ sha, mainline }: CommitInfo): string {
   return `git revert ${mainline ? `-m ${mainline} ` : ""}${describeCommit({ sha })}`;
 }

@@ -92,6 +92,12 @@ export function readFetch({ use, image }: Input, source: GitRepository | HelmReg
   return { revision: status?.artifact?.revision, pending, hasFailed: !isStale && ready?.status === "False" };
 }
 
+/** Returns the recent revisions of a GitRepository, newest first. */
+export function listFetchedRevisions(repository: GitRepository | undefined): string[] {
+  const { artifact, changes = [] } = repository?.status ?? {};
+  return artifact ? [artifact, ...changes].map(({ revision }) => revision) : [];
+}
+
 function createInput(kind: InputKind, label: string, use: Release, read: Input["read"]): Input {
   return {
     kind,

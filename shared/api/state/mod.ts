@@ -11,7 +11,6 @@ export * from "./failed_polls.ts";
 export * from "./failures.ts";
 export * from "./first_push.ts";
 export * from "./freeze.ts";
-export * from "./held_children.ts";
 export * from "./inputs.ts";
 export * from "./is_current.ts";
 export * from "./mode.ts";

@@ -133,3 +133,8 @@ export function parseVerdict(message: string): string {
 export function parseSetRevision(reason: string | undefined): string | undefined {
   return /^[^:]* revision ([0-9a-f]+)(: |$)/.exec(reason ?? "")?.[1];
 }
+
+/** Removes the source revisions from a message, so that those of two commits can be compared. */
+export function omitRevisions(message: string): string {
+  return message.replace(/\S*sha\d+:[0-9a-f]+/g, "");
+}

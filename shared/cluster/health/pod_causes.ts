@@ -157,3 +157,8 @@ export function describeRejection(message: string): string {
 export function hasContainerLog(message: string): boolean {
   return /exit code|is crashing|probe/.test(message);
 }
+
+/** Whether a cause is that of a container that crashes, or that cannot be pulled or started. */
+export function isContainerFailure(message: string): boolean {
+  return /exit code|cannot pull image|cannot start/.test(message);
+}

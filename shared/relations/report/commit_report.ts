@@ -21,7 +21,6 @@ import {
   summarizeRelease,
 } from "../../api/state/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
-import { getOwner } from "../../cluster/target/mod.ts";
 import { digestFollowedRef } from "../../hub/source_use/mod.ts";
 import type { Branch } from "../../hub/unaffected/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
@@ -33,7 +32,7 @@ import { hasAppliedCommit } from "../results/parent_result.ts";
 import { type CommitRow, EFFECTS } from "../results/states.ts";
 import { CommitScope } from "../scope.ts";
 import { StoredHub } from "../stored_view.ts";
-import { type Application, formatApplication, getChildId, isSet, type RelationView } from "../view.ts";
+import { type Application, formatApplication, isSet, type RelationView } from "../view.ts";
 import { isGranted, toCommitInfo } from "./commit_range.ts";
 import { listKnownBranches, listOtherBranches } from "./other_branches.ts";
 import { listPlacements } from "./placement.ts";
@@ -107,7 +106,7 @@ function listRoots(view: RelationView): Application[] {
 async function listApplications(scope: CommitScope, roots: readonly Application[]): Promise<CommitApplication[]> {
   const owners = new Map(roots.map((one) => [formatApplication(one), scope.view.findSet(one) ?? one]));
   const rows = (await readCommit(scope, { roots }))!.filter(({ application, state, isDeployed }) =>
-    owners.has(application) && (state !== "Unrelated" || isDeployed) && !wasAddedLater(scope, owners.get(application)!)
+    owners.has(application) && (state !== "Unrelated" || isDeployed)
   );
   const hasOthers = rows.some(({ isParent }) => !isParent);
   // A parent that has applied the commit only repeats the results of its children.
@@ -117,21 +116,6 @@ async function listApplications(scope: CommitScope, roots: readonly Application[
   return [...Map.groupBy(shown, ({ application }) => owners.get(application)!)].map(([application, own]) =>
     describeApplication(scope, application, own)
   );
-}
-
-/** A commit to a shared source concerns every application that uses it now, including those that did not exist yet. */
-function wasAddedLater(scope: CommitScope, application: Application): boolean {
-  const changes = scope.changes!;
-  const { branch } = changes;
-  const age = scope.age!;
-  if (age < branch.commits.length - 1 && branch.touches(age, changes.listPaths(application))) return false;
-  const { creationTimestamp = "" } = application.metadata;
-  const history = scope.view.releases.get(getOwner(application)?.release ?? "")?.status?.history;
-  const { commits = [] } =
-    history?.findLast(({ startedAt }) => startedAt <= creationTimestamp)?.changes?.find(({ object }) =>
-      object === getChildId(application)
-    ) ?? {};
-  return commits.length > 0 && commits.every((one) => (branch.findAge(one) ?? Infinity) < age);
 }
 
 function describeApplication(
@@ -147,16 +131,12 @@ function describeApplication(
   const { namespace = "", name } = application.metadata;
   const kind = isSet(application) ? "ReleaseSet" : "Release";
   const common = { kind, namespace, name, state, clusters, undo: findUndo(application, clusters, scope.now) } as const;
-  const repair = EFFECTS[row.state].status === "Failure" && state !== "Failed" &&
-    clusters.find(({ state }) => state === "Deployed")?.laterCommit;
-  const note = repair ? "Its rollout failed, and a later commit has removed the cause" : "";
-  if (state === "Deployed" || state === "Unchanged") return { ...common, message: note };
-  const { branch } = scope.changes!;
-  const successor = branch.findAge(scope.locate(application).replacedBy);
-  if (successor !== undefined && clusters.every(({ state }) => ["Deployed", "Unchanged", "Reverted"].includes(state))) {
-    const revert = clusters.find(({ state }) => state === "Reverted")?.laterCommit;
-    const verb = state === "Failed" ? "It has failed, and was replaced" : "It was replaced";
-    return { ...common, message: `${verb} by ${describeCommit(revert ?? toCommitInfo(branch, successor))}` };
+  if (state === "Deployed" || state === "Unchanged") return { ...common, message: "" };
+  // The application's own state is that of a later commit by now.
+  if (row.state === "Superseded" || row.isFinal) return { ...common, message: shortenCause(row.message) };
+  if (state === "Reverted") {
+    const revert = clusters.find(({ state }) => state === "Reverted")!.laterCommit;
+    return { ...common, message: revert ? `It was replaced by ${describeCommit(revert)}` : "" };
   }
   const details = { command: `convoy status ${kind.toLowerCase()}/${name}`, purpose: "show the details" };
   const cause = row.relation === "Supplier"
@@ -164,26 +144,22 @@ function describeApplication(
     : isSet(application)
     ? explainSet(scope, application)
     : explainRelease(application);
-  const message = [note, cause?.message ?? shortenCause(row.message)].filter(Boolean).join(". ");
+  const message = cause?.message ?? shortenCause(row.message);
   return { ...common, ...cause, message, next: cause?.next ?? details };
 }
 
-/** A later commit carries this one on, so the clusters decide once that has replaced it. */
-function selectState(
-  { state, isReplaced }: CommitRow,
-  clusters: readonly CommitClusters[],
-): CommitApplication["state"] {
+/** The result decides, as for a wait. The clusters only say more about a pending or a successful commit. */
+function selectState({ state }: CommitRow, clusters: readonly CommitClusters[]): CommitApplication["state"] {
   const { status } = EFFECTS[state];
   const has = (...states: Placement[]): boolean => clusters.some((one) => states.includes(one.state));
-  const isCarriedOn = isReplaced && has("Deployed", "RollingOut");
-  if (has("Failed") || (status === "Failure" && !isCarriedOn)) return "Failed";
+  if (status === "Failure") return "Failed";
+  if (status === "Superseded") return has("Reverted") ? "Reverted" : "Superseded";
+  if (has("Failed") && status === "Pending") return "Failed";
   if (has("RolledBack")) return "RolledBack";
   if (has("RollingOut")) return "RollingOut";
-  if (has("Waiting", "Stopped")) return "Waiting";
+  if (has("Waiting", "Stopped") || status === "Pending") return "Waiting";
   if (has("Reverted") && !has("Deployed")) return "Reverted";
-  if (isCarriedOn) return "Deployed";
-  if (status === "Success") return has("Deployed") || clusters.length === 0 ? "Deployed" : "Unchanged";
-  return status === "Superseded" ? status : "Waiting";
+  return has("Deployed") || clusters.length === 0 ? "Deployed" : "Unchanged";
 }
 
 type Cause = Pick<CommitApplication, "message" | "step" | "next">;

@@ -1,15 +1,13 @@
-/** Finds the clusters that have a commit, from the rollouts that their Releases have recorded. @module */
-import { type HistoryEntry, isFailedResult } from "../../api/history/mod.ts";
+/** Finds the clusters that have a commit, from the attempts that their Releases have recorded. @module */
+import { findAttemptEntry, getAttemptRevision, readStartTime } from "../../api/history/mod.ts";
 import { getRestoreState, isHubOnly, type Release } from "../../api/mod.ts";
 import {
   type CommitClusters,
-  type CommitInfo,
   findReleaseStep,
   formatVersionChange,
   hasRolledOut,
   isHeldFromSet,
   listSteps,
-  parseSetRevision,
   type Placement,
   readReleaseState,
   shortenCause,
@@ -17,7 +15,11 @@ import {
   summarizeVersion,
 } from "../../api/state/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
+import { rfc3339 } from "../../base/runtime/mod.ts";
+import { findNewestAge, listLoggedAttempts } from "../attempts.ts";
 import { deploysCommits } from "../branch_inputs.ts";
+import { type Carrier, findCarrier, isRolledBack } from "../results/carrier.ts";
+import { findMemberCarrier, isStepRolledBack } from "../results/set_record.ts";
 import { type CommitResult, EFFECTS } from "../results/states.ts";
 import type { CommitScope } from "../scope.ts";
 import { type Application, isSet } from "../view.ts";
@@ -73,74 +75,74 @@ export function listPlacements(
 function locate(scope: CommitScope, release: Release, result: CommitResult | undefined): Place {
   const { spec, status: { history = [] } = {} } = release;
   if ((spec.desiredState ?? "Running") !== "Running") return { state: "Stopped" };
-  // The history of a restored Release describes the time of the backup.
+  // The records of a restored Release describe the time of the backup.
   if (getRestoreState(release) || !deploysCommits(release)) return { state: "Waiting" };
-  const start = history.findIndex((entry) => findAge(scope, release, entry) <= scope.age!);
-  if (start < 0) return { state: readWithoutRollout(scope, release, result) };
-  const before = history[start - 1]?.renderRef;
-  const own = history.slice(start);
-  // A restart or a mutation repeats a Render without naming its revision.
-  const renders = new Set(
-    own.filter((entry) => findAge(scope, release, entry) <= scope.age!).map(({ renderRef }) => renderRef),
-  );
-  const last = own.at(-1)!;
-  if (!renders.has(last.renderRef)) return { state: "RolledBack", since: last.startedAt };
-  const laterCommit = findLaterCommit(scope, release, last);
-  if (last.renderRef === before && own.some(({ renderRef }) => renderRef !== before)) {
-    return { state: last.action === "Rollback" ? "RolledBack" : "Reverted", since: last.startedAt, laterCommit };
-  }
-  const success = own.slice(own.findLastIndex(({ renderRef }) => !renders.has(renderRef)) + 1).find(({ result }) =>
-    result === "Succeeded"
-  );
+  const set = scope.view.findSet(release);
+  const step = set && set.spec.strategy.commits !== "Follow" ? findReleaseStep(set, release) : undefined;
+  const passed = step ? findCarrier(scope, set!, step) : undefined;
+  const carrier = findMemberCarrier(scope, release, passed);
+  const { attempt, loss } = carrier;
   const { branch } = scope.changes!;
-  const running = success ? own.findLast(({ result }) => result === "Succeeded")! : last;
-  const ages = own.filter(({ renderRef }) => renderRef === running.renderRef).map((one) =>
-    findAge(scope, release, one)
-  );
-  const revert = branch.findRevert(scope.age!, Math.min(...ages));
-  if (revert !== undefined) {
-    const since = own.find((entry) => findAge(scope, release, entry) <= revert)!.startedAt;
-    return { state: "Reverted", since, laterCommit: toCommitInfo(branch, revert) };
+  const last = history.at(-1);
+  const entry = attempt && findAttemptEntry(history, attempt);
+  if (carrier.result === "Lost") {
+    return loss!.cause === "Reverted"
+      ? { state: "Reverted", laterCommit: toCommitInfo(branch, loss!.age) }
+      : { state: "Waiting" };
   }
-  if (success) return { state: "Deployed", since: success.finishedAt, laterCommit };
-  return { state: isFailedResult(last.result) ? "Failed" : "RollingOut", since: last.startedAt, laterCommit };
-}
-
-/** Returns the age of the newest commit that the rollout is known to have, or Infinity. */
-function findAge(scope: CommitScope, release: Release, entry: HistoryEntry): number {
-  const changes = scope.changes!;
-  const set = scope.view.findSet(release);
-  const direct = Math.min(
-    ...[entry.revision, entry.valuesRevision].map((one) => changes.branch.findAge(one) ?? Infinity),
-  );
-  if (!(Date.parse(entry.startedAt) >= (scope.fetchedAt ?? 0))) return direct;
-  if (set) return Math.min(direct, changes.findRevisionAge(set, parseSetRevision(entry.reason)));
-  if (scope.listInputs(release).length > 0 || entry.action === "Rollback") return direct;
-  // The history does not name a commit that changes only the spec or the values.
-  const supplied = scope.describeFor(release).managers.flatMap(({ status }) => status?.history ?? [])
-    .filter(({ startedAt }) => startedAt <= entry.startedAt);
-  return Math.min(direct, ...supplied.map(({ revision }) => changes.branch.findAge(revision) ?? Infinity));
-}
-
-function findLaterCommit(scope: CommitScope, release: Release, entry: HistoryEntry): CommitInfo | undefined {
-  const changes = scope.changes!;
-  for (let age = findAge(scope, release, entry); age < scope.age!; age++) {
-    if (changes.concerns(release, age)) return toCommitInfo(changes.branch, age);
+  const hasReturned = passed?.result === "Succeeded"
+    ? isStepRolledBack(scope, set!, step!, passed)
+    : attempt?.id !== undefined && isRolledBack(release, attempt);
+  if (hasReturned) return { state: "RolledBack", since: last?.startedAt };
+  if (carrier.result === "Failed" || carrier.result === "Invalid") return { state: "Failed", since: entry?.startedAt };
+  if (carrier.result === "Pending") {
+    if (attempt?.results[0] !== "Progressing") return { state: readWithoutRollout(release, result, passed) };
+    const laterCommit = carrier.carriedBy === undefined ? undefined : toCommitInfo(branch, carrier.carriedBy);
+    return { state: "RollingOut", since: entry?.startedAt, laterCommit };
   }
-  return undefined;
+  const running = Math.min(
+    findRunningAge(scope, release),
+    passed?.result === "Succeeded" ? findRunningAge(scope, set!, step) : Infinity,
+  );
+  const revert = branch.findRevert(scope.age!, Math.min(running, scope.age!));
+  const later = revert ??
+    branch.commits.keys().take(scope.age!).drop(Math.min(running, scope.age!)).find((age) =>
+      scope.changes!.concerns(release, age)
+    );
+  const laterCommit = later === undefined ? undefined : toCommitInfo(branch, later);
+  const before = entry && history[history.indexOf(entry) - 1];
+  if (
+    revert !== undefined ||
+    (laterCommit && before && before.renderRef === last!.renderRef && entry.renderRef !== before.renderRef)
+  ) {
+    return { state: "Reverted", since: last?.startedAt, laterCommit };
+  }
+  if (!attempt || findNewestAge(branch, attempt.first) > scope.age!) return { state: "Unchanged" };
+  return { state: "Deployed", since: entry?.finishedAt ?? rfc3339(readStartTime(attempt)), laterCommit };
 }
 
-function readWithoutRollout(scope: CommitScope, release: Release, result: CommitResult | undefined): Placement {
+/** Returns the age of the newest commit whose rollout has succeeded and has not been rolled back. */
+function findRunningAge(scope: CommitScope, application: Application, step = 1): number {
+  const running = listLoggedAttempts(application).findLast((attempt) =>
+    attempt.results[step - 1] === "Succeeded" &&
+    (isSet(application)
+      ? getAttemptRevision(attempt) === listSteps(application)[step - 1]?.passedRevision
+      : !isRolledBack(application, attempt))
+  );
+  return running ? findNewestAge(scope.changes!.branch, running.first) : Infinity;
+}
+
+/** @param passed the carrier in the Release's step */
+function readWithoutRollout(
+  release: Release,
+  result: CommitResult | undefined,
+  passed: Carrier | undefined,
+): Placement {
   const state = readReleaseState(release);
-  const isCurrent = hasRolledOut(state) && !isHeldFromSet(state);
-  const set = scope.view.findSet(release);
-  if (result || !set) {
-    const status = result && EFFECTS[result.state].status;
-    return status === "Failure" ? "Failed" : status !== "Pending" && isCurrent ? "Unchanged" : "Waiting";
+  if (passed && !result) {
+    return passed.result === "Failed" && state.conditions.Applied.current?.status === "False" ? "Failed" : "Waiting";
   }
-  const { revision, failedRevision, passed, outdated } = listSteps(set)[findReleaseStep(set, release)! - 1] ?? {};
-  const hasCommit = (id: string | undefined): boolean => scope.changes!.findRevisionAge(set, id) <= scope.age!;
-  if (hasCommit(revision) && passed && !outdated && isCurrent) return "Unchanged";
-  const isRejected = hasCommit(revision) && state.conditions.Applied.current?.status === "False";
-  return isRejected || hasCommit(failedRevision) ? "Failed" : "Waiting";
+  const status = result && EFFECTS[result.state].status;
+  const isCurrent = hasRolledOut(state) && !isHeldFromSet(state);
+  return status === "Failure" ? "Failed" : status !== "Pending" && isCurrent ? "Unchanged" : "Waiting";
 }

@@ -1,5 +1,5 @@
 /** Reads the result of a commit in a Release. @module */
-import { isFailedResult } from "../../api/history/mod.ts";
+import { findAttemptEntry, isFailedResult, listAttempts } from "../../api/history/mod.ts";
 import {
   getRestoreState,
   getSourceRef,
@@ -11,8 +11,8 @@ import {
 import {
   activePin,
   DesignedWaits,
-  findUnsuccessfulAttempt,
   followsSource,
+  getFailureStage,
   hasOnlyOldFaults,
   hasSucceededOnce,
   type Input,
@@ -26,10 +26,9 @@ import {
   readReleaseState,
   readSelectedProgress,
   reasonHas,
-  type RevisionProgress,
 } from "../../api/state/mod.ts";
 import { getSourceObject } from "../../hub/source_use/mod.ts";
-import { addEqualRevisions, carryRevisions } from "../../hub/unaffected/mod.ts";
+import { carryRevisions } from "../../hub/unaffected/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import type { CommitScope } from "../scope.ts";
@@ -37,25 +36,122 @@ import { evaluateRolloutWait } from "../verdicts/evaluate.ts";
 import type { Sources } from "../verdicts/observation.ts";
 import { readSignals } from "../verdicts/signals.ts";
 import { checkHealth } from "../verdicts/warnings.ts";
-import { type Application, formatApplication, type RelationView } from "../view.ts";
-import { type CommitResult, EFFECTS, SUCCEEDED, withLaterResult } from "./states.ts";
+import { formatApplication, type RelationView } from "../view.ts";
+import {
+  type Carrier,
+  describeCompany,
+  describeLoss,
+  findCarrier,
+  isReverted,
+  isRolledBack,
+  toSuccess,
+  undoes,
+} from "./carrier.ts";
+import { type CommitResult, EFFECTS, SUCCEEDED, withLaterFailure } from "./states.ts";
 
 /** @param excusesHolds whether a hold exempts the Release from a commit that it has not tried, as it does below a parent */
 export function readReleaseResult(scope: CommitScope, stored: Release, excusesHolds: boolean): CommitResult {
-  const { view } = scope;
-  const release = carryRevisions(view, stored);
-  const { revision, replacedBy } = scope.locate(stored);
-  const inputs = scope.listInputs(release);
+  const release = carryRevisions(scope.view, stored);
   const excuse = excusesHolds ? findExcuse(scope, release) : undefined;
-  if (excuse) return (revision && findAttempt(scope, stored)) || excuse;
-  // A pinned Render has nothing from a commit that changes only the spec or the values.
-  if (inputs.length === 0 && revision && activePin(release)) {
-    return findAttempt(scope, stored) ??
-      { state: "Blocked", message: `Release ${keyOf(release)} is pinned`, hold: describeHold(release) };
+  if (scope.age === undefined) return readOtherRevision(scope, release, excuse);
+  const { revision, replacedBy } = scope.locate(stored);
+  const carrier = findCarrier(scope, stored);
+  const recorded = readCarrier(scope, stored, carrier);
+  if (recorded && recorded.state !== "Succeeded" && (excuse || activePin(release) || recorded.state !== "Failed")) {
+    return recorded;
   }
-  const behind = inputs.find(({ followed }) =>
-    followed && !listFetchedRevisions(followed).some((one) => scope.isIn(one))
-  );
+  if (excuse) return recorded || !carrier.attempt ? { ...recorded, ...excuse } : describeInterruption(stored, carrier);
+  // The conditions describe the last commit that has changed the Release, and add its current health.
+  if (!replacedBy) return readConditions(scope, release, revision);
+  const later = readConditions(scope, release, undefined);
+  const hasFailed = EFFECTS[later.state].status === "Failure";
+  if (recorded?.state === "Failed") {
+    return hasFailed && !recorded.isFinal
+      ? { ...later, message: later.message + describeCompany(scope, stored, carrier) }
+      : recorded;
+  }
+  if (recorded) return withLaterFailure(recorded, later, scope.revision!);
+  const hasCommit = scope.listInputs(release).every(({ applied }) => scope.isIn(applied));
+  const isOver = EFFECTS[later.state].wait === "Passes" || later.state === "Degraded";
+  // A commit that needs no rollout can be applied before it is in the log.
+  if (isOver ? hasCommit && !carrier.attempt : !hasFailed) return { ...later, isDeployed: isOver };
+  const cause = later.message || `${formatApplication(release)} has not rolled it out`;
+  return {
+    state: "Waiting",
+    message: `Revision ${scope.revision} awaits a later rollout: ${cause}`,
+    hold: describeHold(release),
+  };
+}
+
+/** Returns the recorded result, or undefined while the commit is pending. */
+export function readCarrier(scope: CommitScope, release: Release, carrier: Carrier): CommitResult | undefined {
+  const { result, attempt, loss } = carrier;
+  const title = formatApplication(release);
+  if (result === "Pending") return undefined;
+  if (result === "Lost") return describeLoss(scope, loss!, title);
+  if (result === "Succeeded") {
+    const success = toSuccess(scope, carrier);
+    const message = `Revision ${scope.revision} was rolled back in ${title}`;
+    const isUndone = isRolledBack(release, attempt!) ||
+      (release.status!.history?.some((entry) => undoes(release, entry, attempt!)) && isReverted(scope));
+    return isUndone ? { ...success, state: "RolledBack", message } : success;
+  }
+  const { history, failedRevisions, failures } = release.status ?? {};
+  const entry = findAttemptEntry(history, attempt!);
+  const isFinal = attempt !== listAttempts(release).at(-1);
+  const error = isFinal
+    ? failedRevisions?.find(({ revision }) => scope.isIn(revision) && !scope.isAfter(revision, attempt!))?.message
+    : failures?.find(({ reason }) => getFailureStage(reason) === "Render")?.message;
+  const cause = result === "Invalid" ? [`${title} could not render revision ${scope.revision}`, error] : [
+    `The rollout of revision ${scope.revision} has failed in ${title}`,
+    isFailedResult(entry?.result) && entry!.result,
+    entry?.message,
+  ];
+  const message = cause.filter(Boolean).join(": ") + describeCompany(scope, release, carrier);
+  return { state: "Failed", message, isFinal };
+}
+
+/** A rollback or a pause is the usual response to a bad commit, so it does not excuse a Release that has tried the commit. */
+function describeInterruption(release: Release, { attempt }: Carrier): CommitResult {
+  const title = formatApplication(release);
+  const hold = describeHold(release);
+  const cause = readReleaseState(release).conditions.Applied.stored?.message;
+  return attempt!.results[0] === "Progressing"
+    ? { state: "Waiting", message: `its rollout in ${title} has not finished: ${cause}`, hold }
+    : { state: "Blocked", message: `its rollout in ${title} was replaced before it had succeeded`, hold };
+}
+
+/** Reads the result of an artifact's digest, or of a commit that the branch no longer lists. Only the history has those. */
+function readOtherRevision(scope: CommitScope, release: Release, excuse: CommitResult | undefined): CommitResult {
+  const { revision, replacedBy } = scope.locate(release);
+  const results = scope.listInputs(release).map((input) => readProgress(release, input, revision ?? ""));
+  const unsuccessful = results.find(({ rollout, renderError }) => renderError || rollout?.result !== "Succeeded");
+  const { rollout, renderError } = unsuccessful ?? {};
+  if (excuse && !rollout && !renderError) return excuse;
+  if (!excuse && (!replacedBy || results.every(({ state }) => state !== "Superseded" && state !== "Waiting"))) {
+    return readConditions(scope, release, revision);
+  }
+  if (hasSucceededOnce(release, results)) {
+    return withLaterFailure(SUCCEEDED, readConditions(scope, release, undefined), revision!);
+  }
+  const cause = renderError ?? rollout?.message ?? `${formatApplication(release)} has no record of its success`;
+  const hasFailed = renderError !== undefined || isFailedResult(rollout?.result);
+  const verb = replacedBy ? `was superseded by ${replacedBy}` : "is not rolled out";
+  return {
+    state: hasFailed ? "Failed" : "Superseded",
+    message: `Revision ${revision} ${verb}; ${cause}`,
+    isFinal: true,
+  };
+}
+
+/** @param wanted by default, what the sources have fetched last */
+function readConditions(scope: CommitScope, release: Release, wanted: string | undefined): CommitResult {
+  const inputs = scope.listInputs(release);
+  // A pinned Render has nothing from a commit that changes only the spec or the values.
+  if (inputs.length === 0 && wanted && activePin(release)) {
+    return { state: "Blocked", message: `Release ${keyOf(release)} is pinned`, hold: describeHold(release) };
+  }
+  const behind = inputs.find(({ followed }) => followed && !hasFetched(scope, followed));
   if (behind) {
     const [own, other] = [behind.followed!, scope.repository!].map(({ metadata }) => `GitRepository ${metadata.name}`);
     const message = `Release ${
@@ -63,19 +159,19 @@ export function readReleaseResult(scope: CommitScope, stored: Release, excusesHo
     }: ${own} is at another commit than ${other}; a sync of the Release fetches it`;
     return { state: "Waiting", message };
   }
-  const readCurrent = (wanted: string | undefined): CommitResult => {
-    const result = readRollout(scope, release, wanted === undefined ? [] : inputs, wanted);
-    return EFFECTS[result.state].status === "Pending" && !result.isDeployed
-      ? { ...result, hold: describeHold(release) }
-      : result;
-  };
-  const isSelected = inputs.length > 0 && inputs.every(({ selected }) => matchesRevision(selected, revision ?? ""));
-  if (!replacedBy || (inputs.length === 0 && scope.age === undefined)) {
-    return readCurrent(inputs.length > 0 ? revision : undefined);
-  }
-  const later = readCurrent(undefined);
-  const own = isSelected ? readCurrent(revision) : readReplaced(scope, stored, later);
-  return withLaterResult(own, later, scope.revision!);
+  const result = readRollout(
+    scope,
+    release,
+    wanted === undefined ? [] : inputs,
+    inputs.length > 0 ? wanted : undefined,
+  );
+  return EFFECTS[result.state].status === "Pending" && !result.isDeployed
+    ? { ...result, hold: describeHold(release) }
+    : result;
+}
+
+function hasFetched(scope: CommitScope, repository: GitRepository): boolean {
+  return listFetchedRevisions(repository).some((one) => scope.isIn(one));
 }
 
 /**
@@ -135,49 +231,6 @@ function readViewSources(view: RelationView, release: Release): Sources {
   return { generators, states };
 }
 
-/** Reads the result from the history, because the conditions describe a later commit. */
-function readReplaced(scope: CommitScope, stored: Release, later: CommitResult): CommitResult {
-  const { revision = "", replacedBy } = scope.locate(stored);
-  const release = addEqualRevisions(scope.view, stored);
-  const direct = scope.listInputs(release).filter(({ kind }) => kind !== "Generator");
-  const results = direct.length > 0
-    ? direct.map((input) => readProgress(release, input, revision))
-    : [readByTime(scope, stored)];
-  const isInPlace = results.every(({ state, rollout }) => rollout && state !== "Superseded" && state !== "Held");
-  if (isInPlace) return later;
-  if (hasSucceededOnce(release, results) && !readReleaseState(release).holds.includes("Stopped")) {
-    if (!wasRolledBack(release, results[0]!.rollout?.renderRef)) return SUCCEEDED;
-    return {
-      state: "Superseded",
-      message: `Revision ${scope.revision} was rolled back in ${formatApplication(release)}`,
-    };
-  }
-  const worst = results.find(({ rollout }) => rollout?.result !== "Succeeded") ??
-    (new Set(results.map(({ rollout }) => rollout)).size === 1 ? results[0]! : {});
-  const cause = describeMissingSuccess(release, worst);
-  return toFinalResult(worst, `Revision ${scope.revision} was superseded by ${replacedBy}; ${cause}`);
-}
-
-/** Whether a user has gone from the last rollout of this Render back to an earlier one. */
-function wasRolledBack({ status }: Release, renderRef: string | undefined): boolean {
-  const { history = [] } = status ?? {};
-  const next = history[history.findLastIndex((entry) => entry.renderRef === renderRef) + 1];
-  if (next?.trigger !== "Rollback" && next?.trigger !== "Pin") return false;
-  const deployedAt = history.findLastIndex((entry) => entry.renderRef === renderRef && entry.action !== "Rollback");
-  return history.findIndex((entry) => entry.renderRef === next.renderRef) < deployedAt;
-}
-
-/** The history does not name a commit that changes only the spec or the values, so the times of the fetches locate its rollout. */
-function readByTime(scope: CommitScope, release: Release): RevisionProgress {
-  const { history = [] } = release.status ?? {};
-  const { branch } = scope.changes ?? {};
-  const end = Date.parse(branch?.commits[branch.findAge(scope.locate(release).replacedBy) ?? -1]?.fetchedAt ?? "");
-  const rollout = history.findLast(({ startedAt, action }) =>
-    action !== "Rollback" && Date.parse(startedAt) >= (scope.fetchedAt ?? Infinity) && Date.parse(startedAt) < end
-  );
-  return { state: rollout?.result === "Progressing" ? "RollingOut" : "Superseded", rollout };
-}
-
 /** Returns undefined if the Release deploys new commits at the moment. */
 export function findExcuse(scope: CommitScope, release: Release): CommitResult | undefined {
   const state = readReleaseState(release);
@@ -198,41 +251,10 @@ export function findExcuse(scope: CommitScope, release: Release): CommitResult |
   return !followsSource(state) || awaitsSet || (set && !isReachedBySet(release)) ? SUCCEEDED : undefined;
 }
 
-/** Returns the result of a held Release that has tried the commit without success. */
-function findAttempt(scope: CommitScope, stored: Release): CommitResult | undefined {
-  const release = addEqualRevisions(scope.view, stored);
-  const attempt = findUnsuccessfulAttempt(release, scope.listInputs(release), scope.describeFor(stored));
-  if (!attempt) return undefined;
-  const cause = describeMissingSuccess(release, attempt);
-  if (attempt.rollout?.result !== "Progressing") {
-    return toFinalResult(attempt, `Revision ${scope.revision} is not rolled out: ${cause}`);
-  }
-  return { state: "Waiting", message: `${cause}: ${readReleaseState(release).conditions.Applied.stored?.message}` };
-}
-
-function toFinalResult({ rollout, renderError }: Partial<RevisionProgress>, message: string): CommitResult {
-  return { state: renderError || isFailedResult(rollout?.result) ? "Failed" : "Superseded", message };
-}
-
 export function describeHold(release: Release): CommitResult["hold"] {
   const reason = activePin(release) ? "Pinned" : readReleaseState(release).conditions.Applied.current?.reason;
   const isLasting = reason === "Pinned" || reasonHas(reason, "targetUnavailable") ||
     new DesignedWaits().find(release) === "Held";
   const cause = reason === "Applied" && release.spec.desiredState === "Suspended" ? "it is suspended" : reason;
   return reason && isLasting ? { reason, description: `Release ${release.metadata.name} waits: ${cause}` } : undefined;
-}
-
-export function describeMissingSuccess(
-  application: Application,
-  { rollout, renderError }: Partial<RevisionProgress> = {},
-): string {
-  const title = formatApplication(application);
-  if (renderError) return `${title} could not render it: ${renderError}`;
-  if (!rollout) return `${title} has no record of a rollout of it`;
-  const { result, message, hadFailed } = rollout;
-  if (hadFailed) return `its rollout in ${title} had failed`;
-  if (result === "Succeeded") return `${title}, which configures other Releases, has changed since`;
-  if (result === "Progressing") return `its rollout in ${title} has not finished`;
-  if (result === "Superseded") return `its rollout in ${title} was replaced before it had succeeded`;
-  return `its rollout in ${title} ended as ${[result, message].filter(Boolean).join(": ")}`;
 }

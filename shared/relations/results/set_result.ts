@@ -1,5 +1,4 @@
 /** Reads the result of a commit in a ReleaseSet, or in one of its Releases. @module */
-import { isFailedResult } from "../../api/history/mod.ts";
 import {
   matchesRevision,
   parseCommit,
@@ -12,24 +11,17 @@ import {
 import {
   activePin,
   describeSetWait,
-  describeStep,
-  DesignedWaits,
   findReleaseStep,
   findRevisions,
-  findRollout,
-  findUnsuccessfulStep,
   formatSetHeadline,
   getRolloutCondition,
   hasCurrentSteps,
   hasUnrecordedInputs,
   isAtRest,
   isCurrent,
-  listActivePins,
   listFileInputs,
   listSteps,
-  parseSetRevision,
   parseStepRevision,
-  readSetHeadline,
   readSetVerdict,
   RevisionFollower,
 } from "../../api/state/mod.ts";
@@ -39,8 +31,9 @@ import { groupBranchInputs } from "../branch_inputs.ts";
 import type { CommitScope } from "../scope.ts";
 import { formatVerdict, isRecovering } from "../verdicts/set_progress.ts";
 import { formatApplication, type RelationView } from "../view.ts";
-import { describeHold, describeMissingSuccess, readRollout } from "./release_result.ts";
-import { type CommitResult, SUCCEEDED, withLaterResult } from "./states.ts";
+import { describeHold, readRollout } from "./release_result.ts";
+import { describeSetHold, readMemberRecord, readSetRecord } from "./set_record.ts";
+import { type CommitResult, SUCCEEDED, withLaterFailure } from "./states.ts";
 
 /** Where a set stands with a commit. */
 interface Position {
@@ -83,26 +76,19 @@ function isPaused({ repositories }: RelationView, source: Followed): boolean {
 
 export function readSetResult(scope: CommitScope, set: ReleaseSet): CommitResult {
   const title = formatApplication(set);
+  const current = readNewest(scope, set);
+  const recorded = readSetRecord(scope, set, undefined);
+  if (recorded) return withLaterFailure(recorded, current, scope.revision!);
   const { unread, revision, replacedBy } = locateInSet(scope, set);
   if (unread && !set.spec.suspend) {
     const cause = hasUnrecordedInputs(set) ? `: ${getRolloutCondition(set)!.message}` : "";
     return { state: "Waiting", message: `${title} has not read ${unread}${cause}` };
   }
-  const current = readNewest(scope, set);
   if (scope.revision === undefined) return current;
   if (revision && isPinnedEverywhere(set, revision.revision)) return SUCCEEDED;
-  const isHeld = set.spec.suspend || listActivePins(set, scope.now).length > 0;
-  const open = isHeld && findUnsuccessfulStep(set, scope.listSources(set).length > 0, scope.describeFor(set));
-  if (open) {
-    const cause = `${title} has not passed it in step ${open.step} (${open.result}): ${formatSetHeadline(set)}`;
-    if (open.result === "Progressing") return { state: "Waiting", message: cause, hold: current.hold };
-    const message = `Revision ${scope.revision} is not rolled out: ${cause}`;
-    return { state: open.result === "Failed" ? "Failed" : "Superseded", message };
-  }
   if (!replacedBy && (!revision || hasCurrentSteps(set))) return current;
   const own = readEarlier(scope, set, { revision, replacedBy }, undefined);
-  if (own.state === "Waiting" && current.state === "Held") return current;
-  return withLaterResult(own, current, scope.revision);
+  return own.state === "Waiting" && current.state === "Held" ? current : withLaterFailure(own, current, scope.revision);
 }
 
 /** Reads the result of the set's newest revision. */
@@ -135,7 +121,10 @@ function isPinnedEverywhere(set: ReleaseSet, id: string): boolean {
     );
 }
 
-/** @param step by default the revision must reach the whole set */
+/**
+ * Reads the result of an artifact's digest or of a commit that the branch no longer lists, or of any while the set awaits its inputs.
+ * @param step by default the revision must reach the whole set
+ */
 function readEarlier(
   scope: CommitScope,
   set: ReleaseSet,
@@ -143,10 +132,8 @@ function readEarlier(
   step: number | undefined,
 ): CommitResult {
   if (!revision) {
-    return {
-      state: "Superseded",
-      message: `Revision ${scope.revision} was superseded by ${replacedBy}; ${describeMissingSuccess(set)}`,
-    };
+    const cause = `${formatApplication(set)} has no record of a rollout of it`;
+    return { state: "Superseded", message: `Revision ${scope.revision} was superseded by ${replacedBy}; ${cause}` };
   }
   const verdict = new RevisionFollower(revision, scope.locate(set).revision).read(set, step, scope.now);
   if (verdict.state === "Passed") return SUCCEEDED;
@@ -155,12 +142,13 @@ function readEarlier(
     return { state: "Waiting", message, hold: describeSetHold(set) };
   }
   if (verdict.cause === "StepFailed") return { state: (step ?? 0) > verdict.step ? "Stopped" : "Failed", message };
-  const wasHeld = verdict.cause === "Superseded" && !verdict.wasUndone && verdict.wasHeld;
-  return { state: wasHeld ? "Overtaken" : "Superseded", message };
+  return { state: "Superseded", message };
 }
 
 /** For a status that selects some Releases of a set: one has succeeded once it runs the commit and no check can fail it. */
 export function readMemberResult(scope: CommitScope, member: Release, set: ReleaseSet): CommitResult {
+  const recorded = readMemberRecord(scope, member, set);
+  if (recorded) return recorded;
   const position = locateInSet(scope, set);
   const { revision, replacedBy } = position;
   const step = findReleaseStep(set, member);
@@ -176,18 +164,7 @@ export function readMemberResult(scope: CommitScope, member: Release, set: Relea
   const hasContent = revision
     ? isReached && (given === revision.revision || isPassed)
     : !set.status?.revisions && inputs.some(({ selected }) => matchesRevision(selected, commit));
-  if (replacedBy && !hasContent) {
-    const earlier = readEarlier(scope, set, position, step);
-    const { history = [] } = member.status ?? {};
-    // After an edit of only the set, the Release still reads the commit before it.
-    const rollout = inputs.map(({ read }) => findRollout(history, read, commit)).find(Boolean) ??
-      (revision && history.findLast(({ reason }) => parseSetRevision(reason) === revision.revision));
-    if (isFailedResult(rollout?.result)) return { ...earlier, state: "Failed" };
-    // A step can pass without a Release that is held or unreachable.
-    return earlier.state === "Succeeded" && rollout?.result !== "Succeeded"
-      ? { state: "Superseded", message: "" }
-      : earlier;
-  }
+  if (replacedBy && !hasContent) return readEarlier(scope, set, position, step);
   const [source] = listFileInputs(member);
   const own = hasContent && source!.selected ? readRollout(scope, member, [source!], source!.selected) : waiting;
   const verdict = revision && readSetVerdict(set, revision.revision, step);
@@ -201,13 +178,4 @@ export function readMemberResult(scope: CommitScope, member: Release, set: Relea
     ? "hasChecks" in verdict && verdict.hasChecks
     : set.spec.strategy.steps?.some(({ checks }) => checks?.length);
   return own.state === "Succeeded" ? hasChecks ? waiting : own : { ...own, hold: waiting.hold };
-}
-
-/** The set's own sentence can quote a commit of another repository. */
-export function describeSetHold(set: ReleaseSet): CommitResult["hold"] {
-  const { reason = "" } = getRolloutCondition(set) ?? {};
-  if (new DesignedWaits().find(set) !== "Held" && reason !== "ClustersUnreachable") return undefined;
-  const { step } = readSetHeadline(set);
-  const place = step ? ` at ${describeStep(set, step.step)}` : "";
-  return { reason, description: `ReleaseSet ${set.metadata.name} waits${place}: ${reason}` };
 }

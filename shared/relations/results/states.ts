@@ -12,8 +12,6 @@ export const EFFECTS = {
   Unrelated: { wait: "Warns", status: "Success" },
   /** It waits as designed, as for an approval or a soak period. */
   Held: { wait: "Warns", status: "Pending" },
-  /** A later commit has replaced it while it was held. */
-  Overtaken: { wait: "Warns", status: "Superseded" },
   Waiting: { wait: "Continues", status: "Pending" },
   RollingOut: { wait: "Continues", status: "Pending" },
   /** Its rollout has failed, but can still finish, as after an outage. */
@@ -26,10 +24,10 @@ export const EFFECTS = {
   /** It has failed in an earlier step of the Release's set. */
   Stopped: { wait: "Fails", status: "Failure" },
   Failed: { wait: "Fails", status: "Failure" },
+  /** It has left the branch, was reverted before it was rolled out, or its application was removed. */
   Superseded: { wait: "Fails", status: "Superseded" },
-  /** It has succeeded, but a later commit to the same application has no result yet, or has failed. */
-  LaterWaiting: { wait: "Continues", status: "Success" },
-  LaterFailed: { wait: "FailsIfLasting", status: "Success" },
+  /** It has succeeded, but a cluster has returned to an earlier revision. */
+  RolledBack: { wait: "Fails", status: "Success" },
 } as const satisfies Record<string, { wait: WaitEffect; status: StatusEffect }>;
 
 export type CommitState = keyof typeof EFFECTS;
@@ -39,6 +37,12 @@ export interface CommitResult {
   message: string;
   /** Whether the commit is applied. A status that has a result is then not pending again. */
   isDeployed?: boolean;
+  /** The revision of the later commit with which it was rolled out. */
+  carriedBy?: string | undefined;
+  /** Whether later rollouts have followed, so that no retry or recovery can change the result. */
+  isFinal?: boolean;
+  /** Why it is superseded, in words that name no other team's objects. */
+  summary?: string;
   /** What it waits for, in words that name no other team's objects or commits. */
   hold?: { reason: string; description: string } | undefined;
 }
@@ -49,7 +53,7 @@ export interface CommitRow extends CommitResult {
   /** A `Manager` is a parent that is not among the roots, and may add or change some. */
   relation: "Root" | "Descendant" | "Manager" | "Supplier";
   isParent?: boolean;
-  /** Whether a later commit has changed the application, so that a failure is final. */
+  /** Whether a later commit has changed the application. */
   isReplaced?: boolean;
   /** Whether it keeps removed objects, because a neighbor may take them over. */
   keepsObjects?: boolean;
@@ -57,12 +61,8 @@ export interface CommitRow extends CommitResult {
 
 export const SUCCEEDED: CommitResult = { state: "Succeeded", message: "", isDeployed: true };
 
-/** Returns what a wait does about a later revision, in an application in which its own has this result. */
-export function withLaterResult(own: CommitResult, later: CommitResult, revision: string): CommitResult {
-  const { wait } = EFFECTS[later.state];
-  if (own.state !== "Succeeded" || wait === "Passes") return own;
-  if (wait === "Warns" || wait === "Continues") {
-    return { ...own, state: wait === "Warns" ? "Unrelated" : "LaterWaiting", message: later.message };
-  }
-  return { ...own, state: "LaterFailed", message: `A later revision than ${revision} has failed: ${later.message}` };
+/** Adds a warning to a success if a later commit has failed in the same application. */
+export function withLaterFailure(own: CommitResult, later: CommitResult, revision: string): CommitResult {
+  if (own.state !== "Succeeded" || EFFECTS[later.state].status !== "Failure") return own;
+  return { ...own, state: "Unrelated", message: `A later revision than ${revision} has failed: ${later.message}` };
 }

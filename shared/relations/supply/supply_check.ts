@@ -5,7 +5,14 @@
  * @module
  */
 import { clusterKey, GROUP, isHubOnly, type Release, type ReleaseSet } from "../../api/mod.ts";
-import { isVacant, listFileInputs, listReferences, listSuppliers, selectMode } from "../../api/state/mod.ts";
+import {
+  isVacant,
+  listFileInputs,
+  listReferences,
+  listSuppliers,
+  listTargetSuppliers,
+  selectMode,
+} from "../../api/state/mod.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { getSourceObject, sharesRevisions } from "../../hub/source_use/mod.ts";
@@ -14,6 +21,11 @@ import { listHubReferences } from "../../render/inputs/mod.ts";
 import type { EntryKey } from "../../status/inventory/mod.ts";
 import { deploysCommits } from "../branch_inputs.ts";
 import { findClaims, type Neighbor } from "../claims.ts";
+import { findCarrier } from "../results/carrier.ts";
+import { hasAppliedCommit } from "../results/parent_result.ts";
+import { readCarrier, readReleaseResult } from "../results/release_result.ts";
+import { readMemberRecord } from "../results/set_record.ts";
+import { EFFECTS } from "../results/states.ts";
 import { CommitScope } from "../scope.ts";
 import type { Application, RelationView } from "../view.ts";
 import { CommitRenders } from "./commit_renders.ts";
@@ -82,7 +94,16 @@ export class SupplyCheck {
         lags.push({ reader: reader.metadata.name, state, message: describe(lag, need, reader) });
       }
     }
-    return lags;
+    return [...lags, ...this.#listMemberFailure(reader)];
+  }
+
+  /** The steps of a set do not cover the values on its clusters, so only a Release records that those have failed. */
+  #listMemberFailure(reader: Release): SupplyLag[] {
+    const scope = this.asked;
+    const isMember = scope.age !== undefined && this.#hub.findSet(reader) && listTargetSuppliers(reader).length > 0;
+    if (!isMember || !scope.concerns(reader) || !scope.locate(reader).replacedBy) return [];
+    const { state, message = "" } = readCarrier(scope, reader, findCarrier(scope, reader)) ?? {};
+    return state === "Failed" ? [{ reader: reader.metadata.name, state, message }] : [];
   }
 
   #findSupplier(key = ""): Release | undefined {
@@ -197,10 +218,28 @@ export class SupplyCheck {
     const readsBranch = this.#deliveries.listBranchInputs(object).length > 0;
     const isChanged = this.#deliveries.findChangeTime(object) !== undefined ||
       (readsBranch && this.#scope.fetchedAt === undefined);
-    if (state === "Reading" || state === "Waiting") yield { ...lag, state: "Waiting" };
+    if (state === "Superseded" && this.#scope.age !== undefined) yield* this.#judgeCarrier(object);
+    else if (state === "Reading" || state === "Waiting") yield { ...lag, state: "Waiting" };
     else if (isChanged || (readsBranch && state === "Superseded")) {
       yield { ...lag, state: state === "Stalled" ? "Waiting" : state };
     } else if (readsBranch) yield { ...lag, state: "Behind" };
+  }
+
+  /** The supplier has gone on to a later commit, so its record shows whether the values have arrived. */
+  *#judgeCarrier(object: Release): Generator<Lag> {
+    const scope = this.#scope;
+    const set = this.#hub.findSet(object);
+    if (object.spec.hub && !set && hasAppliedCommit(scope, object)) return;
+    const { state, isDeployed } = (set && readMemberRecord(scope, object, set)) ??
+      readReleaseResult(scope, object, false);
+    const { wait, status } = EFFECTS[state];
+    const lag = { object, isSupplier: true };
+    if (state === "RolledBack" || status === "Superseded" || wait === "Fails" && status === "Pending") {
+      yield { ...lag, state: "Superseded" };
+    } else if (status === "Failure") yield { ...lag, state: "Failed" };
+    else if (status === "Pending" && !isDeployed) {
+      yield { ...lag, state: scope.findWait(set ?? object) === "Held" ? "Held" : "Waiting" };
+    }
   }
 
   /** Without a Render, only what the commit changes counts, and only an object without a supplier is worth more than a reconcile. */
@@ -259,7 +298,7 @@ function describe({ state, object, reason, isSupplier }: Lag, { key, owner, read
   const cause = reason ? ` (${reason})` : "";
   if (!isSupplier) return `${title} has not applied the commit, which may supply ${values}${cause}`;
   if (state === "Superseded") {
-    return `${title} supplies values through ${values} and was rolled back or has changed since the commit, so the result of those values is unknown`;
+    return `${title} supplies values through ${values} and was rolled back, or has lost the commit to a revert`;
   }
   return `${title} supplies values through ${values} and has not applied the commit${cause}`;
 }

@@ -74,7 +74,7 @@ export function formatVerdict(
   const superseded = `${title} was superseded by ${describeRevision(set, set.status?.revision ?? "")}`;
   switch (verdict.cause) {
     case "StepOpen":
-      return describeWait(set, verdict.step);
+      return describeStepWait(set, verdict.step);
     case "StepFailed":
       return `${title} failed in ${describeStep(set, verdict.step)}: ${formatFailure(verdict.failure)}`;
     case "Condition":
@@ -101,7 +101,7 @@ export function formatVerdict(
       return [`${superseded} ${cause}`, ...describeOtherRevisions(set, verdict.revision, goal)].join("; ");
     }
     case "SuccessorOpen":
-      return `a newer revision has superseded it; ${describeWait(set, verdict.step)}`;
+      return `a newer revision has superseded it; ${describeStepWait(set, verdict.step)}`;
     case "SuccessorFailed": {
       const cause = verdict.failure ? formatFailure(verdict.failure) : "it was superseded";
       return `${superseded}, which has not passed: ${cause}`;
@@ -132,7 +132,7 @@ function formatFailure({ reason, message = "Failed" }: StepFailure): string {
   return reason ? `${reason}: ${message}` : message;
 }
 
-function describeWait(set: ReleaseSet, step: number): string {
+export function describeStepWait(set: ReleaseSet, step: number): string {
   const { state, reason, message, updated, clusters, ownClusters = 0, clusterNames = [] } = listSteps(set)[step - 1] ??
     {};
   if (!reason || hasUnrecordedInputs(set)) return describeRollout(set);

@@ -45,6 +45,8 @@ const OWNED_FIELDS = [
   "references",
   "failedRevisions",
   "failures",
+  "commitLog",
+  "changeLog",
   "handledSyncRequest",
   "handledChanges",
   "approval",

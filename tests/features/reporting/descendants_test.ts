@@ -144,7 +144,7 @@ testCommitCases({
     files: child("api", inOther("one")),
     other: VERSIONS,
     commits: [child("api", inOther("invalid")), "pause api"],
-    expected: /error: .*Release default\/api could not render it/,
+    expected: /error: .*Release default\/api could not render revision \w+: ./,
     isGreen: false,
   },
   "fails if a user has rolled a set back from it": {
@@ -168,14 +168,15 @@ testCommitCases({
     pause: 10,
     expected: /error: .*ReleaseSet default\/api/,
   },
-  "fails if a set with an open window has skipped it": {
+  "passes with the later commit if a set with an open window has skipped it": {
     files: {
       ...API_SET,
       ...set("api", { ...canary({}), onChange: "Queue", windows: [{ schedule: "* * * * *", duration: "1h" }] }),
     },
     before: [app("api", "2-start-20s")],
     commits: [app("api", "broken"), app("api", "3"), notes("1"), notes("2"), notes("3"), notes("4"), notes("5")],
-    expected: /error: .*ReleaseSet.* was superseded by/,
+    timeout: 180,
+    expected: /rolled out with \w{7}/,
   },
 
   "passes if a child was paused before it": {
@@ -259,12 +260,12 @@ testCommitCases({
     expected: PASSED,
     isGreen: true,
   },
-  "passes if a child was rolled back after it had succeeded": {
+  "fails while a child is rolled back, although it had succeeded": {
     files: child("api", inOther("one")),
     other: VERSIONS,
     commits: [child("api", inOther("two")), "rollback api"],
     pause: 10,
-    expected: PASSED,
+    expected: /error: Revision \w+ was rolled back in Release default\/api/,
   },
   "passes if a set was rolled back before it": {
     files: API_SET,

@@ -1,6 +1,5 @@
 /** A wait for a commit has that commit's result, whatever later commits do to the Release or to its children. */
 import assert from "node:assert/strict";
-import { RESTART_MODE } from "../../harness/restarts.ts";
 import { waitForRollout } from "../../../cli/wait/rollout.ts";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
@@ -26,17 +25,17 @@ const CASES: Record<string, Case> = {
   "fails if a child could not render it, and no one saw that before the repair": {
     commits: [{ ...child("web", { timeout: "40s" }), ...app("web", BROKEN) }, app("web", "2")],
     isUnobserved: true,
-    expected: /error: .* was superseded by .* Release default\/web/,
+    expected: /error: Release default\/web could not render revision \w+: .*app.yaml/,
   },
   "fails if the repair is a revert, which starts no rollout": {
     commits: [app("web", BROKEN), app("web", "1")],
-    expected: /error: .* was superseded by .* Release default\/web/,
+    expected: /error: Release default\/web could not render revision \w+: .*app.yaml/,
   },
   "fails if an earlier commit had broken the child": {
     before: [app("web", BROKEN)],
     commits: [{ "web/README.md": "Notes" }, app("web", "1")],
     isUnobserved: true,
-    expected: /error: .* was superseded by .* Release default\/web/,
+    expected: /error: Release default\/web could not render revision \w+: .*app.yaml/,
   },
   "fails if the repair stops reading the broken file": {
     files: {
@@ -45,7 +44,7 @@ const CASES: Record<string, Case> = {
       "lib/map.yaml": versioned("lib", "1"),
     },
     commits: [{ "lib/map.yaml": BROKEN }, { "web/kustomization.yaml": "resources: [app.yaml]" }],
-    expected: /error: .* was superseded by .* Release default\/web/,
+    expected: /error: Release default\/web could not render revision \w+: .*map.yaml/,
   },
   "fails if the repair removes the broken child from a parent below the root": {
     files: NESTED,
@@ -67,18 +66,18 @@ const CASES: Record<string, Case> = {
     }],
     isUnobserved: true,
     pause: 20,
-    expected: /error: .* was superseded by .* Release default\/chart/,
+    expected: /error: Release default\/chart could not render revision \w+: .*old is not supported/,
   },
   "fails if a child has rolled it back": {
     files: child("web", { timeout: "5s", remediation: { rollback: true } }),
     commits: [app("web", "broken"), app("web", "2")],
     pause: 30,
-    expected: /error: .* was superseded by .* Release default\/web/,
+    expected: /error: The rollout of revision \w+ has failed in Release default\/web: .*cannot pull image/,
   },
   "fails if a user has rolled the child back": {
     commits: [app("web", "broken"), "rollback web"],
     isLive: true,
-    expected: /error: .*its rollout in Release default\/web was replaced before it had succeeded/,
+    expected: /error: The rollout of revision \w+ has failed in Release default\/web: .*cannot pull image/,
   },
   "does not pass while a user has paused its rollout in a child": {
     commits: [app("web", "broken"), "pause web"],
@@ -88,44 +87,41 @@ const CASES: Record<string, Case> = {
   },
   "fails if a user has paused the child that could not render it": {
     commits: [app("web", BROKEN), "pause web", app("web", "2")],
-    expected: /error: .*Release default\/web could not render it: /,
+    expected: /error: Release default\/web could not render revision \w+: .*app.yaml/,
   },
   "fails if a user has rolled back the Release of a set that follows the branch": {
     files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
     commits: [app("api", "broken"), "rollback api-c1", "rollback api-c2"],
-    expected: /error: .*its rollout in Release default\/api-c1 was replaced before it had succeeded/,
+    expected: /error: The rollout of revision \w+ has failed in Release default\/api-c1: .*cannot pull image/,
   },
   "fails at once for a child that could not render it, and says why": {
     commits: [app("web", BROKEN), app("web", "1")],
     targets: ["web"],
-    expected: /error: .* was superseded by .*; it could not be rendered: .*app.yaml/,
+    expected: /error: Release default\/web could not render revision \w+: .*app.yaml/,
   },
   "passes with a warning if a later commit has broken another child": {
     commits: [app("web", "2"), app("db", BROKEN)],
     expected: /rolled out.*warning: Release default\/db is failing/s,
     isGreen: true,
   },
-  "fails, and blames the later commit that has broken the same child": {
+  "passes with a warning if a later commit has broken the same child": {
     commits: [app("web", "2"), app("web", BROKEN)],
-    expected: /error: A later revision than \w+ has failed: Release "web" was not applied/,
+    expected: /rolled out.*warning: A later revision than \w+ has failed: Release "web" was not applied/s,
   },
-  "fails if a set got a later commit before its steps had passed": {
+  "fails if a set got a later commit while its Pods could not start": {
     files: { ...set("api"), ...app("api", "1") },
     commits: [{ ...settings("1"), ...app("api", "broken") }, app("api", "2")],
-    expected: /error: .*ReleaseSet.* was superseded by/,
+    expected: /error: The rollout of revision \w+ has failed in Release default\/api-c1: .*cannot pull image/,
   },
   "fails if a set's canary never passed it, although the set now awaits approval": {
     files: { ...set("api", canary({}, { approval: "Required" })), ...app("api", "1") },
     commits: [{ ...settings("1"), ...app("api", "broken") }, app("api", "2")],
-    expected: /error: .*ReleaseSet.* was superseded by/,
+    expected: /error: The rollout of revision \w+ has failed in Release default\/api-c1: .*cannot pull image/,
   },
   "fails if the Release of a set that follows the branch could not render it": {
     files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
     commits: [{ ...settings("1"), ...app("api", BROKEN) }, app("api", "1")],
-    // After a restart, the set can fail before the root's rollout has ended.
-    expected: RESTART_MODE
-      ? /error: .* was superseded by .* (Release default\/api-c1|its own rollout had failed)/
-      : /error: .* was superseded by .* Release default\/api-c1/,
+    expected: /error: Release default\/api-c1 could not render revision \w+: .*app.yaml/,
   },
   "fails if a set that follows the branch cannot render it, and the health loop is behind": {
     files: { ...set("api", { commits: "Follow" }), ...app("api", "1") },
@@ -133,13 +129,13 @@ const CASES: Record<string, Case> = {
     pause: 0,
     expected: /error: Release "api-c1" was not applied: RenderFailed/,
   },
-  "fails if a later commit has changed a parent below the root": {
+  "passes if a later commit has changed a parent below the root": {
     files: {
       ...manifest("Release", "values", { hub: {}, cluster: { name: "c1" }, ...inGit("values") }),
       "values/map.yaml": versioned("values", "1"),
     },
     commits: [{ "values/map.yaml": versioned("values", "2") }, { "values/map.yaml": versioned("values", "1") }],
-    expected: /error: .* Release default\/values, which configures other Releases, has changed since/,
+    expected: PASSED,
   },
   "fails for a child whose spec it broke, if the later commit changes only the parent": {
     commits: [child("web", inGit("missing")), child("web")],
@@ -213,7 +209,7 @@ const CASES: Record<string, Case> = {
     files: { ...set("api", canary({}, { approval: "Required" })), ...app("api", "1") },
     commits: [app("api", "2"), app("api", "3")],
     pause: 60,
-    expected: /rolled out.*warning: .*was superseded by .* before it passed step 2/s,
+    expected: /rolled out.*warning: ReleaseSet default\/api still waits: step 2 is WaitingForApproval/s,
   },
   "passes with a warning if a later commit replaces a revision that it saw soaking": {
     files: { ...set("api", canary({ soak: "1h" })), ...app("api", "1") },
@@ -221,7 +217,7 @@ const CASES: Record<string, Case> = {
     pause: 30,
     timeout: 120,
     isLive: true,
-    expected: /rolled out.*warning: .*was superseded by .* before it passed step 1/s,
+    expected: /rolled out.*warning: ReleaseSet default\/api still waits: step 1 is Soaking/s,
   },
   "passes for a child that neither it nor the later commit changes": {
     commits: [app("db", "2"), notes("1")],

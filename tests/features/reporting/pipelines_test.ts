@@ -130,7 +130,7 @@ Deno.test("wait reports the result of the given commit, not that of the previous
     /Rollout .* failed/,
   );
   assertDeployed(await push({ "web/a.yaml": settings("2") }), await system.repository.head());
-  assertFailed(await wait(first), /was superseded by main@/);
+  assertDeployed(await wait(first), first);
   assertFailed(await convoy("wait", "web", "--revision", "0000000", "--timeout", "0.2"), /not rolled out within 0.2 s/);
   for (const revision of ["", "main", "abc"]) assert.equal((await wait(revision)).code, 2, revision);
 

@@ -116,7 +116,7 @@ testFleet("a wait for a parent's commit fails if only a later one has repaired t
   await fleet.commit(web("img:2"));
   await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
   const output = await fleet.output(`wait root --revision ${sha}`);
-  assert.match(output, /error: .* was superseded by .* Release default\/web ended as TimedOut/);
+  assert.match(output, /error: .* has failed in Release default\/web: TimedOut: .*It has failed since \w{7}$/m);
 });
 
 testFleet("a wait for a parent's commit accepts a later commit to a child that was healthy", FILES, async (fleet) => {
@@ -137,7 +137,7 @@ testFleet("a wait for a parent's commit fails if a child could not render it", F
   await fleet.until(() => fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
   assert.match(
     await fleet.output(`wait root --revision ${sha}`),
-    /error: .* was superseded by .*web could not render it/,
+    /error: .*web could not render revision/,
   );
   assert.match(await fleet.output("history root"), /Succeeded .*Had failed before it recovered/);
 });
@@ -149,7 +149,7 @@ testFleet("a wait for a parent's commit fails if a later one replaced it in a ch
   await fleet.commit(web("img:2"));
   assert.match(
     await fleet.output(`wait root --revision ${sha}`),
-    /error: .* Release default\/web was replaced before it had succeeded/,
+    /error: .* has failed in Release default\/web: .*cannot pull image/,
   );
 });
 
@@ -167,7 +167,10 @@ testFleet("a wait for a parent's commit fails if that commit later failed in a s
   await fleet.run(60);
   await fleet.commit(api("img:2"));
   await fleet.run(30);
-  assert.match(await fleet.output(`wait root --revision ${sha}`), /error: .*ReleaseSet "api" failed in step 1/);
+  assert.match(
+    await fleet.output(`wait root --revision ${sha}`),
+    /error: .* failed in step 1 of ReleaseSet default\/api: .*crashed/,
+  );
 });
 
 testFleet("a commit that breaks a child has no success if only the parent is selected", FILES, async (fleet) => {
@@ -259,6 +262,6 @@ testFleet("a commit that was applied only with zero replicas is not closed as a 
   const read = statuses(await fleet.commit(web("img:broken")));
   await fleet.run(20);
   await fleet.commit(web("img:2"));
-  await fleet.until(read, /success|error/);
-  assert.doesNotMatch(await read(), /success/);
+  await fleet.run(30);
+  assert.match(await read(), /^(pending.*\n?)+$/);
 });

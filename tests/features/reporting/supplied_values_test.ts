@@ -150,7 +150,7 @@ testCommitCases({
     other: CHART,
     pause: 20,
     commits: [onCluster("bad"), onCluster("two")],
-    expected: /error: Release default\/config-c1 .* has changed since/,
+    expected: /error: Release default\/chart could not render revision/,
     isGreen: false,
   },
   "passes if a set supplies the values, and has no change for them": {
@@ -182,7 +182,7 @@ testCommitCases({
     isLive: false,
     pause: 40,
     commits: [onCluster("bad"), onCluster("two")],
-    expected: /error: Release default\/config supplies values/,
+    expected: /error: Release default\/chart-c\d could not render revision/,
   },
   "fails for one Release if a user rolls its supplier back": {
     ...SINGLE,

@@ -61,11 +61,11 @@ testShop("a commit that is reverted or fails is never shown in production", GATE
   await shop.run("wait cart");
   const [reverted] = await shop.push(image("cart", "2"));
   await shop.push(image("cart", "1"));
-  await expectPlaces(fleet, reverted, "cart Reverted: Reverted+ Unchanged");
+  await expectPlaces(fleet, reverted, "cart Reverted: Reverted+ Reverted+");
   const [bad] = await shop.push(image("cart", "broken"));
   await expectPlaces(fleet, bad, "cart Failed: RolledBack Waiting");
   await shop.push(image("cart", "3"));
-  await expectPlaces(fleet, bad, "cart Waiting: Deployed+ Waiting");
+  await expectPlaces(fleet, bad, "cart Failed: Failed Waiting");
   await shop.expect("cart/app", "3 1");
 });
 
@@ -78,7 +78,7 @@ for (
     manifest: labeled,
   })
 ) {
-  testShop(`a commit to a Release's ${input} that is rolled back and reverted does not succeed again`, {
+  testShop(`a commit to a Release's ${input} that is rolled back and reverted keeps its status, and passes no wait`, {
     ...labeled("1"),
     ...folder("blog", "1"),
   }, async (shop, fleet) => {
@@ -89,7 +89,7 @@ for (
     await fleet.run(10);
     const [revert] = await shop.push(edit("1"));
     await shop.expectStatus(revert, "success");
-    await shop.expectStatus(bad, "success.*\\n(pending.*\\n)+error");
+    await shop.expectStatus(bad, "success");
     const [later] = await shop.push({ "blog/kustomization.yaml": "{resources: [all.yaml], nameSuffix: -new}" });
     await expectPlaces(fleet, later, "blog Deployed: Deployed");
     await expectPlaces(fleet, bad, "blog Reverted: Reverted+");

@@ -67,18 +67,20 @@ for (
   });
 }
 
-testShop("a commit that a later one replaces within a burst does not pass", {}, async (shop, fleet) => {
-  const [broken, repair] = await shop.push({ "cart/all.yaml": BROKEN }, cart("2"));
-  await shop.expectStatus(broken, "error");
-  await shop.expectStatus(repair, "success");
-  for (const target of ["root", "releaseset/cart", "cart-c1"]) {
-    assert.match(
-      await fleet.output(`wait ${target} --revision ${broken}`),
-      new RegExp(`^error: .*superseded by \\S*${repair}`, "m"),
-    );
-  }
-  assert.match(await fleet.output(`pin releaseset/cart --revision ${broken}`), /has no revision/);
-});
+testShop(
+  "a commit that a later one replaces within a burst has that result, but no revision",
+  {},
+  async (shop, fleet) => {
+    const [broken, repair] = await shop.push({ "cart/all.yaml": BROKEN }, cart("2"));
+    await shop.expect("cart/app", "2 2");
+    await shop.expectStatus(broken, `success: Rolled out with ${short(repair)}`);
+    await shop.expectStatus(repair, "success");
+    for (const target of ["root", "releaseset/cart", "cart-c1"]) {
+      assert.match(await shop.run(`wait ${target} --revision ${broken}`), new RegExp(`^commit: ${repair}`, "m"));
+    }
+    assert.match(await fleet.output(`pin releaseset/cart --revision ${broken}`), /has no revision/);
+  },
+);
 
 testShop(
   "the commands for a Release take a commit that was never a head",
@@ -259,11 +261,11 @@ testShop("a commit succeeds once a sync has applied its rejected manifest", {}, 
 for (
   const [state, change] of Object.entries({
     failure: BREAK_PAY,
-    "error: .*in cart-c1, cart-c2; rolled out to 2": folder("pay", "2"),
+    "success: Rolled out to 4": folder("pay", "2"),
   })
 ) {
   testShop(
-    `a commit that is superseded in one application awaits the other, and ends as ${state.split(":")[0]}`,
+    `a commit that a later one carries in one application awaits the other, and ends as ${state.split(":")[0]}`,
     {},
     async (shop) => {
       await shop.run("pause releaseset/pay");

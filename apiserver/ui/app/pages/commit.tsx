@@ -9,10 +9,10 @@ import {
   type CommitReport,
   describeKnownBranch,
   describeOtherBranch,
+  describePlacement,
   formatRevert,
   needsRevert,
   type Placement,
-  PLACEMENTS,
 } from "../../../../shared/api/state/mod.ts";
 import { type Loaded, useGet } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
@@ -184,7 +184,7 @@ function Clusters(
     <>
       <h3>{stepName && stepName !== names.join() && `${stepName}: `}{formatClusterNames(names, count)}</h3>
       <p>
-        <strong>{PLACEMENTS[state]}</strong> {since && <Time at={since} />}
+        <strong>{describePlacement({ state, laterCommit })}</strong> {since && <Time at={since} />}
       </p>
       {version && (
         <p>

@@ -1,0 +1,162 @@
+/** Maintains `status.commitLog`: what came of each commit that the Release has read. @module */
+import {
+  type Attempt,
+  extendAttempt,
+  findAttemptEntry,
+  followHistory,
+  formatCommitLog,
+  identifyRollout,
+  isRollback,
+  listAttempts,
+  listInputCommits,
+  listRevisionCommits,
+  toLoggedCommits,
+} from "../../../shared/api/history/mod.ts";
+import { type Release, type ReleaseStatus, SET_ROLLOUT } from "../../../shared/api/mod.ts";
+import {
+  appliedStatus,
+  formatReference,
+  getRevision,
+  listReferences,
+  listSuppliers,
+  parseStepRevision,
+  readSelectedProgress,
+  reasonHas,
+  UNREAD,
+} from "../../../shared/api/state/mod.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import { sharesRevisions } from "../../../shared/hub/source_use/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { trimAttempts } from "../../../shared/relations/mod.ts";
+import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
+import type { Uses } from "../context.ts";
+import type { Outcome } from "../status/outcome.ts";
+
+type Context = Uses<"release" | "peers" | "client" | "repositories">;
+
+/** @param status the new status, which still has the previous log */
+export async function recordAttempts(
+  ctx: Context,
+  status: ReleaseStatus,
+  outcome: Outcome,
+): Promise<string[] | undefined> {
+  const { release } = ctx;
+  const { history = [] } = status;
+  const known = listAttempts(release);
+  const managers = await readManagers(ctx, status);
+  const received = listReceived(ctx, managers);
+  const supplied = listSupplied(release, status, managers, known);
+  const attempts = followHistory([...known, ...supplied], { ...release, status }, received);
+  const { attempted, attemptedGenerators = {} } = outcome;
+  const own = [...listInputCommits(release, attempted), ...toLoggedCommits(Object.values(attemptedGenerators))];
+  const all = [...new Set([...own, ...received])];
+  const last = attempts.at(-1);
+  // Without a new spec, another Release may have started a commit that has not reached this one yet.
+  const extension = release.metadata.generation === release.status?.observedGeneration ? own : all;
+  const entry = history.at(-1);
+  const error = findRenderError(status, outcome);
+  if (error !== undefined) {
+    if (last?.results[0] === "Invalid") attempts[attempts.length - 1] = extendAttempt(last, extension);
+    else {
+      const first = await findBreakingCommit(ctx, last, outcome, error);
+      attempts.push(extendAttempt({ results: ["Invalid"], first: first ? [first] : all, last: [] }, all));
+    }
+  } else if (attempted && entry && outcome.sourceRender?.renderRef === entry.renderRef) {
+    const isSame = last !== undefined && findAttemptEntry(history, last)?.renderRef === entry.renderRef;
+    if (isSame) attempts[attempts.length - 1] = extendAttempt(last, extension);
+    else if (!isRollback(entry) || entry.revision !== attempted.revision) {
+      // A revert has returned to the running Render, or new values have not changed it.
+      attempts.push({ results: ["Progressing"], first: all, last: [], id: identifyRollout(entry) });
+    }
+    addProgress(attempts, { ...release, status });
+  }
+  // A Release without a commit needs no log.
+  if (attempts.every(({ first, last }) => first.length + last.length === 0)) return undefined;
+  const related = [ctx.peers.sets?.findSet(release) ?? [], release, managers].flat();
+  const hasGrown = attempts.length > known.length;
+  return formatCommitLog(hasGrown ? await trimAttempts(ctx, related, attempts) : attempts);
+}
+
+/** Returns why the files that the Release has read yield no Render that it may apply. An outage is no such cause. */
+export function findRenderError(
+  status: ReleaseStatus,
+  { attempted, blocked, sourceRender }: Outcome,
+): string | undefined {
+  if (!attempted || !blocked || appliedStatus(blocked.reason) !== "False") return undefined;
+  if (sourceRender && sourceRender.renderRef === status.history?.at(-1)?.renderRef) return undefined;
+  const isOutage = blocked.reason === "SourceFailed" && blocked.requeueAfter !== undefined;
+  return isOutage || reasonHas(blocked.reason, "holdsRender") || reasonHas(blocked.reason, "targetUnavailable")
+    ? undefined
+    : blocked.message;
+}
+
+/** The conditions show a failed apply and a scheduled retry before the history does. */
+function addProgress(attempts: Attempt[], release: Release): void {
+  const last = attempts.at(-1);
+  const { result } = (last && findAttemptEntry(release.status!.history, last)) ?? {};
+  if (!last || !result || result === "Suspended") return;
+  // Each manifest of a parent has its own result, in `status.changeLog`.
+  const hasFailed = readSelectedProgress(release).state === "Failed" && !release.status!.unapplied;
+  attempts[attempts.length - 1] = {
+    ...last,
+    results: [result === "Succeeded" ? result : hasFailed ? "Failed" : "Progressing"],
+  };
+}
+
+/** Returns the Releases that apply the manifest and the values of this one. */
+async function readManagers({ release, peers }: Context, status: ReleaseStatus): Promise<Release[]> {
+  const parent = peers.sets?.findSet(release) ? undefined : getOwner(release)?.release;
+  const keys = new Set([parent ?? [], listSuppliers({ ...release, status })].flat());
+  keys.delete(keyOf(release));
+  return (await mapLimit([...keys], (key) => peers.readRelease(key))).flatMap((one) => one ?? []);
+}
+
+/** Returns the commits that reach the Release through its set and its managers. Those of its own branch add nothing. */
+function listReceived({ release, peers }: Context, managers: readonly Release[]): string[] {
+  const set = peers.sets?.findSet(release);
+  const revision = set && getRevision(set, parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT])?.revision);
+  const others = managers.filter((one) => !sharesRevisions(release, one, peers.sources));
+  return [...revision ? listRevisionCommits(revision) : [], ...others.flatMap(listStartedCommits)];
+}
+
+function listStartedCommits(manager: Release): string[] {
+  const logged = listAttempts(manager).findLast(({ id }) => id);
+  const own = listInputCommits(manager, manager.status?.history?.at(-1));
+  // The log can be one write behind the history.
+  return logged && own.every((one) => logged.first.includes(one)) ? logged.first : own;
+}
+
+/** A parent records which objects it changes. For any other supplier, only the reader notices that its values are new. */
+function listSupplied(
+  release: Release,
+  status: ReleaseStatus,
+  managers: readonly Release[],
+  known: readonly Attempt[],
+): Attempt[] {
+  const before = new Map(listReferences(release.status).map((one) => [formatReference(one), one.version]));
+  const changed = listReferences(status).filter((one) =>
+    one.version !== UNREAD && one.version !== (before.get(formatReference(one)) ?? one.version)
+  );
+  return managers.filter((one) => !one.spec.hub && changed.some(({ supplier }) => supplier === keyOf(one)))
+    .map((one): Attempt => ({ results: ["Supplied"], first: listStartedCommits(one), last: [] }))
+    .filter(({ first }) => !known.some((one) => one.results[0] === "Supplied" && one.first.join() === first.join()));
+}
+
+/** Returns the first new commit that the error names by a file, or else the first that changes the Release. */
+async function findBreakingCommit(
+  { release, peers, client }: Context,
+  previous: Attempt | undefined,
+  { attempted }: Outcome,
+  error: string,
+): Promise<string | undefined> {
+  const changes = previous && await readBranchChanges(peers, client, release);
+  const until = changes && changes.branch.findAge(attempted!.revision);
+  if (!changes || until === undefined || changes.listInputs(release).length === 0) return undefined;
+  const { branch } = changes;
+  const since = Math.min(...[...previous.first, ...previous.last].map((one) => branch.findAge(one) ?? Infinity));
+  const ages = branch.listSince(branch.commits[since]?.revision, until).filter((age) => changes.concerns(release, age));
+  const paths = changes.listPaths(release);
+  const named = ages.findLast((age) => branch.listChanged(age, paths).some((path) => error.includes(path)));
+  return toLoggedCommits([branch.commits[named ?? ages.at(-1) ?? -1]?.revision])[0];
+}

@@ -1,0 +1,75 @@
+/** Adds the facts about commits to a new status. shared/relations/README.md shows how they are read. @module */
+import { isRollback } from "../../../shared/api/history/mod.ts";
+import type { ReleaseStatus } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { listNamedPaths } from "../../../shared/relations/mod.ts";
+import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
+import type { ReconcileContext } from "../context.ts";
+import type { Outcome } from "../status/outcome.ts";
+import { recordAttempts } from "./attempts.ts";
+import { type ChangeBase, recordChanges } from "./parent_changes.ts";
+
+const RENAME_POLL_MS = 1_000;
+/** A parent that has not recorded its commits by then is held. */
+const RENAME_LIMIT_MS = 120_000;
+
+export class CommitRecorder {
+  readonly #bases = new Map<string, ChangeBase>();
+  /** Since when a Release's status has named a guess, because its parent has yet to tell its commits apart. */
+  readonly #guessed = new Map<string, number>();
+
+  /** Returns the status with its logs, and the ms until they need another reconcile. */
+  async record(
+    ctx: ReconcileContext,
+    computed: ReleaseStatus,
+    outcome: Outcome,
+  ): Promise<{ status: ReleaseStatus; requeueAfter?: number | undefined }> {
+    const { release, statusWriter, commits } = ctx;
+    if (release.metadata.deletionTimestamp || commits.canWait(statusWriter.written, computed)) {
+      return { status: computed };
+    }
+    const key = keyOf(release);
+    const status = { ...computed, commitLog: await recordAttempts(ctx, computed, outcome) };
+    const { changeLog, requeueAfter } = release.spec.hub
+      ? await recordChanges(ctx, status, outcome, this.#bases.getOrInsert(key, {}))
+      : { changeLog: undefined, requeueAfter: undefined };
+    status.changeLog = changeLog;
+    await this.#rename(ctx, status);
+    return { status, requeueAfter: requeueAfter ?? (this.#guessed.has(key) ? RENAME_POLL_MS : undefined) };
+  }
+
+  forget(key: string): void {
+    this.#bases.delete(key);
+    this.#guessed.delete(key);
+  }
+
+  /** Names the last rollout and the failures after the commits that have changed the Release, once those are known. */
+  async #rename({ release, peers, client, now }: ReconcileContext, status: ReleaseStatus): Promise<void> {
+    const key = keyOf(release);
+    const last = status.history?.at(-1);
+    const isNew = last?.renderRef !== release.status?.history?.at(-1)?.renderRef;
+    const hasFailed = status.failures !== undefined && !equalJson(status.failures, release.status?.failures ?? null);
+    const guessedAt = this.#guessed.get(key) ?? (isNew || hasFailed ? now : undefined);
+    this.#guessed.delete(key);
+    const application = peers.sets?.findSet(release) ?? release;
+    if (guessedAt === undefined || now > guessedAt + RENAME_LIMIT_MS || !getOwner(application)) return;
+    const changes = await readBranchChanges(peers, client, release);
+    if (!changes) return;
+    if (changes.isGuessing(status.attemptedRevision)) return void this.#guessed.set(key, guessedAt);
+    status.failures &&= status.failures.map((failure) => {
+      const commits = failure.commits?.filter(({ revision }) => {
+        const age = changes.branch.findAge(revision);
+        return age === undefined || changes.concerns(release, age);
+      });
+      return commits?.length && !failure.omittedCommits ? { ...failure, commits } : failure;
+    });
+    if (!last || isRollback(last) || Date.parse(last.startedAt) < guessedAt - RENAME_POLL_MS) return;
+    // The status has no paths until the removed objects are pruned.
+    const paths = status.source?.reads?.paths ?? [...listNamedPaths(release.spec), ...status.otherPaths ?? []];
+    const changedBy = changes.findLastChange(application, last.revision, paths);
+    const { changedBy: _, ...entry } = last;
+    status.history = status.history!.with(-1, { ...entry, ...changedBy && { changedBy } });
+  }
+}

@@ -1,0 +1,61 @@
+/** Answers a wait for one application, if its conditions no longer describe the commit. @module */
+import type { Release, ReleaseSet } from "../../api/mod.ts";
+import { describeStep, listActivePins } from "../../api/state/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { usesObject } from "../changed.ts";
+import type { CommitScope } from "../scope.ts";
+import { type Application, formatApplication, isSet } from "../view.ts";
+import { findParentFault, hasAppliedCommit } from "./parent_result.ts";
+import { readReleaseResult } from "./release_result.ts";
+import { followSteps, readMemberRecord } from "./set_record.ts";
+import { readNewest } from "./set_result.ts";
+import { type CommitResult, EFFECTS, withLaterFailure } from "./states.ts";
+
+/** Requires a recent commit. @param step for a set, the step that the commit must pass */
+export function readDirectResult(
+  scope: CommitScope,
+  application: Application,
+  step: number | undefined,
+): CommitResult | undefined {
+  const { view, changes, age } = scope;
+  const set = isSet(application) ? application : view.findSet(application);
+  const parent = view.releases.get(getOwner(set ?? application)?.release ?? "");
+  const followed = set && set.spec.strategy.commits !== "Follow" ? set : application;
+  const isReplaced = scope.locate(followed).replacedBy !== undefined || changes!.branch.commits[age!]!.isDropped;
+  const fault = parent && scope.concerns(followed) &&
+    findParentFault(scope, parent, (id) => usesObject(set ?? application, id));
+  // A child of a plain directory can roll out a commit that breaks another manifest.
+  if (fault && !changes!.getLog(parent).findError(age!)) return fault;
+  if (isSet(application)) {
+    return isReplaced && application.spec.strategy.commits !== "Follow" ? readSet(scope, application, step) : undefined;
+  }
+  if (followed !== application) return isReplaced ? readMemberRecord(scope, application, set!) : undefined;
+  const comesThroughParent = !set && scope.listInputs(application).length === 0 && parent !== undefined;
+  if (comesThroughParent && !isReplaced) return readThroughParent(scope, application, parent);
+  return isReplaced ? readReleaseResult(scope, application, false) : undefined;
+}
+
+function readThroughParent(scope: CommitScope, release: Release, parent: Release): CommitResult | undefined {
+  if (scope.listInputs(parent).length === 0) return undefined;
+  if (!scope.concerns(parent) || hasAppliedCommit(scope, parent)) return readReleaseResult(scope, release, false);
+  return findParentFault(scope, parent) ??
+    { state: "Waiting", message: `${formatApplication(parent)} has not applied ${scope.revision}` };
+}
+
+function readSet(scope: CommitScope, set: ReleaseSet, goal: number | undefined): CommitResult {
+  const { carriers, result } = followSteps(scope, set, goal);
+  if (EFFECTS[result.state].status !== "Pending") {
+    return withLaterFailure(result, readNewest(scope, set), scope.revision!);
+  }
+  const title = `Revision ${scope.revision} is not promoted`;
+  const { name } = set.metadata;
+  const pin = listActivePins(set, scope.now).find(({ step }) => step >= carriers.length && step <= (goal ?? Infinity));
+  const age = carriers.findLast(({ carriedBy }) => carriedBy !== undefined)?.carriedBy;
+  const carriedBy = scope.changes!.branch.commits[age ?? -1]?.revision;
+  if (pin) {
+    const message = `${title}, because ${describeStep(set, pin.step)} is pinned: run "convoy unpin releaseset/${name}"`;
+    return { state: "Blocked", message, carriedBy };
+  }
+  if (set.spec.suspend) return { state: "Blocked", message: `${title}: ${result.message}`, carriedBy };
+  return { ...result, state: "Waiting", carriedBy };
+}

@@ -1,0 +1,194 @@
+/** Follows a commit through the steps of a ReleaseSet, in each of which another revision can have carried it. @module */
+import { type Attempt, getAttemptRevision, listSetAttempts } from "../../api/history/mod.ts";
+import type { Release, ReleaseSet } from "../../api/mod.ts";
+import {
+  canReachStep,
+  describeSetWait,
+  describeStep,
+  DesignedWaits,
+  findReleaseStep,
+  findStepFailure,
+  getFinalStep,
+  getRolloutCondition,
+  isAtRest,
+  isReachedBySet,
+  listActivePins,
+  listSteps,
+  readSetHeadline,
+  SET_HOLDS,
+} from "../../api/state/mod.ts";
+import { findNewestAge } from "../attempts.ts";
+import type { CommitScope } from "../scope.ts";
+import { describeStepWait } from "../verdicts/set_progress.ts";
+import { formatApplication } from "../view.ts";
+import { type Carrier, describeCompany, describeLoss, findCarrier, isReverted, toSuccess } from "./carrier.ts";
+import { describeHold, readCarrier } from "./release_result.ts";
+import type { CommitResult } from "./states.ts";
+
+/** How far a commit has come in a set. */
+export interface SetPassage {
+  /** The carrier in each step up to the goal, or up to the first step in which the commit has not succeeded. */
+  carriers: Carrier[];
+  result: CommitResult;
+}
+
+/**
+ * Returns the recorded result, or undefined if the set's conditions describe the commit, as the last one that has changed it.
+ * @param goal by default the commit must reach the whole set
+ */
+export function readSetRecord(scope: CommitScope, set: ReleaseSet, goal: number | undefined): CommitResult | undefined {
+  if (scope.age === undefined || set.spec.strategy.commits === "Follow") return undefined;
+  const { carriers, result } = followSteps(scope, set, goal);
+  if (scope.locate(set).replacedBy || ["Superseded", "RolledBack"].includes(result.state)) return result;
+  // A rollback or a pause is the usual response to a bad commit, so it does not excuse a set that has tried the commit.
+  const { attempt, result: last } = carriers.at(-1)!;
+  const isHeld = set.spec.suspend || listActivePins(set, scope.now).some(({ step }) => step === carriers.length);
+  if (last === "Failed" && (isHeld || set.spec.pins?.length)) return result;
+  return isHeld && attempt && last === "Pending" ? { ...result, state: "Waiting" } : undefined;
+}
+
+export function followSteps(scope: CommitScope, set: ReleaseSet, goal: number | undefined): SetPassage {
+  const title = formatApplication(set);
+  const carriers: Carrier[] = [];
+  let rolledBack: number | undefined;
+  for (let step = 1; step <= Math.min(goal ?? Infinity, getFinalStep(set)); step++) {
+    const carrier = findCarrier(scope, set, step);
+    const failure = findMemberFailure(scope, set, step, carrier, goal === undefined);
+    carriers.push(failure ? { ...carrier, result: "Failed" } : carrier);
+    if (failure) return { carriers, result: failure };
+    if (carrier.result === "Lost") return { carriers, result: describeLoss(scope, carrier.loss!, title) };
+    if (carrier.result === "Pending") return { carriers, result: describePending(scope, set, step, carrier) };
+    if (carrier.result !== "Succeeded") return { carriers, result: describeFailure(scope, set, step, carrier) };
+    if (isStepRolledBack(scope, set, step, carrier) || (wasRolledBack(set, step, carrier) && isReverted(scope))) {
+      rolledBack ??= step;
+    }
+  }
+  // The implicit final step often has no clusters.
+  const last = carriers.findLast((_, index) => listSteps(set)[index]?.ownClusters !== 0) ?? carriers.at(-1)!;
+  const success = toSuccess(scope, last);
+  if (!rolledBack) return { carriers, result: success };
+  const message = `Revision ${scope.revision} was rolled back in ${describeStep(set, rolledBack)} of ${title}`;
+  return { carriers, result: { ...success, state: "RolledBack", message } };
+}
+
+/** Whether a pin or a rollback has given the step a revision from before the commit. */
+export function isStepRolledBack(scope: CommitScope, set: ReleaseSet, step: number, { attempt }: Carrier): boolean {
+  const { revision, trigger = "Promotion", ownClusters } = listSteps(set)[step - 1] ?? {};
+  if (trigger === "Promotion" || ownClusters === 0) return false;
+  const attempts = listSetAttempts(set.status);
+  const find = (id: string | undefined): number => attempts.findLastIndex((one) => getAttemptRevision(one) === id);
+  const running = attempts[find(revision)];
+  return !running || (findNewestAge(scope.changes!.branch, running.first) > scope.age! &&
+    revision !== getAttemptRevision(attempt!));
+}
+
+/** Whether a user has rolled the step back since it passed the revision that carried the commit. */
+function wasRolledBack({ status }: ReleaseSet, step: number, { attempt }: Carrier): boolean {
+  const entries = status!.history?.filter((entry) => entry.step === step) ?? [];
+  const index = entries.findLastIndex(({ revision, result }) =>
+    revision === getAttemptRevision(attempt!) && result === "Passed"
+  );
+  return index >= 0 && entries[index + 1]?.trigger === "Rollback";
+}
+
+/** A step can move on while the Pods of a revision crash, or pass although a cluster has failed. Only its Releases record that. */
+function findMemberFailure(
+  scope: CommitScope,
+  set: ReleaseSet,
+  step: number,
+  carrier: Carrier,
+  isWhole: boolean,
+): CommitResult | undefined {
+  if (!carrier.passedOver.some(({ results }) => results[step - 1] === "Replaced")) return undefined;
+  for (const member of scope.view.listMembers(set)) {
+    if (findReleaseStep(set, member) !== step && !(isWhole && step === getFinalStep(set))) continue;
+    const own = findCarrier(scope, member);
+    const isOfThose = own.attempt && carrier.passedOver.some((one) => isSameCommit(scope, one, own.attempt!));
+    if (isOfThose && (own.result === "Failed" || own.result === "Invalid")) return readCarrier(scope, member, own);
+  }
+  return undefined;
+}
+
+function isSameCommit({ changes }: CommitScope, a: Attempt, b: Attempt): boolean {
+  return findNewestAge(changes!.branch, a.first) === findNewestAge(changes!.branch, b.first);
+}
+
+function describeFailure(scope: CommitScope, set: ReleaseSet, step: number, carrier: Carrier): CommitResult {
+  const id = getAttemptRevision(carrier.attempt!);
+  const entry = set.status!.history?.findLast((one) =>
+    one.step === step && one.revision === id && one.result === "Failed"
+  );
+  const cause = findStepFailure(set, id, step)?.message ?? entry?.message;
+  const subject = `Revision ${scope.revision} failed in ${describeStep(set, step)} of ${formatApplication(set)}`;
+  const { revision, failedRevision } = listSteps(set)[step - 1] ?? {};
+  return {
+    state: "Failed",
+    message: [subject, cause].filter(Boolean).join(": ") + describeCompany(scope, set, carrier),
+    isFinal: id !== revision && id !== failedRevision,
+  };
+}
+
+/** The set's own condition can be about a later commit in an earlier step. */
+function describePending(scope: CommitScope, set: ReleaseSet, step: number, { attempt }: Carrier): CommitResult {
+  const { state = "Pending", reason = "" } = listSteps(set)[step - 1] ?? {};
+  const needsApproval = state === "Pending" && step > 1 && set.spec.strategy.steps?.[step - 1]?.approval === "Required";
+  const isGated = SET_HOLDS.includes(reason) || needsApproval;
+  const gate = needsApproval ? "WaitingForApproval" : reason;
+  const description = `ReleaseSet ${set.metadata.name} waits at ${describeStep(set, step)}: ${gate}`;
+  const hold = isGated ? { reason: gate, description } : describeSetHold(set);
+  const cause = state === "Pending" || state === "Done" || set.spec.suspend
+    ? describeSetWait(set)
+    : describeStepWait(set, step);
+  const isUndone = attempt && !canReachStep(set, getAttemptRevision(attempt), step) && state === "Pinned";
+  const isHeld = (isGated || isAtRest(scope.findWait(set))) && !isUndone;
+  const verb = isHeld ? " still waits" : ` has not passed it in ${describeStep(set, step)}`;
+  return { state: isHeld ? "Held" : "RollingOut", message: `${formatApplication(set)}${verb}: ${cause}`, hold };
+}
+
+/**
+ * Returns the carrier on one cluster of a set. A Release that a revision leaves as it is has the result of its step.
+ * @param passed the carrier in its step
+ */
+export function findMemberCarrier(scope: CommitScope, member: Release, passed: Carrier | undefined): Carrier {
+  const own = findCarrier(scope, member);
+  if (passed?.result !== "Succeeded") return own;
+  const [first, limit] = [own.attempt, passed.attempt].map((one) =>
+    one && findNewestAge(scope.changes!.branch, one.first)
+  );
+  const isOfStep = first !== undefined && first >= limit!;
+  return isOfStep || (!own.attempt && !isReachedBySet(member)) ? own : { ...passed, attempt: undefined };
+}
+
+/** Like {@link readSetRecord}, for one Release. It has succeeded once it runs the commit and no check can fail it. */
+export function readMemberRecord(scope: CommitScope, member: Release, set: ReleaseSet): CommitResult | undefined {
+  const step = findReleaseStep(set, member) ?? getFinalStep(set);
+  const recorded = readSetRecord(scope, set, step);
+  if (!recorded) return undefined;
+  const { carriers } = followSteps(scope, set, step);
+  const passed = carriers[step - 1];
+  const own = findMemberCarrier(scope, member, passed);
+  const result = own.attempt && readCarrier(scope, member, own);
+  if (!passed && recorded.state === "Failed") return { ...recorded, state: "Stopped" };
+  if (result?.state === "Failed") return result;
+  if (recorded.state === "Failed" || recorded.state === "Superseded") return recorded;
+  const hasChecks = set.spec.strategy.steps?.[step - 1]?.checks?.some(({ when }) => when === "Soak");
+  if (own.result === "Succeeded" && passed && (passed.result === "Succeeded" || !hasChecks)) {
+    const isUndone = passed.result === "Succeeded"
+      ? isStepRolledBack(scope, set, step, passed)
+      : result?.state === "RolledBack";
+    return isUndone
+      ? { ...toSuccess(scope, own), state: "RolledBack", message: result?.message || recorded.message }
+      : toSuccess(scope, own);
+  }
+  const message = recorded.message || `Release ${member.metadata.name} has not rolled it out`;
+  return { state: "Waiting", message, hold: recorded.hold ?? describeHold(member) };
+}
+
+/** The set's own sentence can quote a commit of another repository. */
+export function describeSetHold(set: ReleaseSet): CommitResult["hold"] {
+  const { reason = "" } = getRolloutCondition(set) ?? {};
+  if (new DesignedWaits().find(set) !== "Held" && reason !== "ClustersUnreachable") return undefined;
+  const { step } = readSetHeadline(set);
+  const place = step ? ` at ${describeStep(set, step.step)}` : "";
+  return { reason, description: `ReleaseSet ${set.metadata.name} waits${place}: ${reason}` };
+}
