@@ -1,7 +1,7 @@
 /** A failure is listed once, with its cause and the commit that introduced it, while another team keeps committing. */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
-import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import {
   addOtherRepository,
   app,
@@ -174,4 +174,39 @@ testFleet("a set's rejected objects are one entry", { ...APP_CHART, ...set("app"
     new RegExp(`${own}.*: CronJob \\S+-a, CronJob \\S+-b failed: metadata.name: a lowercase RFC 1123`),
   );
   assert.match(await fleet.output("status app-c1"), new RegExp(`It has failed since ${own}\\n`));
+});
+
+const ROLLS_BACK = child("web", { timeout: "10s", remediation: { retries: 1, rollback: true } });
+
+testFleet("an automatic rollback also keeps the commit", { ...ROLLS_BACK, ...app("web", "1") }, async (fleet) => {
+  await installRoot(fleet);
+  const own = (await fleet.commit({ "web/map.yaml": versioned("No_name", "1") })).slice(0, 7);
+  await fleet.run(6);
+  const others = new RegExp((await fleet.commit(notes("new"))).slice(0, 7));
+  await fleet.until(() => fleet.describe(RELEASES, "web", "Applied"), /^RolledBack/);
+  await fleet.run(10);
+  await assertOneEntry(fleet, "web", "ConfigMap default/No_name: metadata.name", { own, others });
+  const history = await fleet.output("history web");
+  assert.match(history, new RegExp(`Automatic rollback of main@sha1:${own}`));
+  assert.doesNotMatch(history, others);
+});
+
+testFleet("two causes also keep two commits", { ...child("web"), ...app("web", "1") }, async (fleet) => {
+  await installRoot(fleet);
+  const label = {
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name: "b", namespace: "default", labels: { a: "v 2" } },
+  };
+  const first = (await fleet.commit({ "web/a.yaml": versioned("No_name", "1") })).slice(0, 7);
+  await fleet.run(10);
+  const own = (await fleet.commit({ "web/b.yaml": JSON.stringify(label) })).slice(0, 7);
+  await fleet.run(10);
+  assert.match(await fleet.output("status web"), new RegExp(`No_name: .*\\n +It has failed since ${first}\\n`));
+  const repair = (await fleet.commit({ "web/a.yaml": undefined })).slice(0, 7);
+  await fleet.run(10);
+  await assertOneEntry(fleet, "web", "ConfigMap default/b: metadata.labels", {
+    own,
+    others: new RegExp(`${first}|${repair}`),
+  });
 });
