@@ -1,7 +1,13 @@
 /** The arguments and flags with which a command selects ReleaseSets, their steps and their revisions. @module */
 import type { Command } from "commander";
 import { HISTORY_GAP_AFTER, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
-import { describeRevision, FINAL_STEP_NAME, findRevisions, findStep } from "../../shared/api/state/mod.ts";
+import {
+  describeRevision,
+  describeWaitingLimit,
+  FINAL_STEP_NAME,
+  findRevisions,
+  findStep,
+} from "../../shared/api/state/mod.ts";
 import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
 import { formatSet } from "../../shared/relations/mod.ts";
 import { UsageError } from "../common/output.ts";
@@ -63,6 +69,8 @@ export function unknownRevision(set: ReleaseSet, text: string): Error {
       "set it as the GitRepository's spec.ref.commit or as the chart's version, which deploys it to the first step";
   return new Error(
     `${formatSet(set)} has no revision "${text}". --revision takes an ID, a commit of at least 7 digits or a version ` +
-      `that "convoy history releaseset/${set.metadata.name}" or "convoy status" lists${restored}`,
+      `that "convoy history releaseset/${set.metadata.name}" or "convoy status" lists${
+        describeWaitingLimit(set)
+      }${restored}`,
   );
 }

@@ -19,6 +19,7 @@ export async function execute(
   const pinDeps = { ...deps, sourceCache: inputs.sourceCache };
   const leftBehind = assigned.flatMap(({ members }) => members).filter(({ key }) => !writer.written.has(key));
   await pinInPlace(pinDeps, set, leftBehind, signal);
-  if (retained) await deleteUnusedPins(pinDeps, set, retained, signal);
+  const archived = store.archive.list(stored).flatMap(({ references }) => references);
+  if (retained) await deleteUnusedPins(pinDeps, set, retained, signal, archived);
   return hasUpdated;
 }

@@ -50,7 +50,7 @@ export async function load(deps: SetDeps, cache: SetCache, set: ReleaseSet, sign
     .filter((cluster) => !cluster.metadata.deletionTimestamp && selectsCluster(set.spec.clusters, cluster))
     .sort((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
   const sync = readSyncRequest(deps, set, () => listMembers(deps.releases, set));
-  return { set, cache, selected, sync, revisions: await cache.store.load(set), now, signal };
+  return { set, cache, selected, sync, revisions: await cache.store.load(set, signal), now, signal };
 }
 
 export class SetCaches {

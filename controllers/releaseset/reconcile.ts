@@ -46,6 +46,7 @@ export class ReleaseSetReconciler {
       return await this.#wait(set, { reason: "WaitingForSource", message }, RELIST_POLL_MS, signal);
     }
     const pass = await load(deps, this.#caches.get(key, set), set, signal);
+    if (pass.revisions.isRestoring) return { after: BUSY_MS };
 
     const newest = await resolveNewest(deps, pass);
     if (!newest) return { after: BUSY_MS };

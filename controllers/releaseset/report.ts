@@ -39,6 +39,7 @@ export async function report(
   const previewed = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
   const steps = await cache.secrets.update(previewed, fleet, plan);
   const progress = applyRetention(set.spec, { ...plan.progress, steps });
+  const archive = await cache.store.archive.update(set, { ...plan.progress, steps }, progress, revisions.loaded);
   recordVersions(set, progress.history, () => listMembers(deps.releases, set));
   const retained = [
     ...inputs ? [inputs.sources.pins] : [],
@@ -47,6 +48,7 @@ export async function report(
   const requested = "message" in newest ? newest.artifacts ?? [] : newest.sources.artifacts;
   const status = nextStatus(set, {
     plan: { ...plan, progress },
+    archive,
     pinnedArtifacts: listPinnedArtifacts(requested, retained),
     clusters,
     assigned,

@@ -24,6 +24,7 @@ interface StatusInput {
   assigned: readonly ObservedCluster[];
   sources: NonNullable<ReleaseSetStatus["sources"]>;
   pinnedArtifacts: NonNullable<ReleaseSetStatus["pinnedArtifacts"]>;
+  archive?: ReleaseSetStatus["archive"];
   unknownClusters?: readonly string[];
   inputsDigest?: string | undefined;
   reads?: ReleaseSetStatus["reads"];
@@ -99,6 +100,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     ...(references && { references }),
     stepLayout: digestLayout(set),
     revisions: finishedAt && newest.finishedAt ? revisions.with(0, { ...newest, finishedAt }) : revisions,
+    ...(input.archive && { archive: input.archive }),
     ...(records && { records }),
     ...(finishedSequence !== undefined && { finishedSequence }),
     ...(history.length > 0 && { history }),

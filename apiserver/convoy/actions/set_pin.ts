@@ -1,7 +1,13 @@
 /** The `releasesets/pin` subresource, which holds steps at a revision, for a rollback or a hotfix. @module */
 import { CHANGE_REASON } from "../../../shared/api/history/mod.ts";
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
-import { getFinalStep, getRevision, planRollback, type StepPin } from "../../../shared/api/state/mod.ts";
+import {
+  describeWaitingLimit,
+  getFinalStep,
+  isRetainedRevision,
+  planRollback,
+  type StepPin,
+} from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
 import { type FieldReader, invalidRequest, readActionBody } from "./body.ts";
@@ -86,11 +92,12 @@ function removePins(set: ReleaseSet, step: string | null): void {
 
 /** @throws StatusError 422 if the inputs of the revision are not stored */
 function requireRetained(set: ReleaseSet, revision: string): void {
-  if (getRevision(set, revision)?.renderRef) return;
+  if (isRetainedRevision(set, revision)) return;
   const retained = (set.status?.revisions ?? []).filter(({ renderRef }) => renderRef).slice(0, MAX_LISTED_REVISIONS);
   const advice = retained.length === 0
     ? "nothing has been rolled out yet"
-    : `retained revisions include ${retained.map(({ revision }) => revision).join(", ")} (see status.revisions)`;
+    : `retained revisions include ${retained.map(({ revision }) => revision).join(", ")} (see status.revisions)` +
+      describeWaitingLimit(set);
   const message = `Invalid value: ${JSON.stringify(revision)}: no retained revision matches; ${advice}`;
   throw invalidRequest(set.metadata.name, [{ field: "revision", type: "FieldValueInvalid", message }], "ReleaseSet");
 }

@@ -13,6 +13,7 @@ import {
   describeRollbackExceptions,
   describeRollbackGap,
   describeStep,
+  describeWaitingLimit,
   findReleaseStep,
   formatStepVersions,
   getFinalStep,
@@ -189,7 +190,7 @@ async function fetchRevision(
     `${formatSet(set)} has no revision for "${text}", because a later commit to it has replaced that one. ` +
       `Revision ${
         describeRevision(fetched, later)
-      } includes both: to deploy it, repeat the command with --revision ${later}`,
+      } includes both: to deploy it, repeat the command with --revision ${later}${describeWaitingLimit(fetched)}`,
   );
 }
 

@@ -1,12 +1,11 @@
 /** Limits the revisions and the history in a set's status. @module */
 import type { ReleaseSetSpec, SetRevisionStatus } from "../../../shared/api/mod.ts";
-import type { Progress } from "../../../shared/releaseset/steps/mod.ts";
+import { MAX_READY_REVISIONS, MAX_WAITING_REVISIONS } from "../../../shared/api/state/mod.ts";
+import { listKnownRevisions, type Progress } from "../../../shared/releaseset/steps/mod.ts";
 
 /** How many of the newest revisions, and of the last ones that were deployed, stay available for a pin. */
 const NEWEST = 3;
 const DEPLOYED = 5;
-/** How many different contents that wait for a step stay available, so that new commits do not void a review. */
-const WAITING = 10;
 /** How many revisions the status describes besides those that it retains. */
 const DESCRIBED = 20;
 /** How many older ones it describes for each approval, because a retained revision has the same content. */
@@ -20,19 +19,13 @@ const MAX_HISTORY = 60;
 export function applyRetention(spec: ReleaseSetSpec, progress: Progress): Progress {
   const { revisions, steps, history, records = [] } = progress;
   const ids = revisions.map(({ revision }) => revision);
-  const listWaiting = (index: number): SetRevisionStatus[] =>
-    revisions.slice(
-      0,
-      steps[index]!.revision === undefined ? undefined : Math.max(0, ids.indexOf(steps[index]!.revision!)),
-    )
-      .filter(({ passedSteps, discarded }) => passedSteps >= index && !discarded);
   // Of those with equal content, the newest stands for all.
   const waitingFor = (index: number): string[] => {
     const groups = Map.groupBy(
-      listWaiting(index).filter(({ renderRef }) => renderRef),
+      listWaiting(progress, index).filter(({ renderRef }) => renderRef),
       (one) => one.stepDigests?.[index + 1] ?? one.revision,
     );
-    return [...groups.values()].slice(0, WAITING).map(([newest]) => newest!.revision);
+    return [...groups.values()].slice(0, MAX_READY_REVISIONS).map(([newest]) => newest!.revision);
   };
   const needsApproval = (index: number) => spec.strategy.steps?.[index]?.approval === "Required";
   const restorable = [
@@ -50,7 +43,13 @@ export function applyRetention(spec: ReleaseSetSpec, progress: Progress): Progre
     ...spec.strategy.onChange === "Queue"
       ? steps.flatMap((_, i) => needsApproval(i) ? waitingFor(i) : waitingFor(i).slice(0, 1))
       : [],
-    ...[...spec.pins ?? [], ...spec.approvals?.steps ?? []].map(({ revision }) => revision),
+    ...listRequested(spec),
+    // Until its revision starts, an approval is compared with what the branch had when it was given.
+    ...(spec.approvals?.steps ?? []).flatMap(({ step, revision, at }) =>
+      steps[step - 1] && listWaiting(progress, step - 1).some((one) => one.revision === revision)
+        ? listKnownRevisions(revisions, at).slice(0, 1)
+        : []
+    ),
   ];
   // A set of pull requests never returns to an older revision.
   const retained = new Set(spec.items?.pullRequests ? ids.slice(0, 1) : restorable);
@@ -65,9 +64,10 @@ export function applyRetention(spec: ReleaseSetSpec, progress: Progress): Progre
     const open = new Set(
       revisions.flatMap(({ revision, stepDigests }) => retained.has(revision) && stepDigests?.[step] || []),
     );
-    return listWaiting(i).filter(({ stepDigests }) => open.has(stepDigests?.[step] ?? "")).slice(-REVIEWABLE).map((
-      { revision },
-    ) => revision);
+    return listWaiting(progress, i).filter(({ stepDigests }) => open.has(stepDigests?.[step] ?? "")).slice(-REVIEWABLE)
+      .map((
+        { revision },
+      ) => revision);
   });
   const described = new Set([
     changed,
@@ -83,4 +83,37 @@ export function applyRetention(spec: ReleaseSetSpec, progress: Progress): Progre
       return retained.has(entry.revision) ? entry : described.has(entry.revision) ? description : [];
     }),
   };
+}
+
+/** Returns the IDs of the revisions that a user has pinned, approved or let skip a step. */
+export function listRequested({ pins = [], approvals }: ReleaseSetSpec): string[] {
+  return [...pins, ...approvals?.steps ?? [], ...approvals?.skips ?? []].map(({ revision }) => revision);
+}
+
+function listWaiting({ revisions, steps }: Progress, index: number): SetRevisionStatus[] {
+  const own = steps[index]!.revision;
+  const end = own === undefined ? undefined : Math.max(0, revisions.findIndex(({ revision }) => revision === own));
+  return revisions.slice(0, end).filter(({ passedSteps, discarded }) => passedSteps >= index && !discarded);
+}
+
+/**
+ * Returns the revisions that still wait for an approval although `kept` does not retain their content, newest first.
+ * @param kept the result of {@link applyRetention} for `progress`
+ */
+export function selectArchived(
+  spec: ReleaseSetSpec,
+  progress: Progress,
+  kept: Progress,
+  canArchive: (entry: SetRevisionStatus) => boolean,
+): SetRevisionStatus[] {
+  if (spec.strategy.onChange !== "Queue" || spec.items?.pullRequests) return [];
+  const retained = kept.revisions.filter(({ renderRef }) => renderRef);
+  const selected = new Set(progress.steps.flatMap(({ step }, index) => {
+    if (spec.strategy.steps?.[index]?.approval !== "Required") return [];
+    const identify = ({ revision, stepDigests }: SetRevisionStatus): string => stepDigests?.[step] ?? revision;
+    const ready = new Set(retained.map(identify));
+    return listWaiting(progress, index).filter((entry) => !ready.has(identify(entry)) && canArchive(entry))
+      .slice(0, MAX_WAITING_REVISIONS - MAX_READY_REVISIONS);
+  }));
+  return progress.revisions.filter((entry) => selected.has(entry));
 }

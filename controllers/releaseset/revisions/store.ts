@@ -7,6 +7,7 @@ import { deleteRender } from "../../../shared/render/pipeline/mod.ts";
 import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../deps.ts";
 import { numberRevisions, type Progress } from "../../../shared/releaseset/steps/mod.ts";
+import { RevisionArchive } from "./archive.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 import { continuesLegacyRollout, convertLegacySteps } from "./legacy.ts";
 import {
@@ -26,6 +27,8 @@ export interface Revisions {
   progress: Progress;
   /** The retained revisions that could be read, by ID. */
   loaded: Map<string, SetRevision>;
+  /** Whether an approval or a pin names an archived revision whose Git snapshots are being fetched. */
+  isRestoring?: boolean;
   finishedBeforeUpgrade?: boolean[];
 }
 
@@ -34,21 +37,28 @@ export class RevisionStore {
   readonly #byRender = new Map<string, SetRevision | undefined>();
   #isNameGuessed = false;
 
-  constructor(private readonly deps: SetDeps) {}
+  readonly archive: RevisionArchive;
 
-  async load(set: ReleaseSet): Promise<Revisions> {
+  constructor(private readonly deps: SetDeps) {
+    this.archive = new RevisionArchive(deps);
+  }
+
+  async load(set: ReleaseSet, signal: AbortSignal): Promise<Revisions> {
     const { revisions, history = [], records, finishedSequence } = set.status ?? {};
     const copy = cloneJson({ revisions: revisions ?? [], history, steps: revisions ? listSteps(set) : [] });
     const progress: Progress = { ...copy, records, finishedSequence };
     numberRevisions(progress);
+    const isRestoring = !await this.archive.restore(set, progress, signal);
+    for (const { renderRef } of this.archive.list(set)) this.#byRender.getOrInsert(renderRef, undefined);
     const loaded = new Map<string, SetRevision>();
+    const restored = { ...set, status: { ...set.status, revisions: progress.revisions } };
     for (const { revision: id, renderRef } of progress.revisions) {
       if (!renderRef) continue;
-      const revision = this.#byRender.get(renderRef) ?? await loadRevision(this.deps.client, set, id);
+      const revision = this.#byRender.get(renderRef) ?? await loadRevision(this.deps.client, restored, id);
       this.#byRender.set(renderRef, revision);
       if (revision) loaded.set(id, revision);
     }
-    return { progress, loaded };
+    return { progress, loaded, isRestoring };
   }
 
   /** Whether the current inputs form a revision other than the newest. */
@@ -148,8 +158,13 @@ export class RevisionStore {
   }
 
   /** Deletes the Renders that the stored status no longer names. */
-  async deleteUnused({ metadata, status }: ReleaseSet): Promise<void> {
-    const used = new Set(status?.revisions?.map(({ renderRef }) => renderRef));
+  async deleteUnused(set: ReleaseSet): Promise<void> {
+    const { metadata, status } = set;
+    const archived = this.archive.list(set);
+    // An archived revision takes no memory.
+    for (const { renderRef } of archived) this.#byRender.set(renderRef, undefined);
+    await this.archive.deleteUnused(set);
+    const used = new Set([...status?.revisions ?? [], ...archived].map(({ renderRef }) => renderRef));
     for (const renderRef of this.#byRender.keys().filter((name) => !used.has(name))) {
       await deleteRender(this.deps.client, metadata.namespace ?? "", { renderRef, size: 0 });
       this.#byRender.delete(renderRef);

@@ -18,6 +18,7 @@ import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import {
   digestSourceInputs,
   digestValuesInputs,
+  isMovingRemote,
   recordSourceReads,
   recordValuesReads,
   selectFileSettings,
@@ -266,6 +267,47 @@ function chooseSnapshotName(
   const replaced = rivals.filter((r) => hasSameFiles(r, source)).map(({ metadata }) => metadata.name).sort().join();
   const id = sha256(`${from}\n${commit}${owner}${files}${replaced}`).slice(0, 10);
   return truncateName(`${set.metadata.name}-${from}-${id}`, 253);
+}
+
+/** What it takes to create a deleted snapshot again. */
+export interface SnapshotRecord {
+  namespace: string;
+  name: string;
+  /** The name of the followed GitRepository. */
+  original: string;
+  commit: string;
+  files: ReturnType<typeof getFileSpec>;
+}
+
+/** Returns undefined if the snapshot has a remote that can move, because a new one might get other content. */
+export function recordSnapshot(snapshot: GitRepository): SnapshotRecord | undefined {
+  const { metadata: { namespace = "", name, annotations }, spec: { ref }, status } = snapshot;
+  const original = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+  if (!original || !ref?.commit || status?.dependencies?.some(isMovingRemote)) return undefined;
+  return { namespace, name, original, commit: ref.commit, files: getFileSpec(snapshot) };
+}
+
+/** Creates the snapshot unless it exists. Returns false while its first fetch has no result. */
+export async function restoreSnapshot(
+  { client, repositories, listGrants }: Pick<PinDeps, "client" | "repositories" | "listGrants">,
+  set: ReleaseSet,
+  { namespace, name, original, commit, files }: SnapshotRecord,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const live = repositories.get(`${namespace}/${name}`);
+  if (live) return live.status?.artifact !== undefined || findReadyCondition(live)?.status === "False";
+  const source = findUsableSource(listGrants, set, repositories, {
+    resource: GIT_REPOSITORIES,
+    namespace,
+    name: original,
+  });
+  // The Releases report the missing source.
+  if (typeof source === "string") return true;
+  const { include: _include, exclude: _exclude, recurseSubmodules: _submodules, ...spec } = source.spec;
+  // Without the status, the baseline is the snapshot's own commit, so that its values files are compared with the newest.
+  const { status: _, ...object } = source;
+  await writeSnapshot(client, set, { ...object, spec: { ...spec, ...files } }, commit, name, undefined, signal);
+  return false;
 }
 
 async function writeSnapshot(

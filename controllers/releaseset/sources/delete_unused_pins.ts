@@ -19,16 +19,18 @@ import type { PinDeps } from "./types.ts";
 /**
  * Deletes the set's Git snapshots and stored references that neither a retained pin nor a Release refers to.
  * @param retained the pins of every retained revision, and the current ones
+ * @param archived the stored references of the archived revisions
  */
 export async function deleteUnusedPins(
   deps: PinDeps,
   set: ReleaseSet,
   retained: readonly SourcePins[],
   signal: AbortSignal,
+  archived: readonly string[] = [],
 ): Promise<void> {
   const { client, repositories, releases, sourceCache: { references, inPlace } } = deps;
   const pins = [...retained, ...inPlace ? [inPlace.pins] : []].flatMap((all) => [...all.values()]);
-  const pinned = new Set(pins.flatMap((pin) => "value" in pin ? pin.value : pin.snapshot ?? []));
+  const pinned = new Set([...pins.flatMap((pin) => "value" in pin ? pin.value : pin.snapshot ?? []), ...archived]);
   const snapshots = listSnapshots(repositories, set).filter((snapshot) =>
     !pinned.has(snapshot.metadata.name) && listRepositoryReleases(releases, keyOf(snapshot)).length === 0
   );

@@ -239,6 +239,12 @@ export const releaseSetStatus = z.object({
   revisions: atomicList(revision).optional().describe(
     "The revisions that a step, a pin or the history names, newest first.",
   ),
+  archive: z.object({
+    renderRef: z.string().describe("The Render that stores them."),
+    revisions: atomicList(z.string()).describe(
+      "For each, its ID, its sequence number, its number of passed steps and the source revisions that it changed. Newest first.",
+    ),
+  }).optional().describe("The revisions that wait for an approval behind the newest 10. They have no Git snapshots."),
   history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
   commitLog: commitLog(),
   records: atomicList(record).optional().describe("What has passed and failed on each cluster."),

@@ -17,6 +17,7 @@ export * from "./mode.ts";
 export * from "./objects.ts";
 export * from "./overview.ts";
 export * from "./progress.ts";
+export * from "./sets/archived_revisions.ts";
 export * from "./sets/promotion.ts";
 export * from "./questions.ts";
 export * from "./references.ts";

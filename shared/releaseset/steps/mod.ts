@@ -11,3 +11,4 @@ export { setStepSummary } from "./summary.ts";
 export { SoakTimer } from "./soak_timer.ts";
 export * from "./types.ts";
 export * from "./layout.ts";
+export { listKnownRevisions } from "./undone_changes.ts";

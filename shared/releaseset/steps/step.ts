@@ -1,6 +1,6 @@
 /** Selects the revision of one step: a pin, a rollback, the one that it has started, or the next one. @module */
 import type { SetRevisionStatus } from "../../api/mod.ts";
-import { findSkip, listActivePins, locatePin, type StepPin } from "../../api/state/mod.ts";
+import { findSkip, listActivePins, locatePin, type StepApproval, type StepPin } from "../../api/state/mod.ts";
 import { asksForApproval, findStepApproval, recordStepDigests, spendApprovals } from "./approvals.ts";
 import { getSoakMs, type StepContext, type StepResult } from "./context.ts";
 import { advancePin, advanceReturn, advanceRollback, assignRollbackTargets, recheckForced } from "./forced.ts";
@@ -68,7 +68,7 @@ function selectRevision(context: StepContext): StepResult {
   }
   const skip = findSkip(input.spec, status.step, revision);
   const approval = findStepApproval(context, revision);
-  const objection = skip ? undefined : findObjection(context, revision, clusters.own, approval !== undefined);
+  const objection = skip ? undefined : findObjection(context, revision, clusters.own, approval);
   if (objection?.reason) status.withheld = { revision, reason: objection.reason };
   if (objection?.isFixComing) return result;
   const verdict = skip ? undefined : objection ? UNAPPROVED : checkStart(context, revision, clusters);
@@ -252,11 +252,11 @@ function selectNext(context: StepContext): SetRevisionStatus | undefined {
       candidate.renderRef && !candidate.discarded && record.mayRun(candidate) && isNewEnough(candidate.revision)
     );
   const isAsked = asksForApproval(context);
-  const findRequested = ({ revision }: SetRevisionStatus): string | undefined =>
-    (findSkip(spec, status.step, revision) ?? (isAsked ? findStepApproval(context, revision) : undefined))?.revision;
-  const requested = eligible.find((one) => findRequested(one) === one.revision) ?? eligible.find(findRequested);
+  const findRequest = ({ revision }: SetRevisionStatus): StepApproval | undefined =>
+    findSkip(spec, status.step, revision) ?? (isAsked ? findStepApproval(context, revision) : undefined);
+  const requested = eligible.find((one) => findRequest(one)?.revision === one.revision) ?? eligible.find(findRequest);
   if (!requested || requested === eligible[0]) return eligible[0];
   // A reverted revision must not keep the newer ones from the step.
   const { own: clusters } = assignClusters(context, requested.revision);
-  return findObjection(context, requested.revision, clusters, true)?.reason ? eligible[0] : requested;
+  return findObjection(context, requested.revision, clusters, findRequest(requested))?.reason ? eligible[0] : requested;
 }

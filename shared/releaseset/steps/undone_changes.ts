@@ -1,6 +1,6 @@
 /** Keeps changes that were rolled back or reverted from a step, whichever revision contains them. @module */
-import type { StepStatus } from "../../api/mod.ts";
-import { formatStepFlags } from "../../api/state/mod.ts";
+import type { SetRevisionStatus, StepStatus } from "../../api/mod.ts";
+import { formatStepFlags, type StepApproval } from "../../api/state/mod.ts";
 import type { StepContext } from "./context.ts";
 import { isClusterOutdated } from "./gates.ts";
 import { type ClusterState, IMAGE_MARK, REMOVED_MARK } from "./types.ts";
@@ -35,18 +35,23 @@ export function forgetRollbacks({ record, records }: StepContext, own: readonly 
   }
 }
 
-/** @param isRequested whether a user has asked for the revision, which overrules a rollback */
+/** @param request a user's request for the revision. It overrules a rollback, and what looked like a revert by then. */
 export function findObjection(
   { input, record, records }: StepContext,
   revision: string,
   own: readonly ClusterState[],
-  isRequested: boolean,
+  request: Pick<StepApproval, "at"> | undefined,
 ): Objection | undefined {
+  const isRequested = request !== undefined;
   const newest = input.progress.revisions[0]!.revision;
+  const known = listKnownRevisions(input.progress.revisions, request?.at).filter((id) => record.isNewer(id, revision));
   let isLoading = false;
-  const listChanges = (cluster: string, id: string): ReadonlySet<string> | undefined => {
+  const findBase = (cluster: string): string | undefined => {
     const { passed, unproven } = records.get(cluster);
-    const base = unproven ? record.status.revision : passed[0]?.revision;
+    return unproven ? record.status.revision : passed[0]?.revision;
+  };
+  const listChanges = (cluster: string, id: string): ReadonlySet<string> | undefined => {
+    const base = findBase(cluster);
     const found = records.compare(cluster, base) && records.compare(cluster, id) &&
       input.listDifferences?.(cluster, base!, id);
     isLoading ||= found === "Loading";
@@ -64,6 +69,11 @@ export function findObjection(
       })
     ).includes(true);
 
+  /** Whether the changes had only seemed to be reverted when the user asked for them. Equal content is no guess. */
+  const isOverruled = (cluster: string, changes: ReadonlySet<string>): boolean =>
+    known.length > 0 && !known.some((id) => records.isSame(cluster, findBase(cluster), id)) &&
+    (listChanges(cluster, known[0]!)?.isDisjointFrom(changes) ?? false);
+
   const queued = revision === newest ? [] : clusters.map((cluster) => {
     const { rolledBack = [], failure } = records.get(cluster);
     const undone = [...rolledBack, ...failure?.rolledBack ? [failure.revision] : []].map((id) =>
@@ -73,7 +83,7 @@ export function findObjection(
     const dropped = latest && changes?.difference(latest);
     return {
       isReverted: dropped !== undefined && dropped.size > 0 &&
-        (dropped.size === changes!.size ||
+        ((dropped.size === changes!.size && !isOverruled(cluster, changes!)) ||
           (!isRequested && dropped.values().some((entry) => entry.includes(REMOVED_MARK)))),
       predatesFix: dropped !== undefined && undone.some((bad) => bad && !bad.isDisjointFrom(dropped)),
     };
@@ -85,6 +95,12 @@ export function findObjection(
     return { reason: "Reverted", isFixComing: true };
   }
   return isRolledBack ? { reason: "RolledBack", isFixComing } : undefined;
+}
+
+/** Returns the IDs of the retained revisions that existed at the time of a request, newest first. */
+export function listKnownRevisions(revisions: readonly SetRevisionStatus[], at: string | undefined): string[] {
+  return revisions.filter(({ renderRef, createdAt }) => renderRef && Date.parse(createdAt) <= Date.parse(at ?? ""))
+    .map(({ revision }) => revision);
 }
 
 /** If an image was rolled back together with other changes, an edit of those is no fix. */

@@ -4,6 +4,7 @@ import { matchesRevision } from "../../queries/revision.ts";
 import type { ReleaseSet } from "../../kinds/types.ts";
 import { hasExpired, type Holder } from "../expiry.ts";
 import { isCurrent } from "../is_current.ts";
+import { listSetRevisions } from "./archived_revisions.ts";
 
 type Approvals = NonNullable<ReleaseSet["spec"]["approvals"]>;
 export type StepApproval = NonNullable<Approvals["steps"]>[number];
@@ -16,8 +17,8 @@ export function listSteps({ status }: Pick<ReleaseSet, "status">): StepStatus[] 
 }
 
 /** Returns the revisions that a user's text can mean, newest first: by ID, commit, version or tag. */
-export function findRevisions({ status }: Pick<ReleaseSet, "status">, text: string): SetRevisionStatus[] {
-  const all = status?.revisions ?? [];
+export function findRevisions(set: Pick<ReleaseSet, "status">, text: string): SetRevisionStatus[] {
+  const all = listSetRevisions(set);
   const exact = all.filter(({ revision }) => revision === text);
   if (exact.length > 0) return exact;
   const fetched = all.filter(({ sources = [], specSource, equalSourceRevisions = [] }) => {

@@ -7,6 +7,7 @@ import { parseImageReference, removeImageName } from "../../queries/images.ts";
 import { MIN_HASH_LENGTH, shortenRevisions } from "../../queries/revision.ts";
 import type { Release, ReleaseSet } from "../../kinds/types.ts";
 import { listSteps, parseStepRevision } from "./promotion.ts";
+import { isRetainedRevision, listSetRevisions } from "./archived_revisions.ts";
 import { findRecord } from "./set_records.ts";
 
 type SetSteps = { spec: Pick<ReleaseSet["spec"], "strategy"> };
@@ -65,20 +66,20 @@ export function formatStepState({ state, reason }: StepStatus): string {
 }
 
 export function getRevision(
-  { status }: Pick<ReleaseSet, "status">,
+  set: Pick<ReleaseSet, "status">,
   id: string | undefined,
 ): SetRevisionStatus | undefined {
-  return status?.revisions?.find(({ revision }) => revision === id);
+  return listSetRevisions(set).find(({ revision }) => revision === id);
 }
 
 /** Whether the set saw the first revision after the second one. One that it no longer lists is the oldest. */
 export function isNewerRevision(
-  { status }: Pick<ReleaseSet, "status">,
+  set: Pick<ReleaseSet, "status">,
   id: string | undefined,
   other: string | undefined,
 ): boolean {
   if (id === other || id === undefined) return false;
-  const [first, second] = status?.revisions?.filter(({ revision }) => revision === id || revision === other) ?? [];
+  const [first, second] = listSetRevisions(set).filter(({ revision }) => revision === id || revision === other);
   // A revision that was recorded only for a pin is listed behind the one that was the newest then.
   const isForPin = second?.discarded && !first!.discarded && second.sequence !== undefined &&
     second.sequence === first!.sequence;
@@ -165,7 +166,7 @@ export function canReachStep(set: SetState, id: string, step: number): boolean {
   const steps = listSteps(set);
   if (id === set.status?.revision || id === steps[step - 1]?.nextRevision) return true;
   const revision = getRevision(set, id);
-  if (set.spec.strategy.onChange !== "Queue" || !revision?.renderRef) return false;
+  if (set.spec.strategy.onChange !== "Queue" || !revision || !isRetainedRevision(set, id)) return false;
   return steps.slice(Math.min(revision.passedSteps, step - 1), step).every((status) => {
     if (id === status.failedRevision) return status.retrying === true;
     const last = status.trigger === "Pin" ? status.passedRevision : status.failedRevision ?? status.revision;

@@ -1,9 +1,16 @@
 /** Selects the step and the revision of an approval, a skip or a waiver, for the server and for its clients. @module */
 import type { StepCheck } from "../../kinds/release_set_check.ts";
 import type { ReleaseSet } from "../../kinds/types.ts";
+import {
+  isRetainedRevision,
+  listSetRevisions,
+  MAX_READY_REVISIONS,
+  MAX_WAITING_REVISIONS,
+} from "./archived_revisions.ts";
 import { findSkip, listActivePins, listSteps, type StepRevision } from "./promotion.ts";
 import {
   canReachStep,
+  describeRevision,
   describeStep,
   findStep,
   formatStepFlags,
@@ -49,7 +56,22 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   }
   if (canReachStep(set, revision, step)) return { step, revision };
   const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
-  return `is rolling out revision "${next}", not "${revision}"; review it before approving`;
+  const limit = isRetainedRevision(set, revision) ? "" : describeWaitingLimit(set);
+  return `is rolling out revision "${next}", not "${revision}"; review it before approving${limit}`;
+}
+
+/** Continues an error about a revision that is not retained, if too many newer ones may be the cause. */
+export function describeWaitingLimit(set: SetState): string {
+  for (const { step, revision: own } of listSteps(set)) {
+    if (set.spec.strategy.steps?.[step - 1]?.approval !== "Required") continue;
+    const waiting = listSetRevisions(set).filter(({ revision, passedSteps }) =>
+      passedSteps >= step - 1 && revision !== own && canReachStep(set, revision, step)
+    );
+    if (waiting.length < MAX_READY_REVISIONS) continue;
+    return `. The set retains up to ${MAX_WAITING_REVISIONS} revisions that wait for an approval, and the oldest that can ` +
+      `be approved for ${describeStep(set, step)} is ${describeRevision(set, waiting.at(-1)!.revision)}`;
+  }
+  return "";
 }
 
 /** Returns the newer revision that is nearest to the step, among those with which the approval would let the same through. */
@@ -69,10 +91,10 @@ export function listCoveredSteps({ spec }: SetState, step: number, passedSteps: 
 /** Counts the different contents that have become ready for the step since it started its revision. */
 export function countWaitingContents(set: SetState, step: number): number {
   const own = listSteps(set)[step - 1]?.revision;
-  const waiting = set.status?.revisions?.filter(({ revision, passedSteps }) =>
+  const waiting = listSetRevisions(set).filter(({ revision, passedSteps }) =>
     passedSteps >= step - 1 && isNewerRevision(set, revision, own) && !hasSameContent(set, step, revision, own)
   );
-  return new Set(waiting?.map(({ revision, stepDigests }) => stepDigests?.[step] ?? revision)).size;
+  return new Set(waiting.map(({ revision, stepDigests }) => stepDigests?.[step] ?? revision)).size;
 }
 
 /** Returns the command that approves what the step waits for. By default, that is the first step that waits. */
