@@ -138,7 +138,14 @@ export function readNotification(world: World, { path, text }: { path: string; t
     const commit = world.commits.find(({ id }) => id === revision);
     // No Release can have run a commit that is not on the branch.
     return (commit?.affected ?? world.releases).filter(({ app }) => app.namespace === namespace)
-      .map((release) => ({ reporter: "commit status", release, revision, commit, says: ["hasRunUnlessExcluded"] }));
+      .map((release) => ({
+        reporter: "commit status",
+        release,
+        revision,
+        commit,
+        mayBeCarried: true,
+        says: ["hasRunUnlessExcluded"],
+      }));
   }
   const successes = data?.groups.filter(({ event, recovered }) =>
     event === "Succeeded" || event === "Failed" && recovered

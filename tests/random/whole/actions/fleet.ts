@@ -156,13 +156,13 @@ export const FLEET: Record<string, Action> = {
       const claims = unnamed.filter(({ app, isHeld }) => !isHeld && !app.currentSettings.isManual)
         // A blocked root has not applied the commit that ends a manual sync.
         .filter((release) => world.readRelease(release)?.spec.syncPolicy !== "Manual")
-        .filter(({ app }) => !err.includes(`ReleaseSet "${app.name}" was superseded`))
         .map((release): Claim => {
           const own: Claim["says"] = revision === world.headCommit ? ["applied", "rolledOut"] : ["hasRun"];
           return {
             reporter: "wait root",
             release,
             revision,
+            mayBeCarried: true,
             says: release.app.has("set") ? ["hasRunUnlessSkipped"] : own,
           };
         });

@@ -1,6 +1,6 @@
 /** The commands that hold, release or deploy one Release, each with the result that its help promises. @module */
 import type { Release } from "../../../../shared/api/mod.ts";
-import { checkClaims } from "../checks/claims.ts";
+import { checkClaims, type Claim } from "../checks/claims.ts";
 import { runWait } from "../checks/warnings.ts";
 import { findExpiry, needsRemoval } from "../model/expiry.ts";
 import type { ReleaseModel } from "../model/release.ts";
@@ -237,7 +237,10 @@ export const REQUESTS: Record<string, Action> = {
       const startedAt = world.now;
       const args = [name, "--namespace", app.namespace, "--revision", revision];
       const result = await runWait(world, [release], args, id === app.head.id);
-      checkClaims(world, readWait("wait", release, result, revision), startedAt);
+      // An earlier commit keeps the result of the rollout that carried it, whatever the cluster has now.
+      const earlier: Claim = { reporter: "wait", release, revision, mayBeCarried: true, says: ["hasRun"] };
+      const isEarlier = result.code === 0 && app.isInGit && id !== app.head.id;
+      checkClaims(world, isEarlier ? [earlier] : readWait("wait", release, result, revision), startedAt);
     },
   }),
 

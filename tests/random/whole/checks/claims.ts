@@ -18,6 +18,8 @@ export interface Claim {
   /** Set if the report is about a commit, which the Release can read through any input. */
   commit?: Commit | undefined;
   says: readonly Statement[];
+  /** Whether the rollout of a later commit can have carried the revision. */
+  mayBeCarried?: boolean;
   /** A stored condition is not marked as stale while its loop is down. */
   isStored?: boolean;
 }
@@ -104,10 +106,11 @@ const STATEMENTS = {
   inSync: (subject) => isNeverObserved(subject, ({ isDrifted }) => !isDrifted) && "an object has drifted",
 
   /** The revision has been rolled out at some time. A notification can be sent long after that. */
-  hasRun: ({ release, versions }) => !hasRun(release, versions) && "the revision has never run there",
+  hasRun: (subject) => !hasRun(subject) && "the revision has never run there",
 
   /** A commit status leaves out the Releases that are observe-only, retired or missing, unless a set has yet to create them. */
-  hasRunUnlessExcluded({ world, release, versions, commit }) {
+  hasRunUnlessExcluded(subject) {
+    const { world, release, commit } = subject;
     const { app } = release;
     const step = commit?.step ?? Infinity;
     const isAwaited = !release.hasExisted && !world.readRelease(release) && world.readSet(app) !== undefined &&
@@ -116,14 +119,15 @@ const STATEMENTS = {
     // The folder of a cluster that the set has dropped is no input of the set.
     const isKept = (app.has("retain") || app.has("folders")) && app.hasLostCluster && release.cluster === "c2";
     const isExcluded = isAbsent || isKept || release.lastObservedStep >= step || !world.isGranted(release);
-    return !isExcluded && !hasRun(release, versions) && "the revision has never run there";
+    return !isExcluded && !hasRun(subject) && "the revision has never run there";
   },
 
   /** A ReleaseSet does not wait for Releases that are held or unreachable. */
-  hasRunUnlessSkipped({ world, release, versions, revision }) {
+  hasRunUnlessSkipped(subject) {
+    const { world, release, revision } = subject;
     const step = release.app.findRevision(revision)?.step ?? Infinity;
     const isSkipped = Math.max(release.lastHeldStep, world.lastFaultStep) >= step;
-    return !isSkipped && !hasRun(release, versions) && "the revision has never run there";
+    return !isSkipped && !hasRun(subject) && "the revision has never run there";
   },
 
   /** A set can reinstall a deleted Release before any time has passed. */
@@ -152,8 +156,24 @@ export type Statement =
   | "hasRunUnlessSkipped"
   | "uninstalled";
 
-function hasRun(release: ReleaseModel, versions: readonly Version[]): boolean {
-  return versions.some((version) => release.hasRun(version));
+function hasRun({ world, release, versions, revision, mayBeCarried }: Subject): boolean {
+  if (versions.some((version) => release.hasRun(version))) return true;
+  const index = world.commits.findIndex(({ id }) => id === revision);
+  if (!mayBeCarried || index < 0 || hasVisiblyFailed(world, release, versions, world.commits[index]!)) return false;
+  const isCarried = world.listVersions(release.app).some((version) =>
+    world.commits.slice(index + 1).some((later) => later.isIn(version, release)) && release.hasRun(version)
+  );
+  if (isCarried) world.count("commits that a later one carried");
+  return isCarried;
+}
+
+/** Whether the commit's image could not be pulled for so long that Convoy must have seen it. No later commit makes up for that. */
+function hasVisiblyFailed(world: World, release: ReleaseModel, versions: readonly Version[], commit: Commit): boolean {
+  if (commit.tree.contents.get(release.app)?.defect !== "image" || world.lastFaultStep >= 0) return false;
+  return release.snapshots.some(({ objects, unhealthy, at }, index) =>
+    unhealthy.includes("web") && versions.some((version) => release.contains(version, objects)) &&
+    (release.snapshots[index + 1]?.at ?? world.now) - at > OBSERVER_LAG_MS
+  );
 }
 
 /** Whether the cluster has not been in the state during the time that the observer may take to notice a change. */
