@@ -1,6 +1,7 @@
 /** Convoy deploys only the heads that it fetches. This finds the one that has an application's inputs of any commit. @module */
 import type { HistoryEntry } from "../api/history/mod.ts";
 import { parseCommit, type Release } from "../api/mod.ts";
+import { listSetRevisions } from "../api/state/mod.ts";
 import { getOwner } from "../cluster/target/mod.ts";
 import { carryRevisions } from "../hub/unaffected/mod.ts";
 import { type Changes, listSourceRevisions } from "./changed.ts";
@@ -67,7 +68,7 @@ export function findStandIn(changes: Changes, application: Application, age: num
 }
 
 function listRecords(changes: Changes, application: Application): (string | undefined)[] {
-  if (isSet(application)) return (application.status?.revisions ?? []).flatMap(listSourceRevisions);
+  if (isSet(application)) return listSetRevisions(application).flatMap(listSourceRevisions);
   const { history = [], failedRevisions = [], next, source } = application.status ?? {};
   const records = [next, source, ...history.flatMap((entry) => [entry, ...entry.equalRevisions ?? []])];
   const read = changes.listInputs(application).flatMap((input) => [input.selected, ...records.map(input.read)]);

@@ -11,6 +11,7 @@ import {
   formatShortHeadline,
   formatStepFlags,
   hasUnrecordedInputs,
+  listSetRevisions,
   listSteps,
   type Placement,
   planRollback,
@@ -166,8 +167,9 @@ type Cause = Pick<CommitApplication, "message" | "step" | "next">;
 
 /** Describes the step that the commit has reached, while the set's own headline can be about an earlier commit. */
 function explainSet(scope: CommitScope, set: ReleaseSet): Cause | undefined {
-  const own =
-    set.status?.revisions?.filter(({ revision }) => scope.changes!.findRevisionAge(set, revision) <= scope.age!) ?? [];
+  const own = listSetRevisions(set).filter(({ revision }) =>
+    scope.changes!.findRevisionAge(set, revision) <= scope.age!
+  );
   if (own.length === 0 && !set.spec.suspend && !hasUnrecordedInputs(set)) return undefined;
   const open = own.filter(({ revision, passedSteps }) => canReachStep(set, revision, passedSteps + 1));
   const reached = Math.max(0, ...open.map(({ passedSteps }) => passedSteps)) + 1;
