@@ -28,9 +28,12 @@ export function findNewestAge(branch: Branch, commits: readonly string[]): numbe
   return Math.min(...commits.map((commit) => branch.findAge(commit) ?? Infinity));
 }
 
-/** Returns the age of the newest commit that has the attempt's result. */
-export function findLastAge(branch: Branch, { first, last }: Attempt): number {
-  return findNewestAge(branch, [...first, ...last]);
+const lastAges = new WeakMap<Branch, WeakMap<Attempt, number>>();
+
+/** Returns the age of the newest commit that has the attempt's result. Every open commit asks this of every attempt. */
+export function findLastAge(branch: Branch, attempt: Attempt): number {
+  return lastAges.getOrInsertComputed(branch, () => new WeakMap())
+    .getOrInsertComputed(attempt, ({ first, last }) => findNewestAge(branch, [...first, ...last]));
 }
 
 /**

@@ -33,7 +33,7 @@ import { removeHashSuffix } from "../render/inputs/mod.ts";
 import { listValuesPaths } from "../render/pipeline/mod.ts";
 import { entryId } from "../status/inventory/mod.ts";
 import { findNewestAge, listLoggedAttempts } from "./attempts.ts";
-import { ParentChanges } from "./parent_changes.ts";
+import { getParentChanges, type ParentChanges } from "./parent_changes.ts";
 import {
   type BranchInput,
   type BranchLookup,
@@ -59,7 +59,6 @@ export class Changes {
   readonly #reads = new Map<Application, Reads>();
   readonly #concerns = new Map<string, boolean>();
   readonly #objects = new Map<string, readonly string[] | undefined>();
-  readonly #logs = new Map<Release, ParentChanges>();
   readonly #starts = new Map<Application, Set<number>>();
   #withGuesses: Changes | undefined;
 
@@ -74,7 +73,7 @@ export class Changes {
   }
 
   getLog(parent: Release): ParentChanges {
-    return this.#logs.getOrInsertComputed(parent, () => new ParentChanges(parent, this.branch));
+    return getParentChanges(parent, this.branch);
   }
 
   /** Whether a parent has yet to tell apart several commits up to this one. */

@@ -12,6 +12,13 @@ import type { Branch } from "../hub/unaffected/mod.ts";
 
 export type ChangedObject = NonNullable<HistoryEntry["changes"]>[number];
 
+const known = new WeakMap<Branch, WeakMap<Release, ParentChanges>>();
+
+export function getParentChanges(parent: Release, branch: Branch): ParentChanges {
+  return known.getOrInsertComputed(branch, () => new WeakMap())
+    .getOrInsertComputed(parent, () => new ParentChanges(parent, branch));
+}
+
 /** Commits are given by their age in the branch. */
 export class ParentChanges {
   readonly #rows = new Map<number | undefined, CommitChange>();
