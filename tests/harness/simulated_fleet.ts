@@ -44,6 +44,7 @@ export function testFleet(
   files: Record<string, string | undefined>,
   run: (fleet: SimulatedFleet) => Promise<void>,
   quotas?: object,
+  usesRegistries = false,
 ): void {
   Deno.test(name, async () => {
     await using stack = new AsyncDisposableStack();
@@ -52,7 +53,7 @@ export function testFleet(
       await fleet.commit(files);
       await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
     };
-    await run(await startFleet(stack, ["c1", "c2"], { limits, prepare }));
+    await run(await startFleet(stack, ["c1", "c2"], { limits, prepare, usesRegistries }));
   });
 }
 
@@ -60,13 +61,14 @@ export function testFleet(
 export async function startFleet(
   stack: AsyncDisposableStack,
   clusters: string[],
-  { limits, prepare, tamper }: {
+  { limits, prepare, tamper, usesRegistries = false }: {
+    usesRegistries?: boolean;
     tamper?: Tamper;
     limits?: NamespaceLimits | undefined;
     prepare?(fleet: SimulatedFleet): Promise<void>;
   } = {},
 ): Promise<SimulatedFleet> {
-  const platform = stack.use(await startSimulatedPlatform(clusters, false, { hasJitter: false }));
+  const platform = stack.use(await startSimulatedPlatform(clusters, usesRegistries, { hasJitter: false }));
   const convoy = stack.use(await FullInstallation.start(platform, tamper ?? restartAtFetches, limits));
   const fleet = new SimulatedFleet(
     platform,

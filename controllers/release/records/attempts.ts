@@ -5,6 +5,7 @@ import {
   findAttemptEntry,
   followHistory,
   formatCommitLog,
+  type HistoryEntry,
   identifyRollout,
   isRollback,
   listAttempts,
@@ -12,7 +13,14 @@ import {
   listRevisionCommits,
   toLoggedCommits,
 } from "../../../shared/api/history/mod.ts";
-import { type Release, type ReleaseStatus, SET_ROLLOUT } from "../../../shared/api/mod.ts";
+import {
+  findArtifactEntry,
+  type HelmRegistry,
+  type Release,
+  type ReleaseStatus,
+  requestedArtifact,
+  SET_ROLLOUT,
+} from "../../../shared/api/mod.ts";
 import {
   appliedStatus,
   formatReference,
@@ -24,16 +32,17 @@ import {
   reasonHas,
   UNREAD,
 } from "../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import { sharesRevisions } from "../../../shared/hub/source_use/mod.ts";
+import { getSourceObject, sharesRevisions } from "../../../shared/hub/source_use/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { trimAttempts } from "../../../shared/relations/mod.ts";
 import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
 import type { Uses } from "../context.ts";
 import type { Outcome } from "../status/outcome.ts";
 
-type Context = Uses<"release" | "peers" | "client" | "repositories">;
+type Context = Uses<"release" | "peers" | "client" | "repositories" | "registries">;
 
 /** @param status the new status, which still has the previous log */
 export async function recordAttempts(
@@ -44,7 +53,14 @@ export async function recordAttempts(
   const { release } = ctx;
   const { history = [] } = status;
   const known = listAttempts(release);
-  const managers = await readManagers(ctx, status);
+  const error = findRenderError(status, outcome) ?? findMissingVersion(ctx, outcome);
+  const entry = history.at(-1);
+  const isNewSpec = release.metadata.generation !== release.status?.observedGeneration;
+  const hasNews = isNewSpec || (error !== undefined) !== (known.at(-1)?.results[0] === "Invalid") ||
+    entry?.renderRef !== findLoggedRender(known, history) ||
+    !equalJson(status.references ?? [], release.status?.references ?? []);
+  // A shard reads the Releases of other shards from the API server.
+  const managers = hasNews ? await readManagers(ctx, status) : [];
   const received = listReceived(ctx, managers);
   const supplied = listSupplied(release, status, managers, known);
   const attempts = followHistory([...known, ...supplied], { ...release, status }, received);
@@ -53,9 +69,7 @@ export async function recordAttempts(
   const all = [...new Set([...own, ...received])];
   const last = attempts.at(-1);
   // Without a new spec, another Release may have started a commit that has not reached this one yet.
-  const extension = release.metadata.generation === release.status?.observedGeneration ? own : all;
-  const entry = history.at(-1);
-  const error = findRenderError(status, outcome);
+  const extension = isNewSpec ? all : own;
   if (error !== undefined) {
     if (last?.results[0] === "Invalid") attempts[attempts.length - 1] = extendAttempt(last, extension);
     else {
@@ -64,12 +78,13 @@ export async function recordAttempts(
     }
   } else if (attempted && entry && outcome.sourceRender?.renderRef === entry.renderRef) {
     const isSame = last !== undefined && findAttemptEntry(history, last)?.renderRef === entry.renderRef;
-    if (isSame) attempts[attempts.length - 1] = extendAttempt(last, extension);
+    if (isSame) attempts[attempts.length - 1] = withProgress(extendAttempt(last, extension), { ...release, status });
     else if (!isRollback(entry) || entry.revision !== attempted.revision) {
       // A revert has returned to the running Render, or new values have not changed it.
-      attempts.push({ results: ["Progressing"], first: all, last: [], id: identifyRollout(entry) });
+      attempts.push(
+        withProgress({ results: [], first: all, last: [], id: identifyRollout(entry) }, { ...release, status }),
+      );
     }
-    addProgress(attempts, { ...release, status });
   }
   // A Release without a commit needs no log.
   if (attempts.every(({ first, last }) => first.length + last.length === 0)) return undefined;
@@ -91,17 +106,26 @@ export function findRenderError(
     : blocked.message;
 }
 
+/** A commit can name a chart version or a tag that does not exist. The Release then has no files to render. */
+function findMissingVersion(ctx: Context, { blocked }: Outcome): string | undefined {
+  const requested = blocked?.reason === "SourceFailed" ? requestedArtifact(ctx.release.spec) : undefined;
+  const { status } = getSourceObject(ctx, ctx.release) as HelmRegistry | undefined ?? {};
+  const { reason = "" } = (requested && findArtifactEntry(status, requested)) ?? {};
+  return ["NotFound", "VersionNotFound"].includes(reason) ? blocked!.message : undefined;
+}
+
+function findLoggedRender(attempts: readonly Attempt[], history: readonly HistoryEntry[]): string | undefined {
+  const last = attempts.findLast(({ id }) => id);
+  return last && findAttemptEntry(history, last)?.renderRef;
+}
+
 /** The conditions show a failed apply and a scheduled retry before the history does. */
-function addProgress(attempts: Attempt[], release: Release): void {
-  const last = attempts.at(-1);
-  const { result } = (last && findAttemptEntry(release.status!.history, last)) ?? {};
-  if (!last || !result || result === "Suspended") return;
+function withProgress(attempt: Attempt, release: Release): Attempt {
+  const { result } = findAttemptEntry(release.status!.history, attempt)!;
+  if (result === "Suspended") return { ...attempt, results: ["Replaced"] };
   // Each manifest of a parent has its own result, in `status.changeLog`.
   const hasFailed = readSelectedProgress(release).state === "Failed" && !release.status!.unapplied;
-  attempts[attempts.length - 1] = {
-    ...last,
-    results: [result === "Succeeded" ? result : hasFailed ? "Failed" : "Progressing"],
-  };
+  return { ...attempt, results: [result === "Succeeded" ? result : hasFailed ? "Failed" : "Progressing"] };
 }
 
 /** Returns the Releases that apply the manifest and the values of this one. */
@@ -151,7 +175,7 @@ async function findBreakingCommit(
   error: string,
 ): Promise<string | undefined> {
   const changes = previous && await readBranchChanges(peers, client, release);
-  const until = changes && changes.branch.findAge(attempted!.revision);
+  const until = changes?.branch.findAge(attempted?.revision);
   if (!changes || until === undefined || changes.listInputs(release).length === 0) return undefined;
   const { branch } = changes;
   const since = Math.min(...[...previous.first, ...previous.last].map((one) => branch.findAge(one) ?? Infinity));

@@ -1,5 +1,6 @@
 /** A commit has the result of the rollout that carried it, in the wait, on the Git host and in `status --revision`. */
 import assert from "node:assert/strict";
+import { HELM_REGISTRIES } from "../../../shared/api/mod.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
 import type { SimulatedFleet } from "../../harness/simulated_fleet.ts";
 import { app, BROKEN, canary, child, type Files, manifest, notes } from "../reporting/commit_cases.ts";
@@ -282,3 +283,30 @@ testShop("the removal of an application ends only the commits that it had not ro
     /^error: .*has removed Release default\/web/m,
   );
 });
+
+const fromRegistry = (version: string): Files =>
+  child("db", {
+    source: { chart: { registry: "charts", name: "db", version } },
+    render: { targetNamespace: "default" },
+  });
+
+testShop("a child without a Git source has the results of the commits to its manifest", {}, async (shop, fleet) => {
+  const { sources } = fleet.platform;
+  for (const [version, image] of [["1.0.0", "1"], ["2.0.0", "broken"], ["3.0.0", "3"], ["4.0.0", "4"]]) {
+    const chart = `{apiVersion: v2, name: db, version: ${version}}`;
+    await sources.publishChart("db", version!, {
+      "Chart.yaml": chart,
+      "templates/app.yaml": app("db", image!)["db/app.yaml"]!,
+    });
+  }
+  await fleet.apply(HELM_REGISTRIES, "charts", { spec: sources.specs.chart });
+  const [added] = await shop.push(fromRegistry("1.0.0"));
+  const [broken] = await shop.push(fromRegistry("2.0.0"));
+  sources.setFailing(["db"]);
+  const [missing] = await shop.push(fromRegistry("9.0.0"));
+  sources.setFailing([]);
+  const [skipped, last] = await shop.push(fromRegistry("3.0.0"), fromRegistry("4.0.0"));
+  for (const commit of [added, skipped, last]) await expectAnswer(shop, commit, "success", ["root", "db"]);
+  for (const commit of [broken, missing]) await expectAnswer(shop, commit, "failure", ["root", "db"]);
+  assert.equal(await readImage(fleet, "db"), "4");
+}, { usesRegistries: true });

@@ -85,15 +85,26 @@ export class Shop {
   }
 }
 
-export function testShop(title: string, files: Files, run: (shop: Shop, fleet: SimulatedFleet) => Promise<void>): void {
-  testFleet(title, { ...FILES, ...files }, async (fleet) => {
-    await installRoot(fleet);
-    await fleet.apply(SECRETS, "github", { stringData: { token: "dummy" } });
-    const commitStatus = { source: { name: "apps" }, repository: "shop/apps", apiURL: fleet.platform.receiver.url };
-    await fleet.apply(NOTIFICATIONS, "github", {
-      spec: { type: "GitHub", commitStatus, secretRef: { name: "github" } },
-    });
-    await fleet.run(2);
-    await run(new Shop(fleet), fleet);
-  });
+export function testShop(
+  title: string,
+  files: Files,
+  run: (shop: Shop, fleet: SimulatedFleet) => Promise<void>,
+  { usesRegistries = false } = {},
+): void {
+  testFleet(
+    title,
+    { ...FILES, ...files },
+    async (fleet) => {
+      await installRoot(fleet);
+      await fleet.apply(SECRETS, "github", { stringData: { token: "dummy" } });
+      const commitStatus = { source: { name: "apps" }, repository: "shop/apps", apiURL: fleet.platform.receiver.url };
+      await fleet.apply(NOTIFICATIONS, "github", {
+        spec: { type: "GitHub", commitStatus, secretRef: { name: "github" } },
+      });
+      await fleet.run(2);
+      await run(new Shop(fleet), fleet);
+    },
+    undefined,
+    usesRegistries,
+  );
 }
