@@ -25,6 +25,8 @@ import { type Carrier, describeCompany, describeLoss, findCarrier, isReverted, t
 import { describeHold, readCarrier } from "./release_result.ts";
 import type { CommitResult } from "./states.ts";
 
+const UNSTARTED: Carrier = { result: "Pending", passedOver: [] };
+
 /** How far a commit has come in a set. */
 export interface SetPassage {
   /** The carrier in each step up to the goal, or up to the first step in which the commit has not succeeded. */
@@ -47,7 +49,15 @@ export function readSetRecord(scope: CommitScope, set: ReleaseSet, goal: number 
   return isHeld && attempt && last === "Pending" ? { ...result, state: "Waiting" } : undefined;
 }
 
+const passages = new WeakMap<CommitScope, Map<string, SetPassage>>();
+
+/** The result is cached, because each Release of the set asks for it. */
 export function followSteps(scope: CommitScope, set: ReleaseSet, goal: number | undefined): SetPassage {
+  return passages.getOrInsertComputed(scope, () => new Map())
+    .getOrInsertComputed(`${formatApplication(set)} ${goal}`, () => readPassage(scope, set, goal));
+}
+
+function readPassage(scope: CommitScope, set: ReleaseSet, goal: number | undefined): SetPassage {
   const title = formatApplication(set);
   const carriers: Carrier[] = [];
   let rolledBack: number | undefined;
@@ -166,9 +176,10 @@ export function readMemberRecord(scope: CommitScope, member: Release, set: Relea
   if (!recorded) return undefined;
   const { carriers } = followSteps(scope, set, step);
   const passed = carriers[step - 1];
-  const own = findMemberCarrier(scope, member, passed);
-  const result = own.attempt && readCarrier(scope, member, own);
   if (!passed && recorded.state === "Failed") return { ...recorded, state: "Stopped" };
+  // Most open commits wait for a step that has not started them, and a step can have a thousand Releases.
+  const own = passed?.attempt ? findMemberCarrier(scope, member, passed) : UNSTARTED;
+  const result = own.attempt && readCarrier(scope, member, own);
   if (result?.state === "Failed") return result;
   if (recorded.state === "Failed" || recorded.state === "Superseded") return recorded;
   const hasChecks = set.spec.strategy.steps?.[step - 1]?.checks?.some(({ when }) => when === "Soak");
