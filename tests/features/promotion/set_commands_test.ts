@@ -210,7 +210,7 @@ Deno.test("with commits: Follow, a wait checks the commit on each Release", asyn
   assert.equal(await system.readVersions(), "3 3");
 });
 
-Deno.test("a wait for a commit that was superseded before it passed fails, and names the revision that runs", async () => {
+Deno.test("a wait for a commit that a step has skipped names the commit that carried it, and the revision that runs", async () => {
   const steps = [step("staging", { soak: "30s" }), step("prod")];
   await using system = await startDeployed({ steps, onChange: "Queue" });
   const push = async (version: string): Promise<string> => {
@@ -226,14 +226,14 @@ Deno.test("a wait for a commit that was superseded before it passed fails, and n
   await system.advance(2);
   let newest = "";
   for (let version = 4; !forNewest.result; version++) newest = await push(`${version}`);
-  assert.equal(forCommit.result?.code, 1, forCommit.result?.out);
-  assert.match(forCommit.result.err, /was superseded by .*; step 2 \(prod\) is/);
+  assert.equal(forCommit.result?.code, 0, forCommit.result?.err);
+  assert.match(forCommit.result.out, /rolled out with \w{7}\n.*\ncommit: \w{40}/);
   assert.equal(forNewest.result.code, 0, "without --revision, endless commits do not starve the wait");
   assert.match(forNewest.result.out, /this revision has superseded/);
   assert.ok(Number((await system.readVersions()).split(" ")[1]) > 3);
   await system.run("wait releaseset/web");
   const running = `step 2 \\(prod\\) is at revision \\w+ \\(${newest.slice(0, 7)}`;
-  assert.match(await system.run(`wait releaseset/web --revision ${superseded}`, 1), new RegExp(running));
+  assert.match(await system.run(`wait releaseset/web --revision ${superseded}`), new RegExp(running));
   assert.match(await system.run(`wait releaseset/web --revision ${passed}`), new RegExp(running));
 
   // An edit of the template starts a revision that still has the commit.
@@ -255,7 +255,7 @@ Deno.test("a wait for a commit that was superseded before it passed fails, and n
   await system.run("wait releaseset/web");
   assert.match(
     await system.run(`wait releaseset/web --revision ${reverted}`, 1),
-    /was superseded by/,
+    /was reverted by/,
   );
   assert.ok((await system.run("history releaseset/web --step prod")).includes(good.slice(0, 7)));
 });

@@ -76,7 +76,10 @@ testFleet("an approval deploys no commit that is reverted exactly, or after the 
   await fleet.cli("pause", "releaseset/web");
   await fleet.commit(tag(0));
   await fleet.run(10);
-  assert.match(await fleet.output(`approve web --step prod --revision ${first}`), /review it before approving/);
+  assert.match(
+    await fleet.output(`approve web --step prod --revision ${first}`),
+    /Nothing was approved.* was reverted by/,
+  );
   await fleet.cli("unpause", "releaseset/web");
   await fleet.expect({ web: "0 0" }, 15);
 
