@@ -213,6 +213,17 @@ export class Changes {
     return groupBranchInputs(this.view, release, repository, parseCommit(head?.revision)).flat();
   }
 
+  /**
+   * Returns those of the commits that have changed a file which the error names, or else all of them. Helm puts the
+   * chart's name in place of its directory, so only the end of a path is compared.
+   */
+  selectNamed(application: Application, ages: readonly number[], error: string): number[] {
+    const paths = [application, this.view.findSet(application) ?? []].flat().flatMap((one) => this.listPaths(one));
+    const isNamed = (path: string): boolean => path !== "." && error.includes(path.split("/").slice(-2).join("/"));
+    const named = ages.filter((age) => this.branch.listChanged(age, paths).some(isNamed));
+    return named.length > 0 ? named : [...ages];
+  }
+
   /** Returns the files and directories that the application reads or names. */
   listPaths(application: Application): string[] {
     const { recorded = [], named } = this.#findReads(application);

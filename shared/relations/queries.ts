@@ -54,9 +54,10 @@ export async function readStandIn(
     isSet(application) ? undefined : application,
   );
   if (!query.result) return standIn;
-  // Only the Releases know why a step has moved on without a result.
+  // Only the Releases know why a step has failed, or has moved on without a result.
   const isOpen = (attempt: Attempt): boolean =>
-    attempt.results.includes("Replaced") && findLastAge(branch!, attempt) <= age;
+    attempt.results.some((result) => result === "Replaced" || result === "Failed") &&
+    findLastAge(branch!, attempt) <= age;
   if (standIn.replacedBy && isSet(application) && listLoggedAttempts(application).some(isOpen)) {
     await hub.loadMembers(application);
   }

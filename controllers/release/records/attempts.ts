@@ -176,11 +176,9 @@ async function findBreakingCommit(
 ): Promise<string | undefined> {
   const changes = previous && await readBranchChanges(peers, client, release);
   const until = changes?.branch.findAge(attempted?.revision);
-  if (!changes || until === undefined || changes.listInputs(release).length === 0) return undefined;
+  if (!changes || until === undefined) return undefined;
   const { branch } = changes;
   const since = Math.min(...[...previous.first, ...previous.last].map((one) => branch.findAge(one) ?? Infinity));
   const ages = branch.listSince(branch.commits[since]?.revision, until).filter((age) => changes.concerns(release, age));
-  const paths = changes.listPaths(release);
-  const named = ages.findLast((age) => branch.listChanged(age, paths).some((path) => error.includes(path)));
-  return toLoggedCommits([branch.commits[named ?? ages.at(-1) ?? -1]?.revision])[0];
+  return toLoggedCommits([branch.commits[changes.selectNamed(release, ages, error).at(-1) ?? -1]?.revision])[0];
 }

@@ -134,10 +134,8 @@ class Recorder {
       const error = manifests.error.slice(0, MAX_ERROR_LENGTH);
       const known = this.#rows.slice(this.#rows.findLastIndex(({ isUnrendered }) => !isUnrendered) + 1);
       const isNew = !known.some((row) => row.error && identifyError(row.error) === identifyError(error));
-      const named = ages.filter((age) =>
-        this.changes.branch.listChanged(age, this.#paths).some((path) => error.includes(path))
-      );
-      const isAtFault = (index: number): boolean => isNew && (named.length === 0 || named.includes(ages[index]!));
+      const named = this.changes.selectNamed(this.ctx.release, ages, error);
+      const isAtFault = (index: number): boolean => isNew && named.includes(ages[index]!);
       const failed = rows.map((row, index) => ({ ...row, isUnrendered: true, ...isAtFault(index) && { error } }));
       this.#rows = [...this.#rows, ...failed];
       return;

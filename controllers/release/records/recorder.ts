@@ -1,6 +1,7 @@
 /** Adds the facts about commits to a new status. shared/relations/README.md shows how they are read. @module */
-import { isRollback } from "../../../shared/api/history/mod.ts";
-import type { ReleaseStatus } from "../../../shared/api/mod.ts";
+import { type ChangeLog, isRollback, parseChangeLog } from "../../../shared/api/history/mod.ts";
+import { matchesRevision, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import type { Failure } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
@@ -36,6 +37,7 @@ export class CommitRecorder {
       ? await recordChanges(ctx, status, outcome, this.#bases.getOrInsert(key, {}))
       : { changeLog: undefined, requeueAfter: undefined };
     status.changeLog = changeLog;
+    if (changeLog) status.failures &&= status.failures.map((failure) => narrowToEditors(failure, changeLog));
     await this.#rename(ctx, status);
     return { status, requeueAfter: requeueAfter ?? (this.#guessed.has(key) ? RENAME_POLL_MS : undefined) };
   }
@@ -58,13 +60,12 @@ export class CommitRecorder {
     const changes = await readBranchChanges(peers, client, release);
     if (!changes) return;
     if (changes.isGuessing(status.attemptedRevision)) return void this.#guessed.set(key, guessedAt);
-    status.failures &&= status.failures.map((failure) => {
-      const commits = failure.commits?.filter(({ revision }) => {
+    status.failures &&= status.failures.map((failure) =>
+      narrowCommits(failure, (revision) => {
         const age = changes.branch.findAge(revision);
         return age === undefined || changes.concerns(release, age);
-      });
-      return commits?.length && !failure.omittedCommits ? { ...failure, commits } : failure;
-    });
+      })
+    );
     if (!last || isRollback(last) || Date.parse(last.startedAt) < guessedAt - RENAME_POLL_MS) return;
     // The status has no paths until the removed objects are pruned.
     const paths = status.source?.reads?.paths ?? [...listNamedPaths(release.spec), ...status.otherPaths ?? []];
@@ -72,4 +73,15 @@ export class CommitRecorder {
     const { changedBy: _, ...entry } = last;
     status.history = status.history!.with(-1, { ...entry, ...changedBy && { changedBy } });
   }
+}
+
+/** Of the commits that arrived together, only those that edited a refused manifest are at fault. */
+function narrowToEditors(failure: Failure, log: ChangeLog): Failure {
+  const rows = parseChangeLog(log).filter(({ rejected }) => rejected.some((id) => failure.objects?.includes(id)));
+  return narrowCommits(failure, (revision) => rows.some(({ commit }) => matchesRevision(revision, commit)));
+}
+
+function narrowCommits(failure: Failure, isAtFault: (revision: string) => boolean): Failure {
+  const commits = failure.commits?.filter(({ revision }) => isAtFault(revision));
+  return commits?.length && !failure.omittedCommits ? { ...failure, commits } : failure;
 }

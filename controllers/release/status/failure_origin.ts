@@ -47,7 +47,7 @@ export async function findIntroducingCommits(
   const found: Commits = [];
   for (const { use, read } of listFileInputs(release)) {
     const changes = await readBranchChanges(peers, client, use, [release]);
-    found.push(...changes ? listCommits(ctx, changes, change.from && read(change.from), read(change.to)) : []);
+    found.push(...changes ? listCommits(ctx, changes, change.from && read(change.from), read(change.to), cause) : []);
   }
   const commits = [...new Map(found.map((one) => [one.revision, one])).values()];
   return commits.length > 0 ? commits : await listParentCommits(ctx, change.editor);
@@ -112,13 +112,16 @@ function listCommits(
   changes: Changes,
   from: string | undefined,
   to: string | undefined,
+  cause?: Cause,
 ): Commits {
   const { branch } = changes;
   const end = branch.findAge(to);
   if (end === undefined) return [];
   const ages = branch.listSince(from, end).filter((age) => changes.isKnownToChange(release, age));
   const fetched = from === undefined && ages.length > 0 ? branch.listFetch(ages[0]!) : ages;
-  return ages.filter((age) => fetched.includes(age)).map((age) => {
+  const candidates = ages.filter((age) => fetched.includes(age));
+  const isRenderError = cause && getFailureStage(cause.reason) === "Render";
+  return (isRenderError ? changes.selectNamed(release, candidates, cause.message) : candidates).map((age) => {
     const { revision, commit } = branch.commits[age]!;
     return { revision, ...commit && { commit } };
   });

@@ -111,8 +111,9 @@ async function listApplications(scope: CommitScope, roots: readonly Application[
   );
   const hasOthers = rows.some(({ isParent }) => !isParent);
   // A parent that has applied the commit only repeats the results of its children.
-  const shown = rows.filter(({ isParent, application, hold }) =>
-    !isParent || !hasOthers || hold || !hasAppliedCommit(scope, owners.get(application) as Release)
+  const shown = rows.filter(({ isParent, application, hold, state }) =>
+    !isParent || !hasOthers || hold || state === "Failed" ||
+    !hasAppliedCommit(scope, owners.get(application) as Release)
   );
   return [...Map.groupBy(shown, ({ application }) => owners.get(application)!)].map(([application, own]) =>
     describeApplication(scope, application, own)
@@ -134,7 +135,9 @@ function describeApplication(
   const common = { kind, namespace, name, state, clusters, undo: findUndo(application, clusters, scope.now) } as const;
   if (state === "Deployed" || state === "Unchanged") return { ...common, message: "" };
   // The application's own state is that of a later commit by now.
-  if (row.state === "Superseded" || row.isFinal) return { ...common, message: shortenCause(row.message) };
+  if (row.state === "Superseded" || row.isFinal || (row.isParent && row.state === "Failed")) {
+    return { ...common, message: shortenCause(row.message) };
+  }
   if (state === "Reverted") {
     const revert = clusters.find(({ state }) => state === "Reverted")!.laterCommit;
     return { ...common, message: revert ? `It was replaced by ${describeCommit(revert)}` : "" };

@@ -3,8 +3,9 @@ import { type Attempt, findAttemptEntry, type HistoryEntry, isRollback, readStar
 import { MIN_HASH_LENGTH, parseCommit, type Release } from "../../api/mod.ts";
 import { MAX_BATCH } from "../../hub/unaffected/mod.ts";
 import { findLastAge, findNewestAge, listLoggedAttempts } from "../attempts.ts";
+import { groupBranchInputs } from "../branch_inputs.ts";
 import type { CommitScope } from "../scope.ts";
-import type { Application } from "../view.ts";
+import { type Application, isSet } from "../view.ts";
 import type { CommitResult } from "./states.ts";
 
 const MAX_NAMED = 3;
@@ -47,9 +48,7 @@ export function findCarrier(scope: CommitScope, application: Application, step =
     const result = readResult(attempt);
     const first = findFirstAge(attempt);
     if (result === "None" || result === "Supplied") continue;
-    // A later commit that cannot be rendered only delays this one. A Release that reads the branch records which that is.
-    const isOthers = result === "Invalid" && first < age && changes.listInputs(application as Release).length > 0;
-    if (isOthers && changes.concerns(application, first)) continue;
+    if (first < age && isOthersError(scope, application, attempt, result, age)) continue;
     const next = attempts.slice(index + 1).find((one) => readResult(one) !== "None");
     const isRetried = result !== "Succeeded" && next !== undefined && readResult(next) !== "Supplied" &&
       !hasChangeBetween(scope, application, Math.min(first, age), findFirstAge(next));
@@ -69,6 +68,31 @@ export function findCarrier(scope: CommitScope, application: Application, step =
   const loss = findLoss(scope, age, until);
   if (loss?.cause === "Reverted") return { result: "Lost", attempt, passedOver, loss };
   return { result: "Pending", attempt, passedOver, carriedBy: attempt && findLaterChange(attempt) };
+}
+
+/** A later commit that cannot be rendered only delays this one. A Release records which commit that is, also for its set. */
+function isOthersError(
+  scope: CommitScope,
+  application: Application,
+  attempt: Attempt,
+  result: string,
+  age: number,
+): boolean {
+  const changes = scope.changes!;
+  const { branch } = changes;
+  const start = findNewestAge(branch, attempt.first);
+  if (!isSet(application)) {
+    const readsBranch = groupBranchInputs(scope.view, application, branch.repository).length > 0;
+    return result === "Invalid" && readsBranch && start < age && changes.concerns(application, start);
+  }
+  return result === "Failed" &&
+    scope.view.listMembers(application).some((member) =>
+      listLoggedAttempts(member).some((one) =>
+        one.results[0] === "Invalid" && findLastAge(branch, one) <= start &&
+        findNewestAge(branch, one.first) >= start &&
+        isOthersError(scope, member, one, "Invalid", age)
+      )
+    );
 }
 
 /** Whether a commit after `from`, up to `until`, may change the application. */

@@ -135,13 +135,42 @@ testShop("a reverted or broken commit neither turns green nor stays pending", WE
   assert.equal(await readImage(fleet, "web"), "2");
 });
 
-testShop("a commit that is fetched with a broken one waits for the repair", WEB, async (shop) => {
-  const [good, broken] = await shop.push(app("web", "2"), { "web/other.yaml": BROKEN });
-  await expectAnswer(shop, broken, "failure", ["web"]);
+const chart = (files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([path, text]) => [`charts/shop/${path}`, text]));
+const IN_CHART = { source: { git: { repository: "apps", path: "charts/shop" } } };
+
+testShop("a commit that is fetched with a broken template waits for the repair", {
+  ...child("web", { ...inOwnNamespace("web"), ...IN_CHART }),
+  ...pipeline("cart", {}, IN_CHART),
+  ...chart({
+    "Chart.yaml": "{apiVersion: v2, name: store, version: 1.0.0}",
+    "values.yaml": "version: 1",
+    "templates/app.yaml": object("app", "{{ .Values.version }}"),
+  }),
+}, async (shop, fleet) => {
+  const targets = ["web", "releaseset/cart", "cart-c1", "root"];
+  const [good, broken, later] = await shop.push(
+    chart({ "values.yaml": "version: 2" }),
+    chart({ "templates/other.yaml": "{{ .Values.a.b }}" }),
+    chart({ "values.yaml": "version: 3" }),
+  );
+  await expectAnswer(shop, broken, "failure", targets);
   await shop.expectStatus(good, "pending");
-  await shop.push({ "web/other.yaml": object("other") });
-  await expectAnswer(shop, good, "success", ["web", "root"]);
-  await expectAnswer(shop, broken, "failure", ["web", "root"]);
+  assert.match(await fleet.output("status web"), new RegExp(short(broken)));
+  assert.doesNotMatch(await fleet.output("status web"), new RegExp(short(good)));
+  await shop.push(chart({ "templates/other.yaml": object("other") }));
+  await shop.expect("cart/app", "3 3");
+  await expectAnswer(shop, good, "success", targets);
+  for (const commit of [broken, later]) await expectAnswer(shop, commit, "failure", targets);
+});
+
+testShop("a refused manifest keeps its own commit and its cause, also after a revert", {}, async (shop, fleet) => {
+  const [refused, docs] = await shop.push(pipeline("pay", { soak: "5 minutes" }), { "hub/README.md": "Notes" });
+  await fleet.run(10);
+  assert.doesNotMatch(await fleet.output("status root"), new RegExp(`(since|these commits).*${short(docs)}`));
+  await shop.push(pipeline("pay"));
+  await expectAnswer(shop, refused, "failure");
+  assert.match(await fleet.output(`status --revision ${refused}`), /is invalid/);
 });
 
 testShop(
