@@ -218,7 +218,9 @@ export class Changes {
    * chart's name in place of its directory, so only the end of a path is compared.
    */
   selectNamed(application: Application, ages: readonly number[], error: string): number[] {
-    const paths = [application, this.view.findSet(application) ?? []].flat().flatMap((one) => this.listPaths(one));
+    const paths = [application, this.view.findSet(application as Release) ?? []].flat().flatMap((one) =>
+      this.listPaths(one)
+    );
     const isNamed = (path: string): boolean => path !== "." && error.includes(path.split("/").slice(-2).join("/"));
     const named = ages.filter((age) => this.branch.listChanged(age, paths).some(isNamed));
     return named.length > 0 ? named : [...ages];
