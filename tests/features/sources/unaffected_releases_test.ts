@@ -100,7 +100,8 @@ testFleet("twenty commits in a minute write and reconcile an unaffected Release 
   }
   const { sha } = commits.at(-1)!;
   assert.deepEqual([await fleet.read("web-18"), await fleet.read("web-19")], ["- -", "2 -"]);
-  await fleet.run(1);
+  // The notifier sends one status each second, and two commits were fetched together.
+  await fleet.run(2);
   assert.match(receiver.requests.findLast(({ path }) => path.endsWith(sha))!.text, /"success"/);
   assert.equal(await hasRecorded(fleet, "idle-0", sha), false);
   await fleet.run(30);
