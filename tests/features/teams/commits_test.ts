@@ -118,9 +118,19 @@ testShop(
   "a render error is not blamed on the last of the commits that were fetched together",
   { ...child("web"), ...app("web", "1") },
   async (shop, fleet) => {
-    const [broken, , harmless] = await shop.push(app("web", BROKEN), notes("new"), { "web/notes.txt": "new" });
+    const [broken] = await shop.push(app("web", BROKEN), notes("new"), { "web/notes.txt": "new" });
     await shop.age();
-    const commits = `one of these commits: ${short(harmless)}; ${short(broken)}$`;
+    assert.match(await fleet.output("status web"), new RegExp(`cannot be rendered since ${short(broken)}$`, "m"));
+  },
+);
+
+testShop(
+  "a render error names each fetched commit that changed its file",
+  { ...child("web"), ...app("web", "1") },
+  async (shop, fleet) => {
+    const [first, , second] = await shop.push(app("web", "2"), notes("new"), app("web", BROKEN));
+    await shop.age();
+    const commits = `one of these commits: ${short(second)}; ${short(first)}$`;
     assert.match(await fleet.output("status web"), new RegExp(`cannot be rendered since ${commits}`, "m"));
   },
 );
