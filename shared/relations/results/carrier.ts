@@ -34,9 +34,7 @@ export function findCarrier(scope: CommitScope, application: Application, step =
   const { branch } = changes;
   if (branch.commits[scope.age!]!.isDropped) return { result: "Lost", passedOver: [], loss: { cause: "Dropped" } };
   const age = branch.findAge(scope.locate(application).changedBy?.revision) ?? scope.age!;
-  const all = listLoggedAttempts(application);
-  const attempts = all.slice(Math.max(0, all.findIndex((one) => changes.bringsValues(application, one, age))))
-    .filter((attempt) => findLastAge(branch, attempt) <= age);
+  const attempts = listAttemptsWith(scope, application, age);
   const readResult = (attempt: Attempt): string => attempt.results[step - 1] ?? "None";
   const findFirstAge = ({ first }: Attempt): number => findNewestAge(branch, first);
   const findLaterChange = (attempt: Attempt): number | undefined =>
@@ -68,6 +66,22 @@ export function findCarrier(scope: CommitScope, application: Application, step =
   const loss = findLoss(scope, age, until);
   if (loss?.cause === "Reverted") return { result: "Lost", attempt, passedOver, loss };
   return { result: "Pending", attempt, passedOver, carriedBy: attempt && findLaterChange(attempt) };
+}
+
+/** Returns the attempts that have the commit, and any values that it supplies. */
+function listAttemptsWith({ changes }: CommitScope, application: Application, age: number): Attempt[] {
+  const hasCommit = (attempt: Attempt): boolean => findLastAge(changes!.branch, attempt) <= age;
+  const all = listLoggedAttempts(application);
+  const start = all.findIndex((one) => changes!.bringsValues(application, one, age));
+  if (start < 0) return all.filter(hasCommit);
+  const attempts = all.slice(start);
+  const end = attempts.findIndex(({ results }, index) => index > 0 && results[0] === "Supplied") - 1;
+  const last = attempts[end];
+  // A Release of a set stays at the commit of its step, so its failure with these values names an earlier commit.
+  if (last && ["Failed", "Invalid"].includes(last.results[0]!) && !hasCommit(last)) {
+    attempts[end] = { ...last, first: attempts[0]!.first };
+  }
+  return attempts.filter(hasCommit);
 }
 
 /** A later commit that cannot be rendered only delays this one. A Release records which commit that is, also for its set. */
