@@ -72,8 +72,7 @@ Deno.test("a Release that is broken with and without a change does not fail its 
       await expectVerdict(system, { [`${name}/b.yaml`]: configMap(`${name}-b`, { b: "c" }) }, "PassedWithNotes");
     });
   }
-  const { notChecked } = await expectVerdict(system, { "README.md": "Text" }, "PassedWithNotes");
-  assert.deepEqual(notChecked.map(({ subject }) => subject?.name), ["scope"]);
+  await expectVerdict(system, { "README.md": "Text" }, "Passed");
   await expectVerdict(system, { "invalid/b.yaml": INVALID.replace("invalid", "second") }, "Failed");
 });
 
