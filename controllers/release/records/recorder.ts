@@ -37,7 +37,7 @@ export class CommitRecorder {
       ? await recordChanges(ctx, status, outcome, this.#bases.getOrInsert(key, {}))
       : { changeLog: undefined, requeueAfter: undefined };
     status.changeLog = changeLog;
-    if (changeLog) status.failures &&= status.failures.map((failure) => narrowToEditors(failure, changeLog));
+    if (changeLog) status.failures &&= status.failures.map((failure) => narrowToEditors(failure, status, changeLog));
     await this.#rename(ctx, status);
     return { status, requeueAfter: requeueAfter ?? (this.#guessed.has(key) ? RENAME_POLL_MS : undefined) };
   }
@@ -75,9 +75,14 @@ export class CommitRecorder {
   }
 }
 
-/** Of the commits that arrived together, only those that edited a refused manifest are at fault. */
-function narrowToEditors(failure: Failure, log: ChangeLog): Failure {
-  const rows = parseChangeLog(log).filter(({ rejected }) => rejected.some((id) => failure.objects?.includes(id)));
+/** Of the commits that arrived together, only those that edited a refused or unconfirmed manifest are at fault. */
+function narrowToEditors(failure: Failure, { unapplied = [] }: ReleaseStatus, log: ChangeLog): Failure {
+  const unconfirmed = unapplied.filter(({ reason }) => reason === "Unconfirmed").map(({ object }) => object);
+  const rows = parseChangeLog(log).filter(({ changed, removed, rejected }) =>
+    failure.reason === "PruneBlocked"
+      ? removed.length > 0 || changed.some((id) => unconfirmed.includes(id))
+      : rejected.some((id) => failure.objects?.includes(id))
+  );
   return narrowCommits(failure, (revision) => rows.some(({ commit }) => matchesRevision(revision, commit)));
 }
 

@@ -83,6 +83,15 @@ testShop("a guard stays until its removal is confirmed, while other manifests ar
   assert.equal(await listUnapplied(fleet), undefined);
 });
 
+testShop("an unconfirmed manifest is not blamed on a commit that was fetched with it", {
+  ...pipeline("cart", {}, GUARD),
+}, async (shop, fleet) => {
+  await forbidDeletions(fleet);
+  const [unguarded, edit] = await shop.push(pipeline("cart"), pipeline("pay", {}, { interval: "7m" }));
+  await shop.expectStatus(edit, "success");
+  assert.deepEqual(await listFailures(fleet), [`PruneBlocked ${unguarded!.slice(0, 7)}`]);
+});
+
 testShop("a refused manifest fails its own commit, and the sets keep deploying", {}, async (shop, fleet) => {
   const [refused] = await shop.push(REFUSED);
   const change = { ...pipeline("pay", {}, { interval: "7m" }), ...folder("pay", "2") };
