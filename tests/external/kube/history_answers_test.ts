@@ -1,7 +1,9 @@
 /** The replay's rules for a good commit, and the wrong answers that it must notice. */
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { type Answers, listWrongAnswers } from "../history/generated/answers.ts";
 import { type Application, type Expectation, type Fleet, listExpectations, ROOT } from "../history/generated/oracle.ts";
+import { markReverted } from "../history/generated/reverts.ts";
 
 /** Takes the tag of each application. The tag `error` does not render, and a comment follows `#`. */
 function toFleet(tags: Record<string, string>): Fleet {
@@ -57,4 +59,14 @@ Deno.test("the replay notices each wrong answer, and accepts the right ones", ()
     const mistakes = listWrongAnswers({ result, changed: ["cart"], touched: [ROOT, "cart"] }, answers);
     assert.match(mistakes.join("\n"), expected, JSON.stringify([result, answers]));
   }
+});
+
+Deno.test("the replay accepts the state Reverted only for a commit that a later one undoes", () => {
+  const commits = ["blue 1", "green 1", "blue 1", "blue 2", "green 2"].map((text) => ({
+    changes: new Map([["values.yaml", { mode: "100644", data: Buffer.from(text.replace(" ", "\n")) }]]),
+  }));
+  assert.deepEqual(markReverted(commits), [false, true, true, false, false]);
+  const good = { result: "good" as const, changed: ["cart"], touched: ["cart"] };
+  const answers = answer(true, "success", { cart: "Reverted" });
+  assert.deepEqual([true, false].map((isReverted) => listWrongAnswers(good, answers, isReverted).length), [0, 1]);
 });

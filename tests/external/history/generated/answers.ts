@@ -11,7 +11,12 @@ export interface Answers {
 
 const MAX_NAMES = 5;
 
-export function listWrongAnswers({ result, changed, touched }: Expectation, answers: Answers): string[] {
+/** @param isReverted whether a fetched commit has undone this one */
+export function listWrongAnswers(
+  { result, changed, touched }: Expectation,
+  answers: Answers,
+  isReverted = false,
+): string[] {
   const { wait, statuses, applications } = answers;
   if (typeof applications === "string") return [`status --revision fails: ${applications}`];
   const mistakes: string[] = [];
@@ -26,7 +31,8 @@ export function listWrongAnswers({ result, changed, touched }: Expectation, answ
     : (mustPass ? /^(pending )*success( success)*$/ : /^(pending |failure )*failure$/).test(states);
   if (!isStatusRight) mistakes.push(`The commit statuses are [${states}]: ${statuses.at(-1)?.description ?? ""}`);
 
-  const open = applications.filter(({ state }) => state !== "Deployed" && state !== "Unchanged");
+  const passed = ["Deployed", "Unchanged", ...isReverted && mustPass ? ["Reverted"] : []];
+  const open = applications.filter(({ state }) => !passed.includes(state));
   const isReportRight = result === "bad"
     ? open.some(({ state }) => state === "Failed")
     : open.length === 0 === mustPass;

@@ -8,6 +8,7 @@ import { type Commit, readCommits, writeCommits } from "./commits.ts";
 import { Hub } from "./hub.ts";
 import { type Expectation, type Fleet, listDifferences, listExpectations, Oracle, ROOT } from "./oracle.ts";
 import { Renderer } from "./renderer.ts";
+import { markReverted } from "./reverts.ts";
 import { Target } from "./target.ts";
 import { WorkTree } from "./work_tree.ts";
 
@@ -58,7 +59,7 @@ export async function replayGenerated(options: GeneratedOptions): Promise<Genera
     await replay.fetch(batch, await Promise.all(fleets.slice(start, end)));
     start = end;
   }
-  return await replay.finish();
+  return await replay.finish(markReverted(commits).slice(1));
 }
 
 export function buildRoot({ root, values = [], namespace = NS }: GeneratedOptions, names = DEFAULT_NAMES): Release {
@@ -145,9 +146,9 @@ class Replay {
   }
 
   /** Asks about every commit again, and compares the whole cluster. */
-  async finish(): Promise<GeneratedResult> {
-    for (const commit of this.#result.commits) {
-      const mistakes = listWrongAnswers(commit, await this.hub.ask(commit.sha, SECONDS.again));
+  async finish(reverted: readonly boolean[]): Promise<GeneratedResult> {
+    for (const [index, commit] of this.#result.commits.entries()) {
+      const mistakes = listWrongAnswers(commit, await this.hub.ask(commit.sha, SECONDS.again), reverted[index]);
       if (mistakes.length > 0) this.log(`At the end (${commit.sha.slice(0, 7)}) ${commit.result}: ${commit.title}`);
       this.#record(commit, mistakes);
     }
