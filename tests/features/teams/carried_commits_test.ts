@@ -331,9 +331,9 @@ testShop("a child without a Git source has the results of the commits to its man
   await fleet.apply(HELM_REGISTRIES, "charts", { spec: sources.specs.chart });
   const [added] = await shop.push(fromRegistry("1.0.0"));
   const [broken] = await shop.push(fromRegistry("2.0.0"));
-  sources.setFailing(["db"]);
+  sources.setFailing!(["db"]);
   const [missing] = await shop.push(fromRegistry("9.0.0"));
-  sources.setFailing([]);
+  sources.setFailing!([]);
   const [skipped, last] = await shop.push(fromRegistry("3.0.0"), fromRegistry("4.0.0"));
   for (const commit of [added, skipped, last]) await expectAnswer(shop, commit, "success", ["root", "db"]);
   for (const commit of [broken, missing]) await expectAnswer(shop, commit, "failure", ["root", "db"]);

@@ -226,7 +226,8 @@ export async function reconcile(
   const soakTimer = new ForkedTimer(hub.timer);
   const cache = { store, writer, workloads, differences, soakTimer, inputs: { read: () => inputs } };
   const sync = set.metadata.annotations && { request: SYNC_REQUEST };
-  const pass = { set, cache, selected, sync, now, revisions: await store.load(set) } as unknown as Pass;
+  const revisions = await store.load(set, new AbortController().signal);
+  const pass = { set, cache, selected, sync, now, revisions } as unknown as Pass;
   const newest = (await resolveNewest(deps, pass))!;
   if ("message" in newest) {
     storeSet(world, { ...set, status: waitingStatus(set, newest, now) });
