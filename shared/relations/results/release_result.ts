@@ -99,9 +99,9 @@ export function readCarrier(scope: CommitScope, release: Release, carrier: Carri
   const { history, failedRevisions, failures } = release.status ?? {};
   const entry = findAttemptEntry(history, attempt!);
   const isFinal = attempt !== listAttempts(release).at(-1);
-  const error = isFinal
-    ? failedRevisions?.find(({ revision }) => scope.isIn(revision) && !scope.isAfter(revision, attempt!))?.message
-    : failures?.find(({ reason }) => getFailureStage(reason) === "Render")?.message;
+  const current = isFinal ? undefined : failures?.find(({ reason }) => getFailureStage(reason) === "Render");
+  const { message: error } = current ??
+    failedRevisions?.find(({ revision }) => scope.isIn(revision) && !scope.isAfter(revision, attempt!)) ?? {};
   const cause = result === "Invalid" ? [`${title} could not render revision ${scope.revision}`, error] : [
     `The rollout of revision ${scope.revision} has failed in ${title}`,
     isFailedResult(entry?.result) && entry!.result,

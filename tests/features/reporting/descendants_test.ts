@@ -151,7 +151,7 @@ testCommitCases({
     files: API_SET,
     commits: [app("api", "broken"), "rollback releaseset/api"],
     pause: 10,
-    expected: /error: .*ReleaseSet default\/api/,
+    expected: /error: The rollout of revision \w+ has failed in Release default\/api-c1: Deployment/,
     isGreen: false,
   },
   "fails if a user has rolled back the set whose version it changed": {
@@ -159,7 +159,7 @@ testCommitCases({
     other: VERSIONS,
     commits: [otherSet("crash"), "rollback releaseset/api"],
     pause: 10,
-    expected: /error: .*ReleaseSet default\/api/,
+    expected: /error: The rollout of revision \w+ has failed in Release default\/api-c1: Deployment/,
     isGreen: false,
   },
   "does not pass while a user has paused its rollout in a set": {
