@@ -33,7 +33,7 @@ import {
   readFamily,
   readStandIn,
   type RevisionQuery,
-  type StandIn,
+  type StandInAnswer,
   type StandInQuery,
 } from "../../shared/relations/mod.ts";
 import { poll, type PollOptions } from "./poll.ts";
@@ -62,10 +62,10 @@ export async function resolveCommit(
   revision: string | undefined,
   signal: AbortSignal = new AbortController().signal,
   result?: StandInQuery["result"],
-): Promise<StandIn | undefined> {
+): Promise<StandInAnswer | undefined> {
   if (!isHash(revision ?? "")) return undefined;
   const query = { revision, signal, result };
-  const { standIn } = await askServer<{ standIn?: StandIn | null }>(client, application, "commit", query) ?? {};
+  const { standIn } = await askServer<{ standIn?: StandInAnswer | null }>(client, application, "commit", query) ?? {};
   return standIn === undefined ? await ignoreForbidden(readStandIn(client, application, query)) : standIn ?? undefined;
 }
 
@@ -119,7 +119,7 @@ export async function awaitCreation<T extends Application>(
   }, { ...options, timeoutMessage: `${resource.kind} "${key.name}" was not created` });
 }
 
-export function describeSkipped(revision: string, title: string, { replacedBy }: StandIn): string {
+export function describeSkipped(revision: string, title: string, { replacedBy }: StandInAnswer): string {
   const cause = replacedBy ? `was superseded by ${replacedBy}` : "has broken its parent";
   return `Revision ${revision} of ${title} ${cause}, and has no record of a rollout`;
 }

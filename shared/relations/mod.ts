@@ -11,7 +11,14 @@ export {
   wasSetRemoved,
 } from "./view.ts";
 export { type CommitResult, type CommitRow, EFFECTS, SUCCEEDED } from "./results/states.ts";
-export { readFamily, readStandIn, readSupplyLags, type RevisionQuery, type StandInQuery } from "./queries.ts";
+export {
+  readFamily,
+  readStandIn,
+  readSupplyLags,
+  type RevisionQuery,
+  type StandInAnswer,
+  type StandInQuery,
+} from "./queries.ts";
 export {
   checkStatus,
   describeMissingClusters,

@@ -11,7 +11,7 @@ import { findLastAge, listLoggedAttempts } from "./attempts.ts";
 import { Changes } from "./changed.ts";
 import { readCommit } from "./commit.ts";
 import { readDirectResult } from "./results/direct_result.ts";
-import type { CommitRow } from "./results/states.ts";
+import type { CommitResult, CommitRow } from "./results/states.ts";
 import { CommitScope } from "./scope.ts";
 import { findStandIn, type StandIn } from "./stand_in.ts";
 import { StoredHub } from "./stored_view.ts";
@@ -33,12 +33,17 @@ export interface StandInQuery extends Omit<RevisionQuery, "clock"> {
   result?: { now: number; step?: number | undefined } | undefined;
 }
 
+export interface StandInAnswer extends StandIn {
+  /** The commit's result, if the application's conditions do not describe it. */
+  result?: CommitResult | undefined;
+}
+
 /** Returns undefined unless the revision is a recent commit of a branch that the application or its parent follows. */
 export async function readStandIn(
   client: KubeClient,
   application: Application,
   query: StandInQuery,
-): Promise<StandIn | undefined> {
+): Promise<StandInAnswer | undefined> {
   if (!isHash(query.revision ?? "")) return undefined;
   const hub = new StoredHub(client, application.metadata.namespace!, query.signal);
   await hub.loadManagers(application);

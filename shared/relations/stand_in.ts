@@ -5,7 +5,6 @@ import { listSetRevisions } from "../api/state/mod.ts";
 import { getOwner } from "../cluster/target/mod.ts";
 import { carryRevisions } from "../hub/unaffected/mod.ts";
 import { type Changes, listSourceRevisions } from "./changed.ts";
-import type { CommitResult } from "./results/states.ts";
 import { type Application, isSet } from "./view.ts";
 
 export interface StandIn {
@@ -21,8 +20,6 @@ export interface StandIn {
   changedBy?: HistoryEntry["changedBy"];
   /** The revision of a Release's pending or retained Render with these inputs. */
   rendered?: string | undefined;
-  /** The commit's result, if the application's conditions do not describe it. */
-  result?: CommitResult | undefined;
 }
 
 /** @param release the Release whose Renders are searched */

@@ -23,7 +23,13 @@ import type { ReconcileContext } from "../context.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { findRenderError } from "./attempts.ts";
 import { type CommitManifests, findStoredManifests, renderCommit } from "./commit_manifests.ts";
-import { attribute, indexManifests, listDifferences, listUsers, type Manifests } from "./differences.ts";
+import {
+  attribute,
+  indexManifests,
+  listDifferences,
+  listUsers,
+  type Manifests,
+} from "../status/manifest_differences.ts";
 
 /** The time in which a rollout and its children have the render engine to themselves. */
 const HEAD_START_MS = 5_000;

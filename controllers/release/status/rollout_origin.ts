@@ -6,7 +6,7 @@ import type { DesiredState } from "../../../shared/release/desired/mod.ts";
 import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import { attribute, indexManifests, listDifferences, listUsers } from "../records/differences.ts";
+import { attribute, indexManifests, listDifferences, listUsers } from "./manifest_differences.ts";
 
 export type RolloutOrigin = Pick<HistoryEntry, "changedBy" | "changes">;
 type Context = Uses<"release" | "status" | "client" | "artifacts" | "peers" | "inventory">;
