@@ -61,11 +61,11 @@ Deno.test("the replay notices each wrong answer, and accepts the right ones", ()
   }
 });
 
-Deno.test("the replay accepts the state Reverted only for a commit that a later one undoes", () => {
-  const commits = ["blue 1", "green 1", "blue 1", "blue 2", "green 2"].map((text) => ({
+Deno.test("the replay accepts the state Reverted only for a commit that later ones undo", () => {
+  const commits = ["blue 1", "green 1", "blue 1", "blue 2", "green 2", "green 3", "green 1"].map((text) => ({
     changes: new Map([["values.yaml", { mode: "100644", data: Buffer.from(text.replace(" ", "\n")) }]]),
   }));
-  assert.deepEqual(markReverted(commits), [false, true, true, false, false]);
+  assert.deepEqual(markReverted(commits), [false, true, true, true, false, false, false]);
   const good = { result: "good" as const, changed: ["cart"], touched: ["cart"] };
   const answers = answer(true, "success", { cart: "Reverted" });
   assert.deepEqual([true, false].map((isReverted) => listWrongAnswers(good, answers, isReverted).length), [0, 1]);

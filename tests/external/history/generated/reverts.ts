@@ -1,10 +1,10 @@
-/** Finds the commits that a later one undoes, from their lines. Nothing here asks Convoy. @module */
+/** Finds the commits that later ones undo, from their lines. Nothing here asks Convoy. @module */
 import type { Commit } from "./commits.ts";
 
 /** By path and line, how many copies a commit adds. The number is negative if it removes them. */
 type Delta = Map<string, number>;
 
-/** Returns for each commit whether a later one has the opposite of all its changes. */
+/** Returns for each commit whether later ones, alone or together, have the opposite of all its changes. */
 export function markReverted(commits: readonly Pick<Commit, "changes">[]): boolean[] {
   const files = new Map<string, string>();
   const deltas = commits.map(({ changes }) => {
@@ -16,10 +16,16 @@ export function markReverted(commits: readonly Pick<Commit, "changes">[]): boole
     }
     return new Map([...delta].filter(([, count]) => count !== 0));
   });
-  return deltas.map((delta, index) =>
-    delta.size > 0 &&
-    deltas.slice(index + 1).some((later) => delta.entries().every(([line, count]) => later.get(line) === -count))
-  );
+  return deltas.map((delta, index) => delta.size > 0 && isUndone(delta, deltas.slice(index + 1)));
+}
+
+function isUndone(delta: Delta, later: readonly Delta[]): boolean {
+  const remaining = new Map(delta);
+  return later.some((next) => {
+    for (const [line, count] of remaining) remaining.set(line, count + (next.get(line) ?? 0));
+    return remaining.values().every((count) => count === 0) ||
+      delta.entries().every(([line, count]) => next.get(line) === -count);
+  });
 }
 
 function countLines(delta: Delta, path: string, text: string, sign: number): void {
