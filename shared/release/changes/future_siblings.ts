@@ -19,7 +19,9 @@ import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, ignoreForbidden, ignoreNotFound, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { getGroupVersionKind, hasTemplates } from "../../render/pipeline/mod.ts";
 import { loadStoredObjects, parseReleaseKey } from "../../hub/mod.ts";
+import { type Application, isSet } from "../../relations/mod.ts";
 import type { Uses } from "../context.ts";
+import { listUnplaced } from "./unplaced_children.ts";
 
 type Context = Uses<"release" | "peers" | "client">;
 
@@ -39,6 +41,8 @@ export interface FutureSibling {
   parent: Release;
   /** Undefined if its files are unknown. */
   future: Release | undefined;
+  /** The manifest, if it is meant for this cluster only in case its own Cluster is mistyped. */
+  unplaced?: Application;
 }
 
 /** Returns those that may deploy the Release's source to its cluster. It searches the families of the Release and of its peers. */
@@ -68,8 +72,19 @@ export async function listFutureSiblings(ctx: Context): Promise<FutureSibling[]>
       ...await listUnapplied(ctx, parent, isApplied ? [] : children.all, existing),
     ];
     siblings.push(...futures.map((future) => ({ parent, future })));
+    for (const unplaced of await listUnplaced(client, children.all)) {
+      siblings.push(...placeNextTo(ctx, unplaced).map((future) => ({ parent, future, unplaced })));
+    }
   }
   return siblings;
+}
+
+/** Returns the Releases of the same source that the child would have if it deployed to the Release's cluster. */
+function placeNextTo({ release, peers }: Context, child: Application): Release[] {
+  if (child.metadata.namespace !== release.metadata.namespace) return [];
+  if (isSet(child) && !peers.sets?.excludes(child, release)) return [];
+  const futures = isSet(child) ? listTemplates(child, release) : [child];
+  return futures.filter((one) => !one.spec.hub && peers.sourceOverlap(release, one));
 }
 
 async function loadChildren({ client }: Context, parent: Release): Promise<Children> {

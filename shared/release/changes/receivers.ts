@@ -38,6 +38,7 @@ import type { Uses } from "../context.ts";
 import type { Peer, PeerReleases } from "../peers/peers.ts";
 import type { PeerDelayReason } from "../peers/recorded_render.ts";
 import { listFutureSiblings, listTemplates } from "./future_siblings.ts";
+import { selectUnplaced } from "./unplaced_children.ts";
 import { describeEmpty, describeUnrendered, type HandoverInputs, type Removal } from "./unrendered.ts";
 
 const MAX_ERROR_LENGTH = 300;
@@ -158,9 +159,16 @@ async function listFutureReceivers(ctx: Removal): Promise<Receiver[]> {
       : await describeUnrendered(ctx, { application: set, specs });
     receivers.push({ name: keyOf(set), application: set, content, reason: "NotCreated" });
   }
-  for (const { parent, future } of await listFutureSiblings(ctx)) {
-    const content = await describeUnrendered(ctx, { application: parent, specs: future ? [future] : [] });
-    receivers.push({ name: keyOf(parent), application: parent, content, reason: "ChildNotCreated" });
+  for (const { parent, future, unplaced } of await listFutureSiblings(ctx)) {
+    const application = unplaced ?? parent;
+    const content = await describeUnrendered(ctx, { application, specs: future ? [future] : [] });
+    const name = keyOf(application);
+    if (!unplaced) receivers.push({ name, application, content, reason: "ChildNotCreated" });
+    else if (content.isChangedTogether && content.text && (await selectUnplaced(client, [unplaced])).length > 0) {
+      // An application can lack its Cluster for months, so it only claims what its files name.
+      const named = { ...content, hasTemplates: false, isChangedTogether: false };
+      receivers.push({ name, application, content: named, reason: "NoCluster" });
+    }
   }
   return receivers;
 }
@@ -244,6 +252,7 @@ const DELAY_MESSAGES: Partial<Record<PeerDelayReason, string>> = {
   OtherRevision: "its source is at another revision",
   NotCreated: "it may still create a Release on this cluster",
   ChildNotCreated: "it has yet to apply a Release or ReleaseSet that may deploy to this cluster",
+  NoCluster: "it names a Cluster that does not exist, or selects none",
   Pinned: "it is pinned",
   Held: "it has a hold",
 };

@@ -8,6 +8,7 @@ export type PeerDelayReason =
   | "OtherRevision"
   | "NotCreated"
   | "ChildNotCreated"
+  | "NoCluster"
   | "Pinned"
   | "Held"
   | AppliedReason;

@@ -1,9 +1,9 @@
 /** A move in one commit deletes nothing, whatever is wrong with the new application that receives the object. */
 import assert from "node:assert/strict";
-import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
+import { CLUSTERS, CONFIG_MAPS } from "../../../shared/api/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
-import { type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
 import { BROKEN, type Files, installRoot, manifest } from "../reporting/commit_cases.ts";
 import { object, pipeline } from "./shop.ts";
 
@@ -33,6 +33,11 @@ const MISTAKES: Record<string, Files> = {
   "has a syntax error in its manifest": { "hub/reports.yaml": BROKEN },
   "has a mistyped kind": { "hub/reports.yaml": set("reports")["hub/reports.yaml"]!.replace("ReleaseSet", "ReleseSet") },
   "has a mistyped GitRepository": NO_REPOSITORY,
+  "has mistyped Clusters": set("reports", {}, { clusters: { names: ["cl", "cz"] }, strategy: {} }),
+  "has a selector that matches no Cluster": set("reports", {}, {
+    clusters: { selector: { matchLabels: { evn: "prod" } } },
+    strategy: {},
+  }),
   "has a wrong expression": set("reports", { render: { targetNamespace: "cart-${{ cluster.nme }}" } }),
 };
 
@@ -74,6 +79,32 @@ testFleet("sets of plain manifests that an earlier commit has broken hold no del
     "empty/app.yaml": "",
     ...set("wrong", { render: { targetNamespace: "${{ cluster.nme }}" } }),
   });
+  await fleet.commit(REMOVAL);
+  await fleet.until(() => read(fleet), /^-,-$/);
+});
+
+testFleet(
+  "an object that moves to a Release with a mistyped Cluster is kept until that Cluster exists",
+  FILES,
+  async (fleet) => {
+    await installRoot(fleet);
+    const before = await read(fleet);
+    const spec = { ...inGit("reports"), cluster: { name: "cl" }, render: { targetNamespace: "cart-c1" } };
+    await fleet.commit({ ...REMOVAL, ...REPORTS, ...manifest("Release", "reports", spec) });
+    await fleet.run(30);
+    assert.equal(await read(fleet), before);
+    assert.match(
+      await fleet.output("status cart-c1"),
+      /Release default.reports .it names a Cluster that does not exist/,
+    );
+    await fleet.apply(CLUSTERS, "cl", { spec: { kubeconfigSecretRef: { name: "none" } } });
+    await fleet.until(() => read(fleet), /^-,-$/);
+  },
+);
+
+testFleet("a set that has no Cluster yet holds no deletion from a folder that it shares", FILES, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.commit(set("later", inGit("cart"), { clusters: { names: ["c9"] }, strategy: {} }));
   await fleet.commit(REMOVAL);
   await fleet.until(() => read(fleet), /^-,-$/);
 });
