@@ -60,7 +60,9 @@ export async function recordChanges(
   const [started] = toLoggedCommits([status.history?.at(-1)?.revision]);
   const [read] = toLoggedCommits([status.attemptedRevision]);
   const changes = started && read ? await readBranchChanges(peers, client, release) : undefined;
-  if (!changes?.readsOnlyBranch(release)) return { changeLog: undefined };
+  // The log outlasts a missing GitRepository, because a commit would otherwise lose its render error.
+  if (!changes) return { changeLog: release.spec.source.git && status.changeLog };
+  if (!changes.readsOnlyBranch(release)) return { changeLog: undefined };
   const [before = started!] = toLoggedCommits([release.status?.history?.at(-1)?.revision]);
   const log = status.changeLog ?? { since: before, through: before, objects: [], commits: [] };
   const recorder = new Recorder(ctx, status, outcome, changes, log, base);

@@ -1,6 +1,6 @@
 /** A commit has the result of the rollout that carried it, in the wait, on the Git host and in `status --revision`. */
 import assert from "node:assert/strict";
-import { HELM_REGISTRIES } from "../../../shared/api/mod.ts";
+import { HELM_REGISTRIES, RELEASES } from "../../../shared/api/mod.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
 import type { SimulatedFleet } from "../../harness/simulated_fleet.ts";
 import { app, BROKEN, canary, child, type Files, manifest, notes } from "../reporting/commit_cases.ts";
@@ -293,6 +293,25 @@ testShop(
     assert.equal(await readImage(fleet, "api"), "3");
   },
 );
+
+testShop("a mistyped GitRepository does not erase what a root has recorded", GENERATED, async (shop, fleet) => {
+  const [first, broken] = await shop.push(
+    tag("api", { tag: 2 }),
+    { "hub/templates/new.yaml": "{{ broken" },
+    { "hub/templates/new.yaml": undefined, ...tag("web", { tag: 2 }) },
+  );
+  await expectAnswer(shop, broken, "failure");
+  const key = { namespace: "default", name: "root" };
+  for (const repository of ["typo", "apps"]) {
+    await fleet.convoy.client.patch(RELEASES, key, {
+      type: "merge",
+      body: { spec: { source: { git: { repository } } } },
+    });
+    await fleet.run(15);
+  }
+  assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*new.yaml/m);
+  assert.equal(await listApplications(fleet, first), "api Deployed");
+});
 
 testShop("the commits of a large batch share a failure, and say so", GENERATED, async (shop) => {
   const others = Array.from({ length: 20 }, (_, i) => tag("api", { tag: i }));
