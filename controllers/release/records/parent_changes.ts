@@ -15,8 +15,8 @@ import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import { omitPositions, omitRevisions } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { loadCommitArtifact, MAX_BATCH } from "../../../shared/hub/unaffected/mod.ts";
-import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { type ChangedObject, type Changes, findRolledOutRange, isChildId } from "../../../shared/relations/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { ChangedObject, Changes } from "../../../shared/relations/mod.ts";
 import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { ReconcileContext } from "../context.ts";
@@ -24,6 +24,7 @@ import type { Outcome } from "../status/outcome.ts";
 import { findRenderError } from "./attempts.ts";
 import { type CommitManifests, findStoredManifests, renderCommit } from "./commit_manifests.ts";
 import {
+  addChildResults,
   attribute,
   indexManifests,
   listDifferences,
@@ -173,7 +174,12 @@ class Recorder {
     const artifact = ages.length > 1
       ? await loadCommitArtifact(ctx.artifacts, changes.branch, ages.at(-1)!)
       : undefined;
-    const attributed = await attribute(ctx, changes, { ages, paths: this.#paths, artifact }, differences);
+    const attributed = await attribute(
+      ctx,
+      changes,
+      { ages, paths: this.#paths, artifact },
+      await addChildResults(ctx, changes, differences),
+    );
     const found = [...attributed, ...listUsers(after, attributed)];
     return rows.map((row) => {
       const own = found.filter(({ commits }) => commits.some((hash) => hash.startsWith(row.commit)));
@@ -189,14 +195,12 @@ class Recorder {
   #classify(objects: readonly ChangedObject[], before: Manifests, after: Manifests): Partial<CommitChange> {
     const kept = objects.filter(({ removed }) => !removed).map(({ object }) => object);
     const isAdded = (id: string): boolean => after.has(id) && !before.has(id);
-    const removed = objects.filter(({ removed }) => removed).map(({ object, path }) => {
-      const [, kind, namespace, name] = object.split("|");
-      const informer = kind === "Release" ? this.ctx.releases : this.ctx.sets;
-      // The child takes its own log with it.
-      const child = isChildId(object)
-        ? informer.get(keyOf({ metadata: { namespace: namespace!, name: name! } }))
-        : undefined;
-      return { object, ...path !== undefined && { path }, ...child && findRolledOutRange(child, this.changes.branch) };
+    const rolledOut = this.status.history!.flatMap(({ changes = [] }) => changes);
+    const removed = objects.filter(({ removed }) => removed).map((own) => {
+      // The rollout can prune a child before the commits that were fetched together are rendered.
+      const atStart = rolledOut.findLast(({ object, removed }) => removed && object === own.object);
+      const { commits: _commits, removed: _removed, ...row } = { ...atStart, ...own };
+      return row;
     });
     return { changed: kept.filter((id) => !isAdded(id)), added: kept.filter(isAdded), removed };
   }

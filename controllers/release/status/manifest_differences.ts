@@ -10,6 +10,7 @@ import {
   type Application,
   type ChangedObject,
   type Changes,
+  findRolledOutRange,
   isChildId,
   listNamedPaths,
   usesObject,
@@ -65,6 +66,21 @@ export function listDifferences(before: Manifests, after: Manifests, objects: re
     return { object, removed: true, ...hasPath && { path: cleanPath(path) } };
   });
   return [...[...edited, ...hooks].map((object) => ({ object })), ...removed];
+}
+
+/** Adds the results of the removed children that still exist, because each takes its own log with it. */
+export function addChildResults<T extends Difference>(
+  { peers, sets }: Uses<"peers" | "sets">,
+  { branch }: Changes,
+  differences: readonly T[],
+): Promise<T[]> {
+  return mapLimit(differences, async (difference) => {
+    if (!difference.removed || !isChildId(difference.object)) return difference;
+    const [, kind, namespace, name] = difference.object.split("|");
+    const key = `${namespace}/${name}`;
+    const child = kind === "Release" ? await peers.readRelease(key) : sets.get(key);
+    return { ...difference, ...child && findRolledOutRange(child, branch) };
+  });
 }
 
 /** Returns the unchanged children that use a changed source, Cluster, ConfigMap or Secret. */

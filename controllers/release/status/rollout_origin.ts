@@ -6,10 +6,10 @@ import type { DesiredState } from "../../../shared/release/desired/mod.ts";
 import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import { attribute, indexManifests, listDifferences, listUsers } from "./manifest_differences.ts";
+import { addChildResults, attribute, indexManifests, listDifferences, listUsers } from "./manifest_differences.ts";
 
 export type RolloutOrigin = Pick<HistoryEntry, "changedBy" | "changes">;
-type Context = Uses<"release" | "status" | "client" | "artifacts" | "peers" | "inventory">;
+type Context = Uses<"release" | "status" | "client" | "artifacts" | "peers" | "sets" | "inventory">;
 
 /** These limit the size of the status. */
 const MAX_OBJECTS = 100;
@@ -44,7 +44,12 @@ export async function findRolloutOrigin(ctx: Context, desired: DesiredState): Pr
     const ages = branch.listSince(status.source?.revision, branch.findAge(revision))
       .filter((age) => age < started && branch.touches(age, read));
     const artifact = { revision, digest, lastUpdateTime: "" };
-    attributed = await attribute(ctx, changes, { ages, paths: read, artifact }, differences);
+    attributed = await attribute(
+      ctx,
+      changes,
+      { ages, paths: read, artifact },
+      await addChildResults(ctx, changes, differences),
+    );
   }
   // This rollout gives their result to the objects of one that it cuts short. A child has a result of its own.
   const inherited = (last.result === "Progressing" ? last.changes ?? [] : [])

@@ -75,6 +75,12 @@ const healthSummary = z.object({
 const objectPositions = (qualifier: string) =>
   atomicList(int(0)).optional().describe(`Positions in objects of those that ${qualifier}.`);
 
+const removedChild = {
+  path: z.string().optional().describe("For a removed child, its directory in Git."),
+  failedAt: z.string().optional().describe("For a removed child, the last commit that had failed in it."),
+  succeededAt: z.string().optional().describe("For a removed child, the last commit that it had rolled out."),
+};
+
 const changeLog = z.object({
   since: z.string().describe("The commit after which the log begins."),
   through: z.string().describe("The last commit that it covers."),
@@ -85,9 +91,7 @@ const changeLog = z.object({
     added: objectPositions("it added"),
     removed: atomicList(z.object({
       object: int(0).describe("Position in objects."),
-      path: z.string().optional().describe("For a child, its directory in Git."),
-      failedAt: z.string().optional().describe("For a child, the last commit that had failed in it."),
-      succeededAt: z.string().optional().describe("For a child, the last commit that it had rolled out."),
+      ...removedChild,
     })).optional().describe("The objects that it removed."),
     rejected: objectPositions("could not be applied as it left them"),
     refusal: z.string().optional().describe("Why the first of those could not be applied."),
@@ -248,7 +252,7 @@ export const releaseStatus = z.object({
         object: z.string().describe("The object, as group|kind|namespace|name."),
         commits: atomicList(z.string()).describe("The commits that changed it, abbreviated."),
         removed: z.boolean().optional().describe("Whether the Render no longer has it."),
-        path: z.string().optional().describe("For a removed child, its directory in Git."),
+        ...removedChild,
       })).optional().describe(
         "For a parent, its hooks and the objects that differ from the previous rollout. If omitted, any object may differ.",
       ),

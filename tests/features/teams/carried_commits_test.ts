@@ -332,6 +332,19 @@ testShop("the removal of an application ends only the commits that it had not ro
   );
 });
 
+testShop("an application keeps its results if it is pruned before its removal is recorded", GENERATED, async (shop) => {
+  const [failed] = await shop.push(tag("web", { tag: "broken" }));
+  const [good] = await shop.push(tag("web", { tag: 2 }));
+  await shop.push(
+    tag("api", { tag: 2 }),
+    tag("api", { tag: 3 }),
+    { "hub/tags/web": undefined },
+    tag("api", { tag: 4 }),
+  );
+  await shop.run(`wait root --revision ${good}`);
+  assert.match(await shop.fleet.output(`wait root --revision ${failed}`), /^error: .*has removed Release/m);
+});
+
 const fromRegistry = (version: string): Files =>
   child("db", {
     source: { chart: { registry: "charts", name: "db", version } },
