@@ -11,7 +11,7 @@ import {
 } from "../api/mod.ts";
 import { setLabel } from "../hub/mod.ts";
 import { getItemsSource } from "../releaseset/order/mod.ts";
-import { type Input, listInputs, listSuppliers } from "../api/state/mod.ts";
+import { hasRefusedManifests, type Input, listInputs, listSuppliers, reasonHas } from "../api/state/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../kube/client/mod.ts";
 
 export interface BranchLookup {
@@ -71,6 +71,12 @@ export function hasItemsInBranch(
 
 export function deploysCommits({ metadata, spec }: Release): boolean {
   return spec.desiredState !== "Retired" && !metadata.deletionTimestamp && !spec.observeOnly;
+}
+
+/** Whether a Release whose `Applied` has this reason goes on to render new commits. */
+export function readsNewCommits({ status }: Release, reason: string | undefined): boolean {
+  if (reason === "NotGranted") return hasRefusedManifests(status);
+  return reason !== "SourceFailed" && !reasonHas(reason, "targetUnavailable") && !reasonHas(reason, "holdsRender");
 }
 
 export function getSetKey({ metadata }: ReleaseSet): string {

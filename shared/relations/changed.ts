@@ -16,12 +16,10 @@ import { hasSetExpression } from "../api/releaseset/mod.ts";
 import {
   getRevision,
   hasCurrentSteps,
-  hasRefusedManifests,
   hasUnrecordedInputs,
   listFileInputs,
   listReferences,
   listSuppliers,
-  reasonHas,
 } from "../api/state/mod.ts";
 import { getOwner } from "../cluster/target/mod.ts";
 import { parseReleaseKey } from "../hub/mod.ts";
@@ -40,6 +38,7 @@ import {
   deploysCommits,
   groupBranchInputs,
   hasItemsInBranch,
+  readsNewCommits,
 } from "./branch_inputs.ts";
 import { type Application, formatApplication, getChildId, isChildId, isSet, type RelationView } from "./view.ts";
 
@@ -277,10 +276,7 @@ export class Changes {
     if (isSet(application)) return !hasUnrecordedInputs(application);
     const { reason } = findCondition(application.status?.conditions, "Applied") ?? {};
     const isFetching = this.listInputs(application).every(({ followed }) => !followed.spec.suspend);
-    const isAvailable = !reasonHas(reason, "targetUnavailable") ||
-      (reason === "NotGranted" && hasRefusedManifests(application.status));
-    return isFetching && !application.spec.pin && reason !== "SourceFailed" && isAvailable &&
-      !reasonHas(reason, "holdsRender");
+    return isFetching && !application.spec.pin && readsNewCommits(application, reason);
   }
 
   /** Returns the age of the newest commit that all inputs of the application have read, or Infinity. */

@@ -19,7 +19,6 @@ import {
   findRollout,
   getRevision,
   getRolloutCondition,
-  hasRefusedManifests,
   hasUnrecordedInputs,
   type Input,
   isCurrent,
@@ -39,7 +38,7 @@ import { addEqualRevisions, carryRevisions } from "../../hub/unaffected/mod.ts";
 import { ignoreForbidden, keyOf } from "../../kube/client/mod.ts";
 import { hasReadInputs } from "../../releaseset/order/mod.ts";
 import { loadRevision, type PinnedRelease, type SetRevision } from "../../releaseset/resolve/mod.ts";
-import { type BranchInput, deploysCommits, groupBranchInputs } from "../branch_inputs.ts";
+import { type BranchInput, deploysCommits, groupBranchInputs, readsNewCommits } from "../branch_inputs.ts";
 import type { CommitScope } from "../scope.ts";
 import { type Application, isSet, type RelationView } from "../view.ts";
 
@@ -179,10 +178,7 @@ export class Deliveries {
       return { state: hasFailed ? "Failed" : "Waiting", reason: "its GitRepository has not fetched the commit" };
     }
     const { reason } = readReleaseState(release).conditions.Applied.current!;
-    const isAvailable = !reasonHas(reason, "targetUnavailable") ||
-      (reason === "NotGranted" && hasRefusedManifests(release.status));
-    const canRead = reason !== "SourceFailed" && isAvailable &&
-      !reasonHas(reason, "holdsRender");
+    const canRead = readsNewCommits(release, reason);
     if (canRead && !listFileInputs(release).every((input) => this.#isWanted(release, input, input.selected))) {
       return { state: "Reading" };
     }
