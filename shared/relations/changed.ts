@@ -29,7 +29,7 @@ import { findCondition } from "../kube/controller/mod.ts";
 import { type Followed, listReadSources, qualify } from "../releaseset/order/mod.ts";
 import { removeHashSuffix } from "../render/inputs/mod.ts";
 import { listValuesPaths } from "../render/pipeline/mod.ts";
-import { entryId } from "../status/inventory/mod.ts";
+import { entryId, parseEntryId } from "../status/inventory/mod.ts";
 import { findNewestAge, listLoggedAttempts } from "./attempts.ts";
 import { getParentChanges, type ParentChanges } from "./parent_changes.ts";
 import {
@@ -382,13 +382,13 @@ const NO_FILES: Reads = { ...ALL_FILES, named: [] };
 
 /** Whether a change of the object with this entry ID can change the application. */
 export function usesObject(application: Application, id: string): boolean {
-  const [group, kind, , name] = id.split("|");
+  const { group, kind, name } = parseEntryId(id);
   if (isChildId(id)) return id === getChildId(application);
   if (group === GROUP ? kind === "Notification" : kind !== "ConfigMap" && kind !== "Secret") return false;
   if (kind === "Cluster" && isSet(application) && application.spec.clusters?.selector) return true;
   const sources = isSet(application) ? application.status?.sources ?? [] : [];
   return [...listReferences(application.status), ...sources].some((one) => one.kind === kind && one.name === name) ||
-    [name, removeHashSuffix(name!)].some((one) => JSON.stringify(application.spec).includes(`"${one}"`));
+    [name, removeHashSuffix(name)].some((one) => JSON.stringify(application.spec).includes(`"${one}"`));
 }
 
 /** Returns the keys of the Releases that apply or generate the application's values. */

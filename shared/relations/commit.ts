@@ -3,6 +3,7 @@ import { type Release, RELEASE_SETS } from "../api/mod.ts";
 import { mayBeRepaired, readSelectedProgress } from "../api/state/mod.ts";
 import { ignoreNotFound, keyOf } from "../kube/client/mod.ts";
 import { findCondition } from "../kube/controller/mod.ts";
+import { parseEntryId } from "../status/inventory/mod.ts";
 import { deploysCommits } from "./branch_inputs.ts";
 import { usesObject } from "./changed.ts";
 import { bypassesSteps, describeParents, type Family, hasIgnoredHealth, listFamily, type Relative } from "./family.ts";
@@ -219,7 +220,7 @@ function listRemoved(scope: CommitScope, { relatives }: Family, only: ReadonlySe
   for (const parent of scope.view.listParents().filter((one) => relatives.has(formatApplication(one)))) {
     const log = changes!.getLog(parent);
     for (const { object, path, failedAt, succeededAt, age: removal } of log.listRemovedAfter(age)) {
-      const [, kind, namespace, name] = object.split("|");
+      const { kind, namespace, name } = parseEntryId(object);
       const title = `${kind} ${namespace}/${name}`;
       if (!isChildId(object) || relatives.has(title) || log.isAddedAfter(object, age)) continue;
       const wasChanged = changes!.listObjects(parent, age)?.includes(object) || (path && branch.touches(age, [path]));

@@ -26,7 +26,7 @@ import {
   listDefinitions,
   selectManagedObjects,
 } from "../../../shared/render/pipeline/mod.ts";
-import { entryId } from "../../../shared/status/inventory/mod.ts";
+import { entryId, parseEntryId } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 
 export type Difference = Omit<ChangedObject, "commits">;
@@ -76,7 +76,7 @@ export function addChildResults<T extends Difference>(
 ): Promise<T[]> {
   return mapLimit(differences, async (difference) => {
     if (!difference.removed || !isChildId(difference.object)) return difference;
-    const [, kind, namespace, name] = difference.object.split("|");
+    const { kind, namespace, name } = parseEntryId(difference.object);
     const key = `${namespace}/${name}`;
     const child = kind === "Release" ? await peers.readRelease(key) : sets.get(key);
     return { ...difference, ...child && findRolledOutRange(child, branch) };
@@ -119,11 +119,9 @@ export async function attribute(
     };
   });
   return differences.map((difference) => {
-    const [, kind = "", namespace = "", name = ""] = difference.object.split("|");
+    const key = parseEntryId(difference.object);
     // A commit that adds or deletes a manifest changes a kustomization only to list it.
-    const direct = commits.filter((one) =>
-      difference.removed ? one.deletesFile : definesObject(one.definitions, { kind, namespace, name })
-    );
+    const direct = commits.filter((one) => difference.removed ? one.deletesFile : definesObject(one.definitions, key));
     const shared = commits.filter((one) =>
       one.hasSharedFile && (direct.length === 0 || (one.definitions.length === 0 && !one.deletesFile))
     );

@@ -39,6 +39,12 @@ export function entryId({ group = "", kind, namespace = "", name }: {
   return `${CANONICAL_GROUPS.get(`${group}/${kind}`) ?? group}|${kind}|${namespace}|${name}`;
 }
 
+/** Returns the key of the object with this {@link entryId}. */
+export function parseEntryId(id: string): EntryKey {
+  const [group = "", kind = "", namespace = "", name = ""] = id.split("|");
+  return { group, kind, namespace, name };
+}
+
 /** Returns an ID for a hook that is unique within its inventory. */
 export function hookId(hook: HookKey): string {
   return `${hook.phase}|${hook.name}`;
