@@ -51,7 +51,7 @@ export {
 } from "./branch_inputs.ts";
 export { describeSetHold } from "./results/set_record.ts";
 export { readSetResult } from "./results/set_result.ts";
-export { findRolledOutRange, trimAttempts } from "./attempts.ts";
+export { findLastAge, findRolledOutRange, trimAttempts } from "./attempts.ts";
 export { type ChangedObject } from "./parent_changes.ts";
 export { Changes, listNamedPaths, usesObject } from "./changed.ts";
 export { readCommit } from "./commit.ts";

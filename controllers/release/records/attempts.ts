@@ -37,7 +37,7 @@ import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { getSourceObject, sharesRevisions } from "../../../shared/hub/source_use/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { trimAttempts } from "../../../shared/relations/mod.ts";
+import { findLastAge, trimAttempts } from "../../../shared/relations/mod.ts";
 import { readBranchChanges } from "../../../shared/release/peers/branch_changes.ts";
 import type { Uses } from "../context.ts";
 import type { Outcome } from "../status/outcome.ts";
@@ -174,11 +174,12 @@ async function findBreakingCommit(
   { attempted }: Outcome,
   error: string,
 ): Promise<string | undefined> {
-  const changes = previous && await readBranchChanges(peers, client, release);
+  if (!previous) return undefined;
+  const changes = await readBranchChanges(peers, client, release);
   const until = changes?.branch.findAge(attempted?.revision);
   if (!changes || until === undefined) return undefined;
   const { branch } = changes;
-  const since = Math.min(...[...previous.first, ...previous.last].map((one) => branch.findAge(one) ?? Infinity));
+  const since = findLastAge(branch, previous);
   const ages = branch.listSince(branch.commits[since]?.revision, until).filter((age) => changes.concerns(release, age));
   return toLoggedCommits([branch.commits[changes.selectNamed(release, ages, error).at(-1) ?? -1]?.revision])[0];
 }
