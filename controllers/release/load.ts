@@ -121,37 +121,35 @@ function getSyncRequest(deps: ReconcilerDeps, release: Release): string | undefi
 }
 
 /** Adds the finalizer with an Update unless the Release has it or is being deleted. Returns the current Release. */
-async function ensureFinalizer(
-  { client, writer }: ReconcilerDeps,
-  release: Release,
-  signal: AbortSignal,
-): Promise<Release> {
+async function ensureFinalizer(deps: ReconcilerDeps, release: Release, signal: AbortSignal): Promise<Release> {
   const { finalizers = [], deletionTimestamp } = release.metadata;
   if (deletionTimestamp || finalizers.includes(FINALIZER)) return release;
-  const metadata = { ...release.metadata, finalizers: [...finalizers, FINALIZER] };
-  const updated = await client.update<Release>(RELEASES, { ...release, metadata }, { signal });
-  writer.writeCache.record(updated);
-  return updated;
+  return await updateMetadata(deps, release, { finalizers: [...finalizers, FINALIZER] }, signal);
 }
 
 /**
  * Annotates a Release that was deleted with orphan propagation on CRDs, as Convoy's API server does during the request.
  * Kubernetes' garbage collector may have removed the `orphan` finalizer already, but only after the owner of the inventory.
  */
-async function recordOrphanPropagation(
-  { client, writer }: ReconcilerDeps,
-  release: Release,
-  signal: AbortSignal,
-): Promise<Release> {
+async function recordOrphanPropagation(deps: ReconcilerDeps, release: Release, signal: AbortSignal): Promise<Release> {
   const { finalizers = [], deletionTimestamp } = release.metadata;
   if (!deletionTimestamp || !finalizers.includes(FINALIZER) || isOrphaned(release)) return release;
   if (!finalizers.includes("orphan")) {
     const key = toObjectKey(release.metadata);
-    const inventory = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, key, { signal }));
+    const inventory = await ignoreNotFound(deps.client.get<ReleaseInventory>(RELEASE_INVENTORIES, key, { signal }));
     if (managedEntries(inventory).length === 0 || inventory!.metadata.ownerReferences?.length) return release;
   }
   const annotations = { ...release.metadata.annotations, [DELETION_POLICY_ANNOTATION]: "Orphan" };
-  const metadata = { ...release.metadata, annotations };
+  return await updateMetadata(deps, release, { annotations }, signal);
+}
+
+async function updateMetadata(
+  { client, writer }: ReconcilerDeps,
+  release: Release,
+  fields: Partial<Release["metadata"]>,
+  signal: AbortSignal,
+): Promise<Release> {
+  const metadata = { ...release.metadata, ...fields };
   const updated = await client.update<Release>(RELEASES, { ...release, metadata }, { signal });
   writer.writeCache.record(updated);
   return updated;
