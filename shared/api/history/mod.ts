@@ -3,4 +3,5 @@ export * from "./changes.ts";
 export * from "./entries.ts";
 export * from "./change_log.ts";
 export * from "./commit_log.ts";
+export * from "./release_commit_log.ts";
 export * from "./set_commit_log.ts";
