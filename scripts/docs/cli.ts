@@ -38,9 +38,8 @@ function describeCommand(command: Command, parent: string): string[] {
       ...help.visibleArguments(command).map((argument) => [code(argument.name()), help.argumentDescription(argument)]),
       ...options.map((option) => [code(option.flags), help.optionDescription(option).replace(" (default: [])", "")]),
     ]),
-    ...Object.entries(getExamples(command)).flatMap((
-      [title, line],
-    ) => [`${escapeText(title)}:`, codeBlock("sh", line)]),
+    ...Object.entries(getExamples(command))
+      .flatMap(([title, line]) => [`${escapeText(title)}:`, codeBlock("sh", line)]),
     ...command.commands.flatMap((subcommand) => describeCommand(subcommand, name)),
   ];
 }

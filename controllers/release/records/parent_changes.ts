@@ -137,7 +137,10 @@ class Recorder {
     const rows = ages.map((age): CommitChange => ({
       commit: this.#toHash(age),
       ...isTogether && { isTogether },
-      ...{ changed: [], added: [], removed: [], rejected: [] },
+      changed: [],
+      added: [],
+      removed: [],
+      rejected: [],
     }));
     if ("error" in manifests) {
       const error = manifests.error.slice(0, MAX_ERROR_LENGTH);
@@ -211,9 +214,8 @@ class Recorder {
     const started = this.#toAge(status.history!.at(-1)!.revision);
     if (!outcome.rollout || started < this.#toAge(this.#through)) return;
     const refused = new Map(
-      status.unapplied?.filter(({ reason }) => reason === "Rejected" || reason === "NotGranted").map((
-        one,
-      ) => [one.object, one]),
+      status.unapplied?.filter(({ reason }) => reason === "Rejected" || reason === "NotGranted")
+        .map(({ object, message }) => [object, message]),
     );
     // Until its wave has been tried again, a manifest stays refused.
     const isComplete = status.waves?.every(({ applied, objects }) => applied === objects) || refused.size > 0;
@@ -228,7 +230,7 @@ class Recorder {
       const rejected = [...row.rejected.filter((id) => !open.has(id)), ...current];
       if (rejected.join() === row.rejected.join()) return row;
       const { refusal, ...rest } = row;
-      return { ...rest, rejected, ...rejected.length > 0 && { refusal: refusal ?? refused.get(current[0]!)!.message } };
+      return { ...rest, rejected, ...rejected.length > 0 && { refusal: refusal ?? refused.get(current[0]!) } };
     }).reverse();
   }
 

@@ -65,9 +65,7 @@ export function applyRetention(spec: ReleaseSetSpec, progress: Progress): Progre
       revisions.flatMap(({ revision, stepDigests }) => retained.has(revision) && stepDigests?.[step] || []),
     );
     return listWaiting(progress, i).filter(({ stepDigests }) => open.has(stepDigests?.[step] ?? "")).slice(-REVIEWABLE)
-      .map((
-        { revision },
-      ) => revision);
+      .map(({ revision }) => revision);
   });
   const described = new Set([
     changed,
