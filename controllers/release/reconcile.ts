@@ -58,6 +58,7 @@ export class ReleaseReconciler {
     using trace = this.#tracer.begin(ctx);
 
     const mode = MODES[selectMode(ctx.release)];
+    await this.#recorder.restoreBase(ctx);
     const decision = await decide(ctx, mode, trace);
     const outcome = await mode.act(ctx, decision);
     if (!outcome) return undefined;

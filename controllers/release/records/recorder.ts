@@ -21,6 +21,14 @@ export class CommitRecorder {
   /** Since when a Release's status has named a guess, because its parent has yet to tell its commits apart. */
   readonly #guessed = new Map<string, number>();
 
+  /** After a restart, reads a held parent's Render of the last recorded commit, before a later commit replaces it. */
+  async restoreBase({ release, renderer }: ReconcileContext): Promise<void> {
+    const { next, changeLog } = release.status ?? {};
+    if (!changeLog || !next || !matchesRevision(next.revision, changeLog.through)) return;
+    const base = this.#bases.getOrInsert(keyOf(release), {});
+    base.objects ??= (await renderer.loadContent(release, next.renderRef))?.objects;
+  }
+
   /** Returns the status with its logs, and the ms until they need another reconcile. */
   async record(
     ctx: ReconcileContext,

@@ -313,6 +313,21 @@ testShop("a mistyped GitRepository does not erase what a root has recorded", GEN
   assert.equal(await listApplications(fleet, first), "api Deployed");
 });
 
+testShop("a restart does not mix the commits for which a root awaits a sync", GENERATED, async (shop, fleet) => {
+  const body = { spec: { syncPolicy: "Manual" } };
+  await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "root" }, { type: "merge", body });
+  await fleet.run(5);
+  const [bad] = await shop.push(tag("web", { tag: "broken" }));
+  fleet.convoy.killProcess("manager");
+  const [good] = await shop.push(tag("api", { tag: 2 }));
+  fleet.convoy.startProcess("manager");
+  await fleet.run(30);
+  await shop.run("sync root");
+  await fleet.run(60);
+  assert.equal(await listApplications(fleet, good), "api Deployed");
+  assert.equal(await listApplications(fleet, bad), "web Failed");
+});
+
 testShop("the commits of a large batch share a failure, and say so", GENERATED, async (shop) => {
   const others = Array.from({ length: 20 }, (_, i) => tag("api", { tag: i }));
   const [broken, innocent] = await shop.push(tag("web", { tag: "broken" }), ...others);
