@@ -61,6 +61,7 @@ Deno.test("guide: wait for a rollout in CI", async () => {
   guide.after(["convoy wait web", 2], () => expectImage("prod", "web", "web:2"));
   guide.before("convoy approve", () => push({ "shop/shop.yaml": buildManifest("shop", "shop:2") }));
   await guide.run();
+  assert.doesNotMatch(guide.output, /Not checked|not shown/);
   await expectImage("prod", "shop", "shop:2");
   assert.match(await guide.sh("kubectl --kubeconfig ~/ci.kubeconfig get releases || true"), /must be logged in/);
 });
