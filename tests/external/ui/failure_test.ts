@@ -38,12 +38,19 @@ Deno.test("the Fleet page and the Release's page show a failure once", async (t)
     await causes.getByText("Rename the jobs").waitFor();
     await push(tag("pay", { tag: 2 }), "Update pay");
     await convoy("wait pay");
-    await page.getByRole("link", { name: /^root:.*Failing/ }).waitFor();
+    await page.getByRole("link", { name: /^root:.*Child failing/ }).waitFor();
+    assert.equal(await page.locator("tbody th").getByText("Failing", { exact: true }).count(), 1);
     await causes.nth(1).waitFor({ state: "detached" });
     await causes.getByText(/No_name-a, CronJob \S+No_name-b: metadata.name: .* regex used .*"Rename the jobs" by test$/)
       .waitFor();
     await page.getByRole("button", { name: "1 Failing" }).waitFor();
     await checkAccessibility(page, "failure-fleet");
+
+    await page.getByRole("button", { name: "List" }).click();
+    await page.getByRole("cell", { name: "Child failing" }).waitFor();
+    await page.getByRole("button", { name: "1 Failing" }).click();
+    await page.getByRole("cell", { name: "root", exact: true }).waitFor({ state: "detached" });
+    await page.getByRole("button", { name: "1 Failing" }).click();
 
     await causes.getByRole("link", { name: "cart", exact: true }).click();
     await page.getByRole("link", { name: "CronJob default/cart-No_name-b" }).waitFor();

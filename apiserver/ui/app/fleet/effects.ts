@@ -1,11 +1,16 @@
 /** Finds the Releases whose problem is only the effect of another one on the page. @module */
 import type { ReleaseInventory, ReleaseSet } from "../../../../shared/api/mod.ts";
 import { OWNER_ANNOTATION } from "../../../../shared/api/browser/mod.ts";
-import { getRolloutCondition, listCausingChildren, parseAwaitedParent } from "../../../../shared/api/state/mod.ts";
+import {
+  getRolloutCondition,
+  listCausingChildren,
+  parseAwaitedParent,
+  readApplicationState,
+} from "../../../../shared/api/state/mod.ts";
 import { useGetAll } from "../api/hooks.ts";
 import { apiPath, type KubeObject, RELEASE_INVENTORIES } from "../api/resources.ts";
 import { isRoot } from "./applications.ts";
-import type { FleetApplication, FleetRelease } from "./model.ts";
+import { CHILD_FAILING, type FleetApplication, type FleetRelease } from "./model.ts";
 
 /** Each of these parents needs a request. */
 const MAX_PARENTS = 30;
@@ -51,6 +56,29 @@ export function useEffects(applications: readonly FleetApplication[]): Effects {
     parents: new Set([...roots, ...repeating]),
     waiting: Map.groupBy(troubled.filter(findParent), (child) => findParent(child)!),
   };
+}
+
+/** Returns the applications as they are shown: a parent that fails only because of a child waits for that child. */
+export function markFailingParents(
+  applications: readonly FleetApplication[],
+  { parents }: Effects,
+): FleetApplication[] {
+  const isRepeating = (release: FleetRelease): boolean => release.state === "Failing" && parents.has(release);
+  const mark = (release: FleetRelease): FleetRelease => ({
+    ...release,
+    state: "Waiting",
+    words: [CHILD_FAILING],
+    tones: release.tones.map((tone) => tone === "bad" ? "unknown" : tone),
+  });
+  return applications.map((application) => {
+    if (!application.releases.some(isRepeating)) return application;
+    const releases = application.releases.map((release) => isRepeating(release) ? mark(release) : release);
+    return {
+      ...application,
+      releases,
+      state: readApplicationState(application.set, releases.map(({ state }) => state)),
+    };
+  });
 }
 
 function findAwaitedParent(child: Child): string | undefined {

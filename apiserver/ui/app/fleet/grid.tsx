@@ -110,6 +110,7 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
   const { metadata } = all[0]!;
   const hasSet = metadata.labels?.[SET_LABEL] !== undefined;
   const count = all.filter((release) => release.state === state).length;
+  const word = all.find((release) => release.state === state)?.words[0] ?? state;
   const { counts } = compareRowVersions(row);
   return (
     <th class="pinned" scope="row" aria-colindex={1}>
@@ -135,8 +136,8 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
         )}
       </div>
       <div class="muted truncate">
-        <span class={`summary tone-${TONES[state]}`}>
-          {state}
+        <span class={`summary tone-${TONES[word]}`}>
+          {word}
           {count > 0 && count < all.length && ` on ${count} of ${all.length}`}
         </span>
         <span class="namespace">{` · ${metadata.namespace}`}</span>
@@ -236,7 +237,7 @@ function renderCell({ release, version, density }: CellProps): JSX.Element {
     // Speech input finds a link by its visible text.
     shownText,
   ].filter(Boolean);
-  const signals = (density === "wide" ? tones : [TONES[release.state]]).map((tone, i) => (
+  const signals = (density === "wide" ? tones : [TONES[words[0]!]]).map((tone, i) => (
     <span key={i} class={`signal tone-${tone}`}>
       <Icon name={tone} />
     </span>

@@ -16,8 +16,12 @@ import { conditionTone, SIGNALS, type Tone } from "../components/badge.tsx";
 /** The column titles of `kubectl get releases` for SIGNALS. */
 export const SIGNAL_TITLES = ["Applied", "InSync", "Healthy", "Rollout"] as const;
 
-export const TONES: Record<StateWord, Tone> = {
+/** Replaces Failing in a parent that only repeats the failure of a child on the page. */
+export const CHILD_FAILING = "Child failing";
+
+export const TONES: Record<StateWord | typeof CHILD_FAILING, Tone> = {
   Failing: "bad",
+  [CHILD_FAILING]: "unknown",
   Stale: "stale",
   Waiting: "progress",
   Paused: "paused",
@@ -55,7 +59,7 @@ export interface FleetRelease extends KubeObject {
   tones: Tone[];
   state: OverallState;
   /** The overall state and the flags. */
-  words: StateWord[];
+  words: (StateWord | typeof CHILD_FAILING)[];
   /** The parent that it waits for, as NAMESPACE/NAME. */
   awaitedParent?: string | undefined;
 }

@@ -10,7 +10,7 @@ import { useList, useStale } from "../api/hooks.ts";
 import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
 import { Await, Badge, type Column, Empty, Icon, PageHeader, Table } from "../components/mod.ts";
 import { Causes } from "./fleet_causes.tsx";
-import { type Effects, useEffects } from "../fleet/effects.ts";
+import { type Effects, markFailingParents, useEffects } from "../fleet/effects.ts";
 import { Grid } from "../fleet/grid.tsx";
 import {
   buildGrid,
@@ -36,7 +36,7 @@ const COLUMNS: Column<FleetRelease>[] = [
   },
   { title: "Namespace", width: "9%", isSecondary: true, cell: ({ metadata }) => metadata.namespace },
   { title: "Cluster", width: "12%", isSecondary: true, cell: ({ cluster }) => formatCluster(cluster) },
-  { title: "State", width: "16%", cell: (row) => <Badge tone={TONES[row.state]}>{row.words.join(", ")}</Badge> },
+  { title: "State", width: "16%", cell: (row) => <Badge tone={TONES[row.words[0]!]}>{row.words.join(", ")}</Badge> },
   {
     title: "Version",
     cell: ({ version, chart, images }) => (
@@ -77,7 +77,8 @@ export function FleetPage(): JSX.Element {
   );
   const releases = found.flatMap(({ releases }) => releases);
   const clusters = new Set(releases.map(({ cluster }) => cluster));
-  const roots = found.filter(isRoot).flatMap(({ releases }) => releases);
+  const effects = useEffects(found);
+  const roots = markFailingParents(found.filter(isRoot), effects).flatMap(({ releases }) => releases);
   const subtitle = (
     <div class="toolbar">
       <span>
@@ -117,7 +118,14 @@ export function FleetPage(): JSX.Element {
           <Await value={list}>
             {({ length }) =>
               length > 0 || sets.data?.length
-                ? <Fleet found={found} isList={view === "list"} filterKey={[query, cluster, application].join()} />
+                ? (
+                  <Fleet
+                    found={found}
+                    effects={effects}
+                    isList={view === "list"}
+                    filterKey={[query, cluster, application].join()}
+                  />
+                )
                 : (
                   <Empty title={namespace ? `No Releases in namespace ${namespace}` : "No Releases yet"}>
                     Run <code>convoy create release</code> to deploy an application. It appears here immediately.
@@ -131,17 +139,22 @@ export function FleetPage(): JSX.Element {
 
 /** @param filterKey a change scrolls to the start */
 function Fleet(
-  { found, isList, filterKey }: { found: FleetApplication[]; isList: boolean; filterKey: string },
+  { found, effects, isList, filterKey }: {
+    found: FleetApplication[];
+    effects: Effects;
+    isList: boolean;
+    filterKey: string;
+  },
 ): JSX.Element {
   const state = parseStateFilter(useQuery("state")[0]);
-  const shown = state ? filterByState(found, state) : found;
+  const select = (all: FleetApplication[]): FleetApplication[] => state ? filterByState(all, state) : all;
+  const shown = select(markFailingParents(found, effects));
   const deployed = shown.filter((one) => !isRoot(one));
   const releases = shown.flatMap(({ releases }) => releases);
-  const effects = useEffects(found);
   return (
     <>
       <Filters found={found} state={state} effects={effects} />
-      <Causes applications={shown} effects={effects} />
+      <Causes applications={select(found)} effects={effects} />
       <div class="fleet-results" key={`${filterKey} ${state}`}>
         {releases.length === 0
           ? (
@@ -231,10 +244,10 @@ function Roots({ releases }: { releases: FleetRelease[] }): JSX.Element {
   return (
     <div class="toolbar" role="group" aria-label="Root Releases">
       <span class="muted">· managed by</span>
-      {releases.slice(0, SHOWN_ROOTS).map(({ metadata: { uid, namespace = "", name }, state, words }) => (
+      {releases.slice(0, SHOWN_ROOTS).map(({ metadata: { uid, namespace = "", name }, words }) => (
         <span key={uid}>
           <a href={objectHref(RELEASES, namespace, name)}>{name}</a>{" "}
-          <Badge tone={TONES[state]}>{words.join(", ")}</Badge>
+          <Badge tone={TONES[words[0]!]}>{words.join(", ")}</Badge>
         </span>
       ))}
       {releases.length > SHOWN_ROOTS && (
