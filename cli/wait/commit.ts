@@ -179,6 +179,10 @@ export function judgeResults(rows: readonly (CommitResult & Pick<CommitRow, "isP
   const open = byEffect.get("Continues") ?? [];
   const failures = byEffect.get("Fails") ?? [];
   const failure = failures.find(({ state }) => state === "Failed") ?? failures[0];
+  const isOpen = rows.every(({ state }) => !["Failure", "Superseded"].includes(EFFECTS[state]?.status));
+  if (failure?.state === "Blocked" && isOpen) {
+    return { failed: `${failure.message}. The revision has not failed, and waits for a user` };
+  }
   if (failure) return { failed: failure.message };
   const lasting = byEffect.get("FailsIfLasting")?.find(({ isParent }) => !isParent || open.length === 0);
   if (lasting) return { pending: lasting.message, failsIfLasting: lasting.message };

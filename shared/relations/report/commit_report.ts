@@ -21,7 +21,7 @@ import {
   suggestSetCommands,
   summarizeRelease,
 } from "../../api/state/mod.ts";
-import { formatNames } from "../../base/format/mod.ts";
+import { formatNames, shortenCommits } from "../../base/format/mod.ts";
 import { digestFollowedRef } from "../../hub/source_use/mod.ts";
 import type { Branch } from "../../hub/unaffected/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
@@ -183,6 +183,8 @@ function explainSet(scope: CommitScope, set: ReleaseSet): Cause | undefined {
 function explainRelease(release: Release): Cause | undefined {
   const state = readReleaseState(release);
   const { overall, cause } = summarizeRelease(state);
+  // The middle of a request for confirmation has the command that gives it.
+  if (cause?.reason === "PruneBlocked") return { message: shortenCommits(cause.message) };
   const hold = overall === "Failing"
     ? undefined
     : explainHolds(state).find(({ hold, end }) => end && hold !== "Mutated");

@@ -108,7 +108,9 @@ function describeUnpruned(scope: CommitScope, parent: Release, stale: ReadonlySe
 function describeWait(parent: Release): CommitResult {
   const { reason = "Progressing", message = "" } = readReleaseState(parent).conditions.Applied.current ?? {};
   const isMoving = ["Applied", "Progressing"].includes(reason);
-  const hold = isMoving ? undefined : { reason, description: `Release ${parent.metadata.name} waits: ${reason}` };
+  const end = reason === "PruneBlocked" ? ", until a user confirms the deletion" : "";
+  const description = `Release ${parent.metadata.name} waits: ${reason}${end}`;
+  const hold = isMoving ? undefined : { reason, description };
   return { state: "Waiting", message: `${formatApplication(parent)}: ${reason}: ${message}`, hold };
 }
 

@@ -92,6 +92,22 @@ testShop("an unconfirmed manifest is not blamed on a commit that was fetched wit
   assert.deepEqual(await listFailures(fleet), [`PruneBlocked ${unguarded!.slice(0, 7)}`]);
 });
 
+testShop("every reader says that an unconfirmed commit waits for a confirmation", {
+  ...pipeline("cart", {}, GUARD),
+}, async (shop, fleet) => {
+  await forbidDeletions(fleet);
+  const [commit] = await shop.push(pipeline("cart"));
+  assert.match(
+    await fleet.output(`wait root --revision ${commit}`),
+    /^error: .*PruneBlocked: .*--confirm-prune.*\. The revision has not failed, and waits for a user$/m,
+  );
+  await shop.expectStatus(commit, "pending: Release root waits: PruneBlocked, until a user confirms");
+  assert.match(
+    await fleet.output(`status --revision ${commit}`),
+    /^root: Waiting\n {2}[^…\n]*convoy sync root --confirm-prune[^…\n]*$/m,
+  );
+});
+
 testShop("a refused manifest fails its own commit, and the sets keep deploying", {}, async (shop, fleet) => {
   const [refused] = await shop.push(REFUSED);
   const change = { ...pipeline("pay", {}, { interval: "7m" }), ...folder("pay", "2") };
