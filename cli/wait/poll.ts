@@ -27,7 +27,7 @@ export interface PollOptions {
   timeoutNote?: string;
   /** When the time limit began, from `clock.monotonic()`. The first check runs even if the limit has passed. */
   startedAt?: number;
-  /** Called whenever the reason for waiting changes. */
+  /** Called whenever the reason for waiting changes, except to one that is about to become the error. */
   onProgress?: ((message: string) => void) | undefined;
 }
 
@@ -49,6 +49,7 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
   using timeout = startTimeout(clock, isLate ? LAST_CHECK_MS : remaining);
   const { signal } = timeout;
   let pending = "the API server did not respond";
+  let reported = pending;
   let lastingChecks = 0;
   let delayMs = POLL_MS;
   const lastCheckAt = clock.monotonic() + remaining - POLL_MS;
@@ -62,7 +63,7 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
     if ("failed" in progress) throw new Error(progress.failed);
     lastingChecks = progress.failsIfLasting ? lastingChecks + 1 : 0;
     if (lastingChecks >= LASTING_CHECKS) throw new Error(progress.failsIfLasting);
-    if (progress.pending !== pending) options.onProgress?.(progress.pending);
+    if (lastingChecks === 0 && progress.pending !== reported) options.onProgress?.(reported = progress.pending);
     const isIdle = progress.pending === pending && lastingChecks === 0;
     delayMs = isIdle ? Math.min(delayMs * 1.25, MAX_POLL_MS, lastCheckAt - clock.monotonic()) : POLL_MS;
     pending = progress.pending;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { testShop } from "../teams/shop.ts";
 import {
   addOtherRepository,
   app,
@@ -209,4 +210,13 @@ testFleet("two causes also keep two commits", { ...child("web"), ...app("web", "
     own,
     others: new RegExp(`${first}|${repair}`),
   });
+});
+
+const CHART_SET = { ...APP_CHART, ...set("app") };
+
+testShop("a wait prints a failure once", CHART_SET, async (shop, fleet) => {
+  const [commit] = await shop.push({ "app/values.yaml": "{tag: 1, jobs: No_name}" });
+  const output = await fleet.output(`wait root --revision ${commit}`);
+  assert.match(output, /^error: .*must consist of/m);
+  assert.equal(output.match(/must consist of/g)!.length, 1, output);
 });
