@@ -13,6 +13,7 @@ import { getRolloutCondition } from "./sets/set_verdict.ts";
 const OUTAGES = ["ClusterUnreachable", "ClusterSuspended"];
 
 const MAX_CAUSE_LENGTH = 240;
+const FILE = /(?<![\w./-])[\w./-]+\.(?:ya?ml|json|tpl|txt|jsonnet|libsonnet)\b(?::\d+)*/g;
 
 export interface SetHeadline {
   summary: string;
@@ -70,11 +71,15 @@ export function formatShortHeadline(set: ReleaseSet, number?: number): string {
   return summary.slice(0, -message.length) + shortenCause(reason === "Failed" ? message : parseVerdict(message));
 }
 
+/** Returns the root cause as one line of at most `max` characters, which keeps the first file that it names. */
 export function shortenCause(message: string, max: number = MAX_CAUSE_LENGTH): string {
-  return shortenMessage(
-    shortenCommits(parseRootCause(message)).replace(/\s+/g, " "),
-    max,
-  );
+  const text = shortenCommits(parseRootCause(message)).replace(/\s+/g, " ");
+  const short = shortenMessage(text, max);
+  const files = Array.from(text.matchAll(FILE), ([path]) => path.slice(-Math.floor(max / 2)));
+  // Helm's errors start with the chart's own file.
+  const file = files.find((path) => path !== "Chart.yaml");
+  if (!file || short.includes(file)) return short;
+  return shortenMessage(text, max - file.length - 3).replace(" … ", ` … ${file} … `);
 }
 
 /** Says why a parent waits for the set. A held step does not delay a parent, so any other open step comes first. */

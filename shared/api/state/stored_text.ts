@@ -99,8 +99,9 @@ const WRAPPERS: readonly (readonly [RegExp, string])[] = [
     "$3: $4",
   ],
   [/^(\S+ \S+: )\d+ of \d+ [a-z ]+; /, "$1"],
-  // Helm reports each template on the way to the one that has failed.
-  [/template: .*error calling (?:include|tpl): /s, ""],
+  // Helm reports each template on the way to the one that has failed. The text that `tpl` gets is in no file.
+  [/template: .*error calling (?:include|tpl): (?=.*\.(?:ya?ml|tpl|txt):\d)/s, ""],
+  [/(template: \S+ ).*error calling (?:include|tpl): /s, "$1"],
 ];
 
 /** Returns the innermost cause of a failure. A message of another form stays as it is. */
