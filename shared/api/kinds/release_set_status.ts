@@ -260,6 +260,8 @@ export const releaseSetStatus = z.object({
       item: z.string().optional().describe("Name of the item, if spec.items is set."),
       reason: z.string().describe("Machine-readable reason for the problem."),
       message: z.string().describe("Human-readable details of the problem."),
+      introducedBy: z.object({ revision: z.string().describe("Revision of the commit."), commit: commit() }).optional()
+        .describe("For a render error, the commit that introduced it, if that is a single one."),
     }),
   ).optional().describe("The first 20 problems of clusters or their Releases."),
   expired: expiredTimes("spec.pins"),

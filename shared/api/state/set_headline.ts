@@ -4,6 +4,8 @@ import { formatNames, shortenCommits, shortenMessage } from "../../base/format/m
 import { describePauseRequest } from "../history/mod.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
+import { parseCommit } from "../queries/revision.ts";
+import { describeCommit } from "./commit_report.ts";
 import { type DesignedWait, SET_HOLDS } from "./designed_wait.ts";
 import { listSteps } from "./sets/promotion.ts";
 import { describeStep, findClusterStep, summarizeRevision } from "./sets/set_actions.ts";
@@ -132,9 +134,13 @@ function explainFailure(set: ReleaseSet, status: StepStatus, title: string): Set
   const problem = set.status?.problems?.filter(({ reason }) => !OUTAGES.includes(reason))
     .find(({ cluster }) => isPinned ? findClusterStep(set, cluster) === step : failedClusters.includes(cluster));
   if (!problem) return undefined;
+  const { introducedBy } = problem;
+  const origin = introducedBy
+    ? describeCommit({ sha: parseCommit(introducedBy.revision) ?? introducedBy.revision, ...introducedBy.commit })
+    : nameFailure(set, step, revision);
   const summary = isPinned
     ? `${title} is pinned to ${nameRevision(set, revision)}, which failed on ${problem.cluster}`
-    : `${title} failed on ${formatNames(failedClusters)} with ${nameFailure(set, step, revision)}`;
+    : `${title} failed on ${formatNames(failedClusters)} with ${origin}`;
   return { summary, cause: parseRootCause(problem.message) };
 }
 

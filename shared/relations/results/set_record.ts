@@ -17,7 +17,7 @@ import {
   readSetHeadline,
   SET_HOLDS,
 } from "../../api/state/mod.ts";
-import { findNewestAge } from "../attempts.ts";
+import { findNewestAge, listLoggedAttempts } from "../attempts.ts";
 import type { CommitScope } from "../scope.ts";
 import { describeStepWait } from "../verdicts/set_progress.ts";
 import { formatApplication } from "../view.ts";
@@ -131,9 +131,16 @@ function describeFailure(scope: CommitScope, set: ReleaseSet, step: number, carr
   const cause = findStepFailure(set, id, step)?.message ?? entry?.message;
   const subject = `Revision ${scope.revision} failed in ${describeStep(set, step)} of ${formatApplication(set)}`;
   const { revision, failedRevision } = listSteps(set)[step - 1] ?? {};
+  // Only a Release records which of the commits could not be rendered.
+  const unrendered = scope.view.listMembers(set).find((member) =>
+    findReleaseStep(set, member) === step &&
+    listLoggedAttempts(member).some(({ results }) => results[0] === "Invalid") &&
+    findCarrier(scope, member).result === "Invalid"
+  );
+  const company = describeCompany(scope, unrendered ?? set, unrendered ? findCarrier(scope, unrendered) : carrier);
   return {
     state: "Failed",
-    message: [subject, cause].filter(Boolean).join(": ") + describeCompany(scope, set, carrier),
+    message: [subject, cause].filter(Boolean).join(": ") + company,
     isFinal: id !== revision && id !== failedRevision,
   };
 }

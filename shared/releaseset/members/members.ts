@@ -290,6 +290,10 @@ function observeRelease(
   if (isHeld) member.excluded = "Held";
   else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
     report(member, cause.reason, cause.message);
+    const { commits } = live.status?.failures?.find(({ reason }) => reason === "RenderFailed") ?? {};
+    if (cause.reason === "RenderFailed" && commits?.length === 1) {
+      Object.assign(member.problem!, { introducedBy: commits[0] });
+    }
   }
 }
 

@@ -220,3 +220,15 @@ testShop("a wait prints a failure once", CHART_SET, async (shop, fleet) => {
   assert.match(output, /^error: .*must consist of/m);
   assert.equal(output.match(/must consist of/g)!.length, 1, output);
 });
+
+testShop("a set's render error names the commit that introduced it", CHART_SET, async (shop, fleet) => {
+  const [good, broken, last] = (await shop.push(
+    { "app/values.yaml": "{tag: 2, jobs: job}" },
+    { "app/templates/bad.yaml": "{{ broken" },
+    { "app/values.yaml": "{tag: 3, jobs: job}" },
+  )).map((commit) => commit.slice(0, 7));
+  const output = await fleet.output(`wait root --revision ${broken}`);
+  assert.match(output, new RegExp(`^error: .*bad.yaml.* arrived together with ${last}, so`, "m"));
+  assert.doesNotMatch(output, new RegExp(good!));
+  assert.match(await fleet.output("status"), new RegExp(`failed on c1 with ${broken}: Cannot render`));
+});
