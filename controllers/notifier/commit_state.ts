@@ -35,6 +35,7 @@ import {
   type Commit,
   type CommitSummary,
   countRoots,
+  isSameFailure,
   summarizeIncomplete,
   summarizeRows,
   SUPERSEDED,
@@ -176,7 +177,7 @@ export class CommitTracker {
     if (state === "Failure" && before === state) {
       if (unfinished.some((row) => row.isFinal && EFFECTS[row.state].status === "Failure")) return {};
       const refreshes = (known.refreshes ?? 0) + 1;
-      if (!description || description === known.failure || refreshes > MAX_REFRESHES) return { commit };
+      if (!description || isSameFailure(description, known.failure) || refreshes > MAX_REFRESHES) return { commit };
       return {
         commit,
         update: { commit: { ...commit, failure: description, refreshes }, description, isRefresh: true },

@@ -390,10 +390,10 @@ Deno.test("a failure names the Releases that fail now, at most once a minute and
   await fail("a");
   const startedAt = h.clock.now();
   await addNotification(h, "GitHub");
-  assert.equal(await readNext(), "1 of 1 Release failed: a");
+  assert.equal(await readNext(), "1 of 1 Release failed: a. details");
   await fail("b");
   await deploy(h, "a", "2");
-  assert.equal(await readNext(), "1 of 2 Releases failed: b");
+  assert.equal(await readNext(), "1 of 2 Releases failed: b. details");
   assert.ok(h.clock.now() - startedAt >= 60_000);
   await h.until(async () => (await h.read("github")).status!.commit!.refreshes === 1);
   await expectStatuses(h, "github");

@@ -1,7 +1,10 @@
 /** Turns the results of a commit into one status. Its description names only the Releases that the Notification selects. @module */
 import { MIN_HASH_LENGTH, type NotificationStatus, parseCommit, type ReleaseSet } from "../../shared/api/mod.ts";
+import { shortenCause } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { type CommitRow, EFFECTS } from "../../shared/relations/mod.ts";
+import { MAX_DESCRIPTION } from "./requests.ts";
+import { truncate } from "./text.ts";
 
 export type Commit = NonNullable<NotificationStatus["commit"]>;
 
@@ -11,6 +14,8 @@ export interface CommitSummary {
   /** The reason of the hold that the description names. */
   hold?: string | undefined;
 }
+
+const MIN_CAUSE_LENGTH = 30;
 
 const WAITS = {
   Descendant: "Waiting for the children of a parent Release",
@@ -35,7 +40,10 @@ export function summarizeRows(
   const failed = failures.filter(({ relation, state }) => relation === "Root" && state !== "Stopped");
   const stopped = failures.filter(({ state }) => state === "Stopped");
   if (failed.length > 0) {
-    return { state: "Failure", description: `${failed.length} of ${total} failed: ${format(failed)}` };
+    return {
+      state: "Failure",
+      description: addCause(`${failed.length} of ${total} failed: ${format(failed)}`, failed),
+    };
   }
   if (stopped.length > 0) return { state: "Failure", description: `Failed in a step before ${format(stopped)}` };
   if (failures.length > 0) {
@@ -74,6 +82,24 @@ export function summarizeRows(
   if (hold) return { state: "Pending", description: hold.description, hold: hold.reason };
   const { relation } = roots[0] ?? open[0]!;
   return { state: "Pending", description: relation === "Root" ? `Rolling out to ${total}` : WAITS[relation] };
+}
+
+/** Appends as much of the first cause as fits. */
+function addCause(description: string, failed: readonly CommitRow[]): string {
+  const [row] = failed.filter(({ cause }) => cause).sort((a, b) => a.application.localeCompare(b.application, "en"));
+  if (!row) return description;
+  const subject = failed.length > 1 ? `${row.application.split("/")[1]}: ` : "";
+  // The limit counts the bytes of the encoded text.
+  for (let max = MAX_DESCRIPTION; max >= MIN_CAUSE_LENGTH; max -= 2) {
+    const text = `${description}. ${subject}${shortenCause(row.cause!, max)}`;
+    if (truncate(text, MAX_DESCRIPTION) === text) return text;
+  }
+  return description;
+}
+
+/** A cause can change with each retry, which is not worth another status. */
+export function isSameFailure(description: string, other = ""): boolean {
+  return description.split(". ")[0] === other.split(". ")[0];
 }
 
 export function countRoots(rows: readonly CommitRow[]): number {

@@ -16,7 +16,7 @@ export interface OutgoingRequest {
 }
 
 /** GitHub's limit. GitLab allows 255 characters. */
-const MAX_DESCRIPTION = 140;
+export const MAX_DESCRIPTION = 140;
 const MAX_CONTEXT = 255;
 
 /** @throws NotificationFailure if an expression of the body fails */

@@ -54,7 +54,7 @@ export function findParentFault(
   const company = log.find(age)?.isTogether
     ? ". It arrived together with other commits, so any of them can be the cause"
     : "";
-  return { state: "Failed", message: `Release "${parent.metadata.name}" was not applied: ${cause}${company}` };
+  return { state: "Failed", message: `Release "${parent.metadata.name}" was not applied: ${cause}${company}`, cause };
 }
 
 /** Whether the parent has applied the commit or a later one, and has recorded its changes, so that its children have their specs. */

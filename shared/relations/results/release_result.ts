@@ -108,7 +108,12 @@ export function readCarrier(scope: CommitScope, release: Release, carrier: Carri
     entry?.message,
   ];
   const message = cause.filter(Boolean).join(": ") + describeCompany(scope, release, carrier);
-  return { state: "Failed", message, isFinal };
+  return {
+    state: "Failed",
+    message,
+    isFinal,
+    cause: selectOwnCause(release, result === "Invalid" ? error : entry?.message),
+  };
 }
 
 /** A rollback or a pause is the usual response to a bad commit, so it does not excuse a Release that has tried the commit. */
@@ -192,7 +197,14 @@ export function readRollout(
     readSelectedProgress(release);
   if ("done" in verdict && state === "Succeeded") {
     const { pending: message = "", failsIfLasting } = checkHealth(release) ?? {};
-    if (failsIfLasting && !getRestoreState(release)) return { ...SUCCEEDED, state: "Degraded", message };
+    if (failsIfLasting && !getRestoreState(release)) {
+      return {
+        ...SUCCEEDED,
+        state: "Degraded",
+        message,
+        cause: selectOwnCause(release, findCondition(release.status!.conditions, "Healthy")?.message),
+      };
+    }
     const isTolerated = hasOnlyOldFaults(release) && !getRestoreState(release) &&
       !heartbeats?.describeStale("health", release);
     return Failed.absent || isTolerated
@@ -212,10 +224,20 @@ export function readRollout(
     findCondition(sources.states.get(label)?.object.status?.conditions, "Ready")?.status === "True"
   );
   if (hasFailed && Failed.present && (cause?.reason !== "SourceFailed" || isFetched)) {
-    return { state: error ? "Failed" : "Interrupted", message, isDeployed };
+    return {
+      state: error ? "Failed" : "Interrupted",
+      message,
+      isDeployed,
+      cause: selectOwnCause(release, cause?.message),
+    };
   }
   if ("failsIfLasting" in verdict) return { state: "Unsupplied", message, isDeployed };
   return { state: error ? "Blocked" : state === "RollingOut" ? state : "Waiting", message, isDeployed };
+}
+
+/** The messages of a parent quote its children, which can belong to other teams. */
+function selectOwnCause({ spec }: Release, message: string | undefined): string | undefined {
+  return spec.hub ? undefined : message;
 }
 
 function readViewSources(view: RelationView, release: Release): Sources {

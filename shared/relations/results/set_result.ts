@@ -31,7 +31,8 @@ import { groupBranchInputs } from "../branch_inputs.ts";
 import type { CommitScope } from "../scope.ts";
 import { formatVerdict, isRecovering } from "../verdicts/set_progress.ts";
 import { formatApplication, type RelationView } from "../view.ts";
-import { describeHold, readRollout } from "./release_result.ts";
+import { findCarrier } from "./carrier.ts";
+import { describeHold, readCarrier, readRollout } from "./release_result.ts";
 import { describeSetHold, readMemberRecord, readSetRecord } from "./set_record.ts";
 import { type CommitResult, SUCCEEDED, withLaterFailure } from "./states.ts";
 
@@ -171,7 +172,11 @@ export function readMemberResult(scope: CommitScope, member: Release, set: Relea
   if (verdict?.cause === "StepFailed" && own.state !== "Failed") {
     const isLater = (step ?? 0) > verdict.step;
     const isFinal = ["RolledBack", "CheckFailed"].includes(verdict.failure.reason ?? "");
-    if (isFinal || (isLater && !hasContent)) return { state: isLater ? "Stopped" : "Failed", message: "" };
+    if (isLater && (isFinal || !hasContent)) return { state: "Stopped", message: "" };
+    if (isFinal) {
+      const tried = scope.age === undefined ? undefined : readCarrier(scope, member, findCarrier(scope, member));
+      return { state: "Failed", message: "", cause: tried?.cause };
+    }
   }
   // A recreated set has Releases before it has a status.
   const hasChecks = verdict

@@ -41,6 +41,8 @@ export interface CommitResult {
   carriedBy?: string | undefined;
   /** Whether later rollouts have followed, so that no retry or recovery can change the result. */
   isFinal?: boolean;
+  /** Why it has failed, from the Release's own redacted status. It quotes no other application. */
+  cause?: string | undefined;
   /** Why it is superseded, in words that name no other team's objects. */
   summary?: string;
   /** What it waits for, in words that name no other team's objects or commits. */

@@ -301,7 +301,10 @@ Deno.test("a commit status blames no later step for a rollback, and is pending d
   const sha = await system.repository.commit(webImage("img:broken"));
   await untilMatch(() => convoy(system, "status fleet"), /was rolled back/);
   await addNotification(system, receiver);
-  await untilMatch(() => listStatuses(receiver, sha)[0], /^failure: 1 of 2 Releases failed: web-staging$/);
+  await untilMatch(
+    () => listStatuses(receiver, sha)[0],
+    /^failure: 1 of 2 Releases failed: web-staging\. .*img:broken/,
+  );
   await convoy(system, "sync fleet");
   await convoy(system, "sync releaseset/web");
   await untilMatch(() => listStatuses(receiver, sha).slice(1).join(), /^pending: Rolling out to 2 Releases,failure/);

@@ -1,8 +1,8 @@
 /** A failure is listed once, with its cause and the commit that introduced it, while another team keeps committing. */
 import assert from "node:assert/strict";
-import { RELEASES } from "../../../shared/api/mod.ts";
+import { RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { testShop } from "../teams/shop.ts";
+import { object, testShop } from "../teams/shop.ts";
 import {
   addOtherRepository,
   app,
@@ -231,4 +231,21 @@ testShop("a set's render error names the commit that introduced it", CHART_SET, 
   assert.match(output, new RegExp(`^error: .*bad.yaml.* arrived together with ${last}, so`, "m"));
   assert.doesNotMatch(output, new RegExp(good!));
   assert.match(await fleet.output("status"), new RegExp(`failed on c1 with ${broken}: Cannot render`));
+});
+
+const SECRET_INPUT = child("web", { render: { substitute: { variablesFrom: [{ kind: "Secret", name: "web" }] } } });
+
+testShop("a commit status has the masked cause", { ...CHART_SET, ...app("web", "1") }, async (shop, fleet) => {
+  const [unrendered] = await shop.push({ "app/templates/bad.yaml": "{{ broken" });
+  await shop.expectStatus(unrendered, "failure: . of 2 Releases failed: app-c1.*bad.yaml.*not defined");
+
+  await fleet.apply(SECRETS, "web", { stringData: { password: "swordfish swordfish" } });
+  const [rejected] = await shop.push({ ...SECRET_INPUT, "web/map.yaml": object("map", "${password}") });
+  await shop.expectStatus(rejected, "failure: 1 of 2 Releases failed: web. ConfigMap .*map");
+  const [refused] = await shop.push({ "hub/web.yaml": BROKEN });
+  await shop.expectStatus(refused, "failure: .* failed: root. .*web.yaml");
+  for (const { text } of fleet.platform.receiver.requests) {
+    assert.doesNotMatch(text, /swordfish/);
+    assert.ok(JSON.parse(text).description.length <= 140, text);
+  }
 });

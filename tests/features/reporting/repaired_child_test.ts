@@ -64,7 +64,7 @@ testFleet("the commit that repairs a child does not fail while the parent's heal
 testFleet("a commit to a child that leaves it broken fails at once, and names the child", FILES, async (fleet) => {
   const read = (await breakChild(fleet))(await fleet.commit({ "web/README.md": "Notes" }));
   await fleet.run(8);
-  assert.match(await read(), /^failure: .*web$/m);
+  assert.match(await read(), /^failure: .* failed: web\. .*cannot pull image/m);
 });
 
 testFleet("such a commit also fails if only the parent is selected", FILES, async (fleet) => {
