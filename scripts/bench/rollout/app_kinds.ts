@@ -7,6 +7,8 @@ export interface AppKind {
   /** Returns the files to commit, by path. */
   changedFiles(change: Change): Record<string, string>;
   releaseSpec: ReleaseSpecOf;
+  /** Whether each application is a ReleaseSet of one cluster. */
+  inSets?: boolean;
   /** By default, the four objects of `appManifests`. */
   contents?: AppContents;
 }

@@ -29,14 +29,20 @@ interface Comparison {
   maxPeakMiB?: number;
 }
 
+const NAMES = {
+  install: "first install",
+  one: "commit that changes one",
+  all: "commit that changes all",
+  peak: "peak memory of Convoy",
+};
+
 export function benchCommits(options: CommitOptions): Promise<Row[]> {
-  const names = {
-    install: "first install",
-    one: "commit that changes one",
-    all: "commit that changes all",
-    peak: "peak memory of Convoy",
-  };
-  return compare({ part: "commits", kind: KUSTOMIZATIONS, names, maxPeakMiB: GOALS.peakMiB }, options);
+  return compare({ part: "commits", kind: KUSTOMIZATIONS, names: NAMES, maxPeakMiB: GOALS.peakMiB }, options);
+}
+
+export async function benchSets(options: CommitOptions): Promise<Row[]> {
+  const rows = await compare({ part: "sets", kind: { ...KUSTOMIZATIONS, inSets: true }, names: NAMES }, options);
+  return rows.map((row) => ({ ...row, work: `sets: ${row.work}` }));
 }
 
 export function benchHelm(options: CommitOptions): Promise<Row[]> {

@@ -1,7 +1,7 @@
 /** Runs the rollout benchmarks and compares the results with their goals. @module */
 import { median } from "../apiserver/run.ts";
 import { createRow, type Row } from "../rows.ts";
-import { benchCommits, benchHelm } from "./commits.ts";
+import { benchCommits, benchHelm, benchSets } from "./commits.ts";
 import { benchDistant } from "./compare/distant.ts";
 import { benchFetch } from "./compare/large_repository.ts";
 import { benchCharts, benchFlux } from "./compare/rollouts.ts";
@@ -23,6 +23,7 @@ interface PartDefinition {
 export const PARTS: Record<string, PartDefinition> = {
   commits: { releases: 500, run: benchCommits },
   helm: { releases: 500, run: benchHelm },
+  sets: { releases: 500, run: benchSets, isHeavy: true },
   plan: { releases: 500, run: benchSmallPlan },
   "fleet-plan": { releases: 1_000, run: benchFleetPlan },
   real: { releases: 1_000, run: (options) => benchTargets(options, "real", options.releases) },

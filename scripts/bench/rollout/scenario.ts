@@ -1,5 +1,13 @@
 /** Measures one rollout, from an empty Convoy until all Releases are Applied. @module */
-import { API_VERSION, CLUSTERS, GIT_REPOSITORIES, type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  CLUSTERS,
+  GIT_REPOSITORIES,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  SECRETS,
+} from "../../../shared/api/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
 import { startProfile } from "../cpu_profile.ts";
@@ -127,19 +135,30 @@ export const folderSpec: ReleaseSpecOf = (app) => ({ source: { git: { repository
 
 export const releaseName = (app: number, cluster: string): string => `${appName(app)}-${cluster}`;
 
-/** Creates the repository, Clusters and Releases through the API with concurrent requests. */
+/**
+ * Creates the repository, Clusters and Releases through the API with concurrent requests.
+ * @param inSets creates a ReleaseSet for each application instead, which gives its Releases the same names
+ */
 export async function createObjects(
   client: KubeClient,
   repository: string,
   clusters: readonly [name: string, kubeconfig: string][],
   perCluster: number,
   specOf: ReleaseSpecOf = folderSpec,
+  inSets = false,
 ): Promise<void> {
   await createObject(client, GIT_REPOSITORIES, "apps", { spec: { url: repository } });
   await inParallel(clusters, async ([name, kubeconfig]) => {
     await createObject(client, SECRETS, name, { stringData: { kubeconfig } });
     await createObject(client, CLUSTERS, name, { spec: { kubeconfigSecretRef: { name } } });
   });
+  if (inSets) {
+    const names = clusters.map(([name]) => name);
+    return await inParallel(Array.from({ length: perCluster }, (_, i) => i), async (i) => {
+      const spec = { clusters: { names }, template: { spec: specOf(i, names[0]!) } };
+      await createObject(client, RELEASE_SETS, appName(i), { spec });
+    });
+  }
   const releases = Array.from({ length: perCluster }, (_, i) => clusters.map(([cluster]) => ({ i, cluster }))).flat();
   await inParallel(releases, async ({ i, cluster }) => {
     const spec = { cluster: { name: cluster }, ...specOf(i, cluster) };

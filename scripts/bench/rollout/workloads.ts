@@ -39,7 +39,8 @@ export async function withConvoy<T>(
   const { convoy, releases } = hub;
   const repository = await TestRepository.create(hub.dir);
   const clusters = [...target.kubeconfigs];
-  let trigger = () => createObjects(convoy.client, repository.url, clusters, options.releases, kind.releaseSpec);
+  let trigger = () =>
+    createObjects(convoy.client, repository.url, clusters, options.releases, kind.releaseSpec, kind.inSets);
   const readCpu = async () => ({ convoy: (await readUsage(convoy.pid)).cpu, target: await target.cpu() });
 
   return await task(async (change, profileFile) => {
@@ -59,7 +60,8 @@ export async function withConvoy<T>(
       trigger(),
     ]);
     trigger = () => hub.sendWebhook(repository.url);
-    await hub.waitUntilIdle(options.releases, commit);
+    // The Release of a set stays at the last commit that has changed it.
+    await hub.waitUntilIdle(...kind.inSets ? [names.size, commit] as const : [options.releases, commit] as const);
     if (profile) await Deno.writeTextFile(profileFile, JSON.stringify(await profile.end()));
     const after = await convoy.metrics();
     const usage = await readUsage(convoy.pid);

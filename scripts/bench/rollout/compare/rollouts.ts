@@ -6,7 +6,7 @@ import { type Change, spreadApps, withTarget } from "../kustomizations.ts";
 import { listBuilds } from "./baseline.ts";
 import { LARGE_CHART } from "./large_chart.ts";
 import { type Goals, Results } from "./results.ts";
-import { createConvoyTool, FLUX, HELM, type Tool } from "./tools.ts";
+import { createConvoyTool, FLUX, HELM, inSets, type Tool } from "./tools.ts";
 
 export interface CompareOptions extends CommitOptions {
   /** A commit of Convoy. */
@@ -16,6 +16,11 @@ export interface CompareOptions extends CommitOptions {
 const GOALS: Goals = {
   baseline: { "CPU time to change all": 1, "peak memory": 1 },
   Flux: { "time to install": 0.5, "time to change all": 0.454, "time to change one": 0.02 },
+};
+
+const SET_GOALS: Goals = {
+  Convoy: { "time to install": 1.5, "time to change all": 1.5, "time to change one": 2, "peak memory": 1.1 },
+  Flux: { "time to install": 1, "time to change all": 1 },
 };
 
 export function benchFlux(options: CompareOptions): Promise<Row[]> {
@@ -29,6 +34,8 @@ export function benchCharts(options: CompareOptions): Promise<Row[]> {
 async function compare(part: string, kind: AppKind, other: Tool, options: CompareOptions): Promise<Row[]> {
   const { releases, rounds } = options;
   const tools = (await listBuilds(options.baseline)).map(createConvoyTool);
+  const sets = kind === KUSTOMIZATIONS ? inSets(tools[0]!) : undefined;
+  if (sets) tools.push(sets);
   if (options.target === "real") tools.push(other);
   const results = new Results(part, options.progress);
   const apps = Array.from({ length: releases }, (_, app) => app);
@@ -52,5 +59,5 @@ async function compare(part: string, kind: AppKind, other: Tool, options: Compar
     // Each round starts with another tool, so that a trend in the machine's speed favors none.
     tools.push(tools.shift()!);
   }
-  return results.toRows(GOALS);
+  return [...results.toRows(GOALS), ...sets ? results.toRatios(sets.name, SET_GOALS) : []];
 }

@@ -52,6 +52,14 @@ export function createConvoyTool({ name, command }: Build): Tool {
   };
 }
 
+/** Deploys each application as a ReleaseSet of one cluster. */
+export function inSets(tool: Tool): Tool {
+  return {
+    name: "ReleaseSets",
+    use: (setup, task) => tool.use({ ...setup, kind: { ...setup.kind, inSets: true } }, task),
+  };
+}
+
 export const FLUX: Tool = {
   name: "Flux",
   use: ({ target, kind, releases }, task) =>
