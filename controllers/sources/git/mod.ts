@@ -13,5 +13,5 @@ export {
 export { type Change, fetchChange, type FetchedChange, newAddressFailure } from "./change/fetch_change.ts";
 export type { SubmoduleCheck } from "./read_files.ts";
 export { GitHubApps } from "../../common/git_host/mod.ts";
-export { parseRevision } from "./remote_refs.ts";
+export { formatRevision, parseRevision } from "./remote_refs.ts";
 export type { History, NewCommit } from "./history.ts";

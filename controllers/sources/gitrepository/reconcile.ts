@@ -44,6 +44,10 @@ import {
 import { sha256 } from "../../../shared/hub/mod.ts";
 import { addChanges, loadBranch } from "../../../shared/hub/unaffected/mod.ts";
 import { listKnownCommits, recordCommits } from "./record_commits.ts";
+import { isSnapshot, StoredCommits } from "./stored_commits.ts";
+
+/** The commit of a snapshot cannot change. This is the interval for checking that its files are still stored. */
+const SNAPSHOT_CHECK_MS = 600_000;
 
 interface GitSourceDeps extends SourceDeps {
   artifacts: ArtifactStore;
@@ -71,10 +75,12 @@ export class GitSourceReconciler {
   readonly #polls = new Map<string, { dueAt: number; handled: string; requestedAt: string }>();
   readonly #memories = new Map<string, PollMemory & { generation: string }>();
   readonly #githubApps: GitHubApps;
+  readonly #stored: StoredCommits;
   readonly #status: SourceStatusWriter<GitRepository>;
 
   constructor(private readonly deps: GitSourceDeps) {
     this.#githubApps = new GitHubApps(deps.clock);
+    this.#stored = new StoredCommits(deps.artifacts, deps.clock);
     this.#status = new SourceStatusWriter({ ...deps, resource: GIT_REPOSITORIES });
   }
 
@@ -121,7 +127,13 @@ export class GitSourceReconciler {
       this.#failures.set(key, (this.#failures.get(key) ?? 0) + 1);
       await this.#reportFailure(repository, failure, requests, signal);
     }
-    const after = nextFetchDelay(durationMs(interval), this.#failures.get(key) ?? 0, random, failure);
+    const isSettled = isSnapshot(repository) && !failure && !repository.spec.verify;
+    const after = nextFetchDelay(
+      isSettled ? SNAPSHOT_CHECK_MS : durationMs(interval),
+      this.#failures.get(key) ?? 0,
+      random,
+      failure,
+    );
     this.#polls.set(key, { dueAt: clock.monotonic() + after, handled, requestedAt: requestedAt(repository) });
     return { after };
   }
@@ -157,14 +169,28 @@ export class GitSourceReconciler {
     expectsChange: boolean,
     signal: AbortSignal,
   ): Promise<FetchResult> {
-    const { client, clones } = this.deps;
-    const { spec, status, metadata: { namespace = "" } } = repository;
+    const { spec, metadata: { namespace = "" } } = repository;
     const secret = (ref: { name: string } | undefined, field: string) =>
-      ref && readSecret(client, { namespace, name: ref.name }, field, signal);
-    const secrets: Secrets = {
-      login: await secret(spec.secretRef, "spec.secretRef"),
-      keys: await secret(spec.verify?.secretRef, "spec.verify.secretRef"),
+      ref && readSecret(this.deps.client, { namespace, name: ref.name }, field, signal);
+    const keys = await secret(spec.verify?.secretRef, "spec.verify.secretRef");
+    const fetch = async (): Promise<FetchResult> => {
+      const login = await secret(spec.secretRef, "spec.secretRef");
+      const fetched = await this.#fetchRemote(key, repository, { login, keys }, expectsChange, signal);
+      this.#stored.record(repository, hashSecret(keys), fetched);
+      return fetched;
     };
+    return await (isSnapshot(repository) ? this.#stored.provide(repository, hashSecret(keys), fetch) : fetch());
+  }
+
+  async #fetchRemote(
+    key: string,
+    repository: GitRepository,
+    secrets: Secrets,
+    expectsChange: boolean,
+    signal: AbortSignal,
+  ): Promise<FetchResult> {
+    const { client, clones } = this.deps;
+    const { spec, status } = repository;
     const generation = generationKey(repository);
     const keys = hashSecret(secrets.keys);
     const last = this.#fetched.get(key);
@@ -245,7 +271,7 @@ export class GitSourceReconciler {
       if (hasReason(error, "Conflict")) await deleteCommits(commitsRef);
       throw error;
     });
-    if (!written || same) return;
+    if (!written || same || isSnapshot(repository)) return;
     if (rewrite) events.event(repository, "Warning", rewrite.reason, rewrite.message);
     if (pointers.length > 0) {
       const warning = `${revision}${formatLfsPointers(pointers)}; store files that Releases need outside Git LFS`;

@@ -42,6 +42,8 @@ export class DiskArtifactStore implements ArtifactStore {
   readonly #clock: Clock;
   readonly #options: DiskArtifactStoreOptions;
   readonly #trees = new LRUCache<string, Tree>({ max: 64 });
+  /** The digests of the trees that have been read or written, so that checking for one needs no memory for its entries. */
+  readonly #known = new Set<string>();
   readonly #paths = new PathDigests((hash) => this.#readBlob(hash));
   readonly #fetching = new Map<string, Promise<Tree>>();
   /** The number of running prunes, which may delete the files of any unreferenced tree. */
@@ -76,7 +78,7 @@ export class DiskArtifactStore implements ArtifactStore {
 
   async has(digest: string): Promise<boolean> {
     await this.start();
-    return await this.#loadTree(digest) !== undefined;
+    return this.#known.has(digest) || await this.#loadTree(digest) !== undefined;
   }
 
   async putEntries(entries: AsyncIterable<NewEntry>, base?: BaseArtifact): Promise<string> {
@@ -279,6 +281,7 @@ export class DiskArtifactStore implements ArtifactStore {
     await writeAtomically(path, JSON.stringify(tree.entries), this.#tempDir);
     await utimes(path, now, now);
     this.#trees.set(digest, tree);
+    this.#known.add(digest);
     this.#options.recovery?.recordStored(digest);
     return digest;
   }
@@ -298,13 +301,19 @@ export class DiskArtifactStore implements ArtifactStore {
     const tree = await this.#readTree(digest);
     // The file may have been removed after it was opened.
     if (removals !== this.#removals) return await this.#loadTree(digest);
-    if (tree) this.#trees.set(digest, tree);
+    if (!tree) {
+      this.#known.delete(digest);
+      return undefined;
+    }
+    this.#trees.set(digest, tree);
+    this.#known.add(digest);
     return tree;
   }
 
   async #removeTree(digest: string, path = this.#treePath(digest)): Promise<void> {
     await rm(path, { force: true });
     this.#trees.delete(digest);
+    this.#known.delete(digest);
     this.#removals++;
   }
 

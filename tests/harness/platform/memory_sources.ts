@@ -52,6 +52,8 @@ export class MemorySources implements Sources {
   /** The newest commit of `main`. */
   #head: Published | undefined;
   unlimitedFetches = 0;
+  /** The commits that were requested by their hash. */
+  readonly requestedCommits: string[] = [];
   #isDown = false;
   #failing: readonly string[] = [];
 
@@ -138,6 +140,7 @@ export class MemorySources implements Sources {
       if (!signal.aborted) await once(signal, "abort");
       throw signal.reason;
     }
+    if (ref?.commit) this.requestedCommits.push(ref.commit);
     const found = this.#find("", ref?.commit);
     const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
     const digest = await store(artifacts, found);
