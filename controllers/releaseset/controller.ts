@@ -3,6 +3,7 @@ import {
   type Cluster,
   type GitRepository,
   listSourceUses,
+  ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   RELEASE_SETS,
   type ReleaseSet,
@@ -13,6 +14,7 @@ import {
 import { type Enqueue, findCondition } from "../../shared/kube/controller/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
+import { arePathsUnchanged } from "../../shared/hub/unaffected/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import { CheckRunner } from "./checks/mod.ts";
@@ -30,6 +32,8 @@ const DEBOUNCE_MS = 200;
 const CLEANUP_DELAY_MS = 3_000;
 /** The same for finished previews, each batch of which changes the status. */
 const PREVIEW_DELAY_MS = 1_000;
+/** The delay of the sets whose files a commit leaves unchanged, which lets the others go first. */
+const UNAFFECTED_DELAY_MS = 1_000;
 
 type Informers = ReleaseInformers & { sets: Informer<ReleaseSet> };
 
@@ -101,6 +105,22 @@ function addEventHandlers(
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
+  const enqueueReaders = (old: GitRepository | undefined, repository: GitRepository): void => {
+    const isOnlyCommit = old !== undefined && hasSameDetails(old, repository);
+    if (isOnlyCommit && hasSameCommit(old, repository)) return;
+    if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
+      // Each set has its own snapshots. One that names the snapshot of another set notices a change at its next poll.
+      const owner = repository.metadata.annotations[SNAPSHOT_OWNER] ?? findOwningSets(sets, repository).map(keyOf)[0];
+      if (owner) enqueue.addAfter(owner, repository.status ? 0 : UNAFFECTED_DELAY_MS);
+      return;
+    }
+    const since = isOnlyCommit ? old.status?.artifact : undefined;
+    for (const set of listInNamespace(sets, repository.metadata.namespace ?? "")) {
+      const paths = since && set.status?.reads?.[keyOf(repository)];
+      const delay = !paths ? DEBOUNCE_MS : arePathsUnchanged(repository, paths, since) ? UNAFFECTED_DELAY_MS : 0;
+      enqueue.addAfter(keyOf(set), delay);
+    }
+  };
   return [
     watchGrants(grants, enqueueNamespace),
     releases.addHandler({
@@ -126,21 +146,7 @@ function addEventHandlers(
       },
       onDelete: enqueueNamespace,
     }),
-    repositories.addHandler({
-      onAdd(repository) {
-        enqueueNamespace(repository);
-        enqueueSnapshotOwner(repository);
-      },
-      onUpdate(old, repository) {
-        const isSame = old.metadata.generation === repository.metadata.generation &&
-          old.status?.artifact?.digest === repository.status?.artifact?.digest &&
-          equalJson(old.status?.dependencies, repository.status?.dependencies) &&
-          equalJson(old.status?.pullRequests, repository.status?.pullRequests) &&
-          equalJson(old.status?.conditions, repository.status?.conditions) &&
-          equalJson(old.status?.handledSyncRequests, repository.status?.handledSyncRequests);
-        if (!isSame) enqueueNamespace(repository);
-      },
-    }),
+    repositories.addHandler({ onAdd: (repository) => enqueueReaders(undefined, repository), onUpdate: enqueueReaders }),
     ...Object.values(registries).map((informer) =>
       informer.addHandler({
         onAdd: enqueueNamespace,
@@ -152,4 +158,16 @@ function addEventHandlers(
       })
     ),
   ];
+}
+
+/** The `Ready` condition names the commit. */
+function hasSameCommit({ status: a }: GitRepository, { status: b }: GitRepository): boolean {
+  return a?.artifact?.digest === b?.artifact?.digest && equalJson(a?.conditions, b?.conditions);
+}
+
+/** Compares everything else that a set reads of a GitRepository. */
+function hasSameDetails(a: GitRepository, b: GitRepository): boolean {
+  const fields = ["dependencies", "pullRequests", "handledSyncRequests"] as const;
+  return a.metadata.generation === b.metadata.generation &&
+    fields.every((field) => equalJson(a.status?.[field], b.status?.[field]));
 }

@@ -91,9 +91,9 @@ export function listInNamespace<T extends KubeObject>(informer: Informer<T>, nam
   return informer.byIndex(BY_NAMESPACE, namespace);
 }
 
-/** Returns the ReleaseSet that a Release's label refers to, or an empty list. */
-export function findOwningSets(sets: Informer<ReleaseSet>, release: Release): ReleaseSet[] {
-  const key = owningSetKey(release);
+/** Returns the ReleaseSet that the label of a Release or a snapshot refers to, or an empty list. */
+export function findOwningSets(sets: Informer<ReleaseSet>, object: KubeObject): ReleaseSet[] {
+  const key = owningSetKey(object);
   return key === undefined ? [] : sets.byIndex(BY_LABEL, key);
 }
 

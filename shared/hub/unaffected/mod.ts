@@ -4,7 +4,7 @@
  * @module
  */
 export { carryRevisions, hasRecordedCommits, hasSameFiles, hasUnchangedFiles } from "./carry_revisions.ts";
-export { addChanges, isFetched, listDirectories, summarizePaths } from "./changed_paths.ts";
+export { addChanges, arePathsUnchanged, isFetched, listDirectories, summarizePaths } from "./changed_paths.ts";
 export { type EarlierFile, loadCommitArtifact, MAX_BATCH, storeEarlierFiles } from "./commit_artifact.ts";
 export { addEqualRevisions } from "./equal_revisions.ts";
 export { type Carry, type KnownObjects, loadCarried, readCarried, withCarriedRevisions } from "./read_carried.ts";
