@@ -23,7 +23,7 @@ export async function resolveNewest(
     return { reason: "PinOutdated", message };
   }
   const inputs = await cache.inputs.read(deps, set, selected, signal);
-  if ("message" in inputs) return inputs;
+  if ("message" in inputs) return inputs.isBrief ? undefined : inputs;
   const isNew = cache.store.isNew(set, revisions, inputs, selected);
   // A commit that changes no files can still change the set, and `status.sources` would report it as rolled out.
   if (inputs.child && (isNew || !equalJson(inputs.sources.sources, sources))) {

@@ -42,6 +42,8 @@ export interface CurrentInputs {
 export interface InputWait {
   reason: "WaitingForSource" | "LimitExceeded" | "PinOutdated";
   message: string;
+  /** Whether the wait is too short to be reported. */
+  isBrief?: boolean | undefined;
   /** Whether the sync request is handled nevertheless. */
   isSynced?: boolean;
   /** The new value of `status.sources`, if the sources were resolved. */
@@ -78,6 +80,7 @@ export class InputReader {
       return {
         reason: "WaitingForSource",
         message: sources.waiting,
+        isBrief: sources.isBrief,
         sources: sources.sources,
         artifacts: sources.artifacts,
       };

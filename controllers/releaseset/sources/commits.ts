@@ -1,7 +1,7 @@
 /**
  * Resolves Git sources to commits. For each commit that changes what its Releases read, a set creates a
  * snapshot: a copy of the followed GitRepository that is fixed at that commit. It is in the same namespace as the
- * original, whose Secrets it references. A remote base that has moved also leads to a new snapshot.
+ * original, whose stored files it gets and whose Secrets it references. A remote base that has moved also leads to a new snapshot.
  *
  * @module
  */
@@ -91,6 +91,7 @@ export async function resolveCommits(
   const pins = new Map<string, SourcePin | SourceProblem>();
   const result = { pins };
   const requested = new Set<string>();
+  let isBrief = false;
   const paths = new Map<string, string[]>();
   /** Creates the snapshot of a commit unless it exists. The head of a pull request keeps its first one. */
   const request = async (source: GitRepository, commit: string, isHead = false): Promise<RequestedSnapshot> => {
@@ -100,7 +101,9 @@ export async function resolveCommits(
     );
     const name = existing?.metadata.name ?? chooseSnapshotName(set, source, commit, candidates);
     const id = `${keyOf(source)} ${commit}`;
-    if (!existing && !requested.has(id)) await writeSnapshot(client, set, source, commit, name, undefined, signal);
+    if (!existing && !requested.has(id) && await writeSnapshot(client, set, source, commit, name, undefined, signal)) {
+      isBrief = true;
+    }
     requested.add(id);
     return { name, existing, waiting: `Waiting for GitRepository ${source.metadata.name} at ${commit.slice(0, 12)}` };
   };
@@ -210,7 +213,7 @@ export async function resolveCommits(
     }
   }
   const reads = Object.fromEntries(paths.entries().map(([key, all]) => [key, summarizePaths(all, MAX_READS_LENGTH)]));
-  return { ...result, sources: [...sources.values()], ...paths.size > 0 && { reads } };
+  return { ...result, isBrief, sources: [...sources.values()], ...paths.size > 0 && { reads } };
 }
 
 interface RequestedSnapshot {
@@ -310,6 +313,7 @@ export async function restoreSnapshot(
   return false;
 }
 
+/** Returns undefined after a conflict. */
 async function writeSnapshot(
   client: KubeClient,
   set: ReleaseSet,
@@ -318,7 +322,7 @@ async function writeSnapshot(
   name: string,
   live: GitRepository | undefined,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<GitRepository | undefined> {
   const { name: from, namespace = "" } = source.metadata;
   const spec = snapshotSpec(source, commit, live);
   const baseline = live?.metadata.annotations?.[BASELINE] ?? parseCommit(source.status?.artifact?.revision) ?? commit;
@@ -328,8 +332,8 @@ async function writeSnapshot(
     ...(namespace !== set.metadata.namespace && { [SNAPSHOT_OWNER]: keyOf(set) }),
   };
   // A conflict means that the cache is stale. Its update triggers another reconcile.
-  await ignoreReasons(
-    applySetObject(client, GIT_REPOSITORIES, { set, name, namespace, annotations, spec, live }, signal),
+  return await ignoreReasons(
+    applySetObject<GitRepository>(client, GIT_REPOSITORIES, { set, name, namespace, annotations, spec, live }, signal),
     "Conflict",
   );
 }

@@ -93,7 +93,16 @@ export async function resolveSources(
     waiting ??= problems[0];
   }
   const sources = [...git.sources, ...versions.sources, ...images.sources];
-  const result = { pins, sources, reads: git.reads, artifacts, waiting, references, ...revisions };
+  const result = {
+    pins,
+    sources,
+    reads: git.reads,
+    artifacts,
+    waiting,
+    isBrief: git.isBrief,
+    references,
+    ...revisions,
+  };
   cache.last = waiting === undefined ? { desired, keys, result } : undefined;
   return result;
 }

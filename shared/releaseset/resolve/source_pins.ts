@@ -55,6 +55,8 @@ export interface ResolvedSources {
   reads?: ReleaseSetStatus["reads"];
   /** Describes a fetch that has to finish before the rollout can be planned. */
   waiting?: string | undefined;
+  /** Whether a snapshot has just been created. It normally gets its files within moments, so the wait is not reported yet. */
+  isBrief?: boolean | undefined;
 }
 
 export interface ResolvedRevision extends ResolvedSources {
