@@ -148,6 +148,8 @@ export class CommitTracker {
     const rows = await readCommit(scope, { roots, managers: this.#listManagers(), only });
     // The change of the parent triggers another reconcile.
     if (!rows) return { commit: known };
+    // That no application reads the commit any more, for example after a mistyped source, ends no failure.
+    if (before === "Failure" && rows.length === 0) return scope.age === 0 ? { commit: known } : {};
     const lags = rows.filter(({ relation }) => relation === "Supplier");
     if (lags.length > 0) {
       this.pollMs = Math.min(

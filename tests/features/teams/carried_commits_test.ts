@@ -311,6 +311,7 @@ testShop("a mistyped GitRepository does not erase what a root has recorded", GEN
   }
   assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*new.yaml/m);
   assert.equal(await listApplications(fleet, first), "api Deployed");
+  await expectAnswer(shop, broken, "failure");
 });
 
 testShop("a restart does not mix the commits for which a root awaits a sync", GENERATED, async (shop, fleet) => {
