@@ -116,7 +116,8 @@ function addEventHandlers(
     }
     const since = isOnlyCommit ? old.status?.artifact : undefined;
     for (const set of listInNamespace(sets, repository.metadata.namespace ?? "")) {
-      const paths = since && set.status?.reads?.[keyOf(repository)];
+      // A commit can also reach a set through its items or its values.
+      const paths = since && !set.spec.items && !set.status?.references && set.status?.reads?.[keyOf(repository)];
       const delay = !paths ? DEBOUNCE_MS : arePathsUnchanged(repository, paths, since) ? UNAFFECTED_DELAY_MS : 0;
       enqueue.addAfter(keyOf(set), delay);
     }
