@@ -1,4 +1,5 @@
 /** Reads the result of a commit in a parent. Many teams change a parent, so only the commit's own objects count. @module */
+import { parseEntryId } from "../../status/inventory/mod.ts";
 import { GROUP, type Release, SYNC_REQUESTED_AT } from "../../api/mod.ts";
 import { readReleaseState } from "../../api/state/mod.ts";
 import { carryRevisions } from "../../hub/unaffected/mod.ts";
@@ -134,7 +135,7 @@ function isSyncing({ metadata, status }: Release): boolean {
 
 /** Data has no health, and a child of the same commit shows whether its source works. */
 function needsNoHealth(id: string, own: readonly string[]): boolean {
-  const [group, kind = ""] = id.split("|");
+  const { group, kind } = parseEntryId(id);
   if (group === "") return kind === "ConfigMap" || kind === "Secret";
   return group === GROUP && kind.endsWith("Repository") && own.some(isChildId);
 }

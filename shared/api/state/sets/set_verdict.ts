@@ -24,8 +24,7 @@ type Outcome =
   | { state: "Failed"; cause: "ReleaseBlocked"; status: StepStatus }
   | { state: "Failed"; cause: "Incomplete" | "Paused" }
   | { state: "Failed"; cause: "Pinned"; pin: StepPin }
-  /** `wasHeld` means that the revision was waiting for the step's approval, a window or the end of a freeze. */
-  | { state: "Failed"; cause: "Superseded"; step: number; wasUndone: boolean; wasHeld: boolean }
+  | { state: "Failed"; cause: "Superseded"; step: number; wasUndone: boolean }
   | { state: "Waiting"; cause: "SuccessorOpen"; step: number }
   | { state: "Failed"; cause: "SuccessorFailed"; failure: StepFailure | undefined };
 
@@ -136,8 +135,7 @@ export class RevisionFollower {
     if (set.spec.suspend) return { ...failed, cause: "Paused" };
     if (canReachStep(set, revision, goal)) return own;
     if (successors.length === 0) {
-      const wasHeld = getRevision(set, revision)?.heldStep === own.step;
-      return { ...failed, cause: "Superseded", step: own.step, wasUndone: this.#wasUndone, wasHeld };
+      return { ...failed, cause: "Superseded", step: own.step, wasUndone: this.#wasUndone };
     }
 
     const failures = successors.map((other) => findStepFailure(set, other.revision, other.passedSteps + 1));
