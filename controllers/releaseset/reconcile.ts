@@ -1,6 +1,7 @@
 /** The steps of one reconcile of a ReleaseSet, in order. @module */
 import { SetOrder } from "../../shared/releaseset/order/mod.ts";
 import { type GitRepository, pendingSetFetch, type ReleaseSet } from "../../shared/api/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
 import { decide, type Decision } from "./decide.ts";
@@ -23,11 +24,15 @@ import { waitingStatus } from "./status.ts";
  */
 const BUSY_MS = 1_000;
 const IDLE_MS = 7_000;
+/** Many busy sets poll less often, because their polls would slow down the rollouts that they wait for. */
+const MS_PER_BUSY_SET = 20;
 
 export class ReleaseSetReconciler {
   readonly #caches: SetCaches;
   readonly #order: SetOrder;
   readonly #cycles: StepCycles;
+  /** The keys of the sets whose last reconcile found work in progress. */
+  readonly #busy = new Set<string>();
 
   constructor(private readonly deps: SetDeps) {
     this.#caches = new SetCaches(deps);
@@ -37,6 +42,7 @@ export class ReleaseSetReconciler {
 
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
     const { deps } = this;
+    this.#busy.delete(key);
     const cached = deps.sets.get(key);
     if (!cached || cached.metadata.deletionTimestamp) return await this.#forget(key, signal);
     const set = deps.writeCache.newest(cached);
@@ -46,17 +52,17 @@ export class ReleaseSetReconciler {
       return await this.#wait(set, { reason: "WaitingForSource", message }, RELIST_POLL_MS, signal);
     }
     const pass = await load(deps, this.#caches.get(key, set), set, signal);
-    if (pass.revisions.isRestoring) return { after: BUSY_MS };
+    if (pass.revisions.isRestoring) return { after: this.#markBusy(set) };
 
     const newest = await resolveNewest(deps, pass);
-    if (!newest) return { after: BUSY_MS };
+    if (!newest) return { after: this.#markBusy(set) };
     if ("message" in newest && !canContinue(pass)) return await this.#wait(set, newest, IDLE_MS, signal);
     const inputs = "message" in newest ? undefined : newest;
     if (inputs && pendingSetFetch(set) && hasUnlistedImage(set, inputs.sources.sources)) pass.sync = undefined;
     await pass.cache.store.include(pass.revisions, pass.selected);
 
     const decision = await decide(deps, pass, inputs, this.#order);
-    if (!decision) return { after: BUSY_MS };
+    if (!decision) return { after: this.#markBusy(set) };
     const cycle = await this.#cycles.describe(set);
     if (cycle) decision.plan.message += `; ${cycle}`;
     // The status is written first, so that a stale set causes a conflict before any Release changes.
@@ -65,13 +71,19 @@ export class ReleaseSetReconciler {
     return this.#requeue(pass, decision, hasUpdated || written.stored.status!.clusters!.progressing > 0);
   }
 
-  #requeue({ now }: Pass, { plan, fleet, removals }: Decision, isUpdating: boolean): Action {
+  #requeue({ set, now }: Pass, { plan, fleet, removals }: Decision, isUpdating: boolean): Action {
     const { heartbeats } = this.deps;
     const isBusy = isUpdating || removals.pending?.reason === "WaitingForSuccessor" ||
       plan.progress.steps.some(({ state }) => state === "Progressing") ||
       (heartbeats?.isStarting && heartbeats.describeStale("drift"));
     const due = Math.min(plan.requeueAt ?? Infinity, fleet.removal.requeueAt ?? Infinity) - now;
-    return { after: Math.max(100, Math.min(isBusy ? BUSY_MS : IDLE_MS, due)) };
+    return { after: Math.max(100, Math.min(isBusy ? this.#markBusy(set) : IDLE_MS, due)) };
+  }
+
+  /** Returns the delay of the set's next poll. */
+  #markBusy(set: ReleaseSet): number {
+    this.#busy.add(keyOf(set));
+    return Math.min(IDLE_MS, Math.max(BUSY_MS, this.#busy.size * MS_PER_BUSY_SET));
   }
 
   async #wait(set: ReleaseSet, cause: InputWait, after: number, signal: AbortSignal): Promise<Action> {
