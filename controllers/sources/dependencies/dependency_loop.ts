@@ -136,7 +136,9 @@ function watchArtifacts(sources: Informer<Source>, enqueue: Enqueue): () => void
 
 /** Enqueues sources with dependencies when a source in their namespace changes, as it may provide credentials. */
 function watchOwners<T extends Source>(owners: Informer<T>, sources: Informer<Source>, enqueue: Enqueue): () => void {
-  const enqueueSources = ({ metadata: { namespace = "" } }: T) => {
+  const enqueueSources = ({ metadata: { namespace = "", annotations } }: T) => {
+    // A snapshot has the credentials of its original.
+    if (annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return;
     for (const source of sources.byIndex(BY_NAMESPACE, namespace)) {
       if (source.status?.dependencies) enqueue.add(keyOf(source));
     }

@@ -76,7 +76,8 @@ export class DependencyReconciler {
     const needs = source.spec.suspend ? stored.map(toDependency) : await this.deps.listDependencies(source);
     const followed = await this.#listSnapshotRemotes(source);
     const all = new Map([...needs, ...followed.needs].map((need) => [getDependencyKey(need), need]));
-    const entries = [...followed.entries, ...this.#listInherited(source), ...stored];
+    const isComplete = all.keys().every((id) => cache.items.has(id));
+    const entries = [...followed.entries, ...isComplete ? [] : this.#listInherited(source), ...stored];
     cache.update([...all.values()].slice(0, MAX_DEPENDENCIES), entries);
     this.#startDueFetches(key, source, cache);
     this.deps.reports.report(source, sortByKey(cache.items).map(([, item]) => item.entry).filter(hasResult));
@@ -85,11 +86,17 @@ export class DependencyReconciler {
     return next === Infinity ? { await: "change" } : { after: Math.max(0, next - this.deps.clock.monotonic()) };
   }
 
-  /** A ReleaseSet's snapshot starts with the results of its original, so that moving a Release to it changes nothing. */
+  /**
+   * A ReleaseSet's snapshot starts with the results of its original, so that moving a Release to it changes nothing. It
+   * also gets the fixed versions that other snapshots have downloaded.
+   */
   #listInherited({ metadata }: Source): Dependency[] {
-    const original = metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
-    const entries = original ? this.deps.get(`${metadata.namespace}/${original}`)?.status?.dependencies : undefined;
-    return entries?.filter(isFetched) ?? [];
+    const name = metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+    const original = name ? this.deps.get(`${metadata.namespace}/${name}`) : undefined;
+    if (!original) return [];
+    const fixed = this.deps.listSnapshots(original).flatMap(({ status }) => status?.dependencies ?? [])
+      .filter(({ content }) => content === undefined);
+    return [...fixed, ...original.status?.dependencies ?? []].filter(isFetched);
   }
 
   /**

@@ -10,6 +10,7 @@ import {
   HELM_REGISTRIES,
   type HelmRegistry,
   type Release,
+  RELEASE_SETS,
 } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually, FakeRegistry, tarGz } from "../../support/base/mod.ts";
@@ -147,4 +148,29 @@ Deno.test("convoy render DIR and diff -f DIR download dependencies as the contro
   assert.deepEqual([await renderOffline("web"), await renderOffline("api")], [0, 1]);
   assert.match(output, /value: 17\.4\.0[^]*Cannot download the dependency redis[^]*pass --kubeconfig/);
   assert.ok(!existsSync(join(local, "web/charts")));
+});
+
+Deno.test("a commit to a set's chart does not download its fixed dependency again", async () => {
+  await using charts = await ChartRepository.start();
+  await charts.add("redis", "17.3.1", { "templates/c.yaml": configMap("cache", {}, "default") });
+  await using system = await startVirtualSystem();
+  const deploy = async (value: string): Promise<void> => {
+    await system.repository.commit({
+      ...chart("web", dependency(charts.url, "redis", "17.3.1")),
+      "web/templates/a.yaml": configMap("web", { value }, "default"),
+    });
+    await eventually(async () => await readValue(system, "web").catch(() => "") === value, { timeout: 60_000 });
+  };
+  await addRegistry(system, "stable", { url: charts.url });
+  await system.addRepository();
+  await system.apply(RELEASE_SETS, {
+    apiVersion: API_VERSION,
+    kind: "ReleaseSet",
+    metadata: { name: "web", namespace: NS },
+    spec: { clusters: { names: ["c1"] }, template: { spec: { source: { git: { repository: "apps", path: "web" } } } } },
+  });
+  await deploy("1");
+  charts.files.clear();
+  await deploy("2");
+  assert.equal(charts.served.filter((path) => path.endsWith(".tgz")).length, 1);
 });
