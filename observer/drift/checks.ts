@@ -6,7 +6,8 @@ import { backoffDelay, inParallel } from "../../shared/base/runtime/mod.ts";
 import { applyOverrides, findSkipMarker, MutationError } from "../../shared/cluster/apply/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
-import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
+import { createValueReader, runsStoredRender, withClusterValues } from "../../shared/release/desired/mod.ts";
+import { getRender, keepClusterValues, RenderError, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { entryId, isObserved, type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
 import { APPLY_WAIT_MS, type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
 import type { CachedCheck, DriftCache, DriftResult, StoredDrift } from "./cache.ts";
@@ -14,7 +15,7 @@ import { type CheckInput, checkObject } from "./check.ts";
 import type { EntryDrift } from "./condition.ts";
 import { CrdSchemas } from "./crd_schemas.ts";
 import { getStoredResult, isStoredResultTrusted } from "./entries.ts";
-import { createRenderRedactor } from "../../shared/masking/mod.ts";
+import { createRenderRedactor, isSecret } from "../../shared/masking/mod.ts";
 
 const MAX_CONCURRENT_CHECKS = 4;
 /** After this time, a reconcile writes its partial results and requeues the Release. */
@@ -107,7 +108,7 @@ export class DriftChecks {
 
   /** Checks one entry and caches the result. Returns the retry delay in ms, or Infinity if there is a result. */
   async #checkEntry(entry: ManagedEntry, ctx: CheckContext): Promise<number> {
-    const { release, view, cache } = ctx;
+    const { view, cache } = ctx;
     const { specKey } = cache;
     const id = entryId(entry);
     const previous = cache.dirty.delete(id) ? undefined : cache.checks.get(id);
@@ -125,7 +126,7 @@ export class DriftChecks {
       return check;
     };
     const resource = view.findResource(entry);
-    const desired = await this.#loadDesired(release, entry, resource ?? { namespaced: entry.namespace !== "" });
+    const desired = await this.#loadDesired(ctx, entry, resource ?? { namespaced: entry.namespace !== "" });
     const observed = view.lookup(entry);
     const cached = observed.kind === "object" ? observed.object : undefined;
     if (typeof desired !== "string" && findSkipMarker(desired.rendered)) {
@@ -186,7 +187,7 @@ export class DriftChecks {
    * entry's stored result would otherwise hide changes to the object. Returns the ms until the next check.
    */
   async #checkWaiting(entry: ManagedEntry, ctx: CheckContext): Promise<number> {
-    const { release, view, cache } = ctx;
+    const { view, cache } = ctx;
     const id = entryId(entry);
     const now = this.#deps.clock.monotonic();
     const state = cache.waiting.getOrInsertComputed(id, () => ({ dueAt: Infinity, isOutdated: true }));
@@ -198,7 +199,7 @@ export class DriftChecks {
     const observed = view.lookup(entry);
     const cached = observed.kind === "object" ? observed.object : undefined;
     state.drift = await checkWaitingEntry(entry, async (renderRef) => {
-      const desired = await this.#loadDesired(release, { ...entry, renderRef }, { namespaced: entry.namespace !== "" });
+      const desired = await this.#loadDesired(ctx, { ...entry, renderRef }, { namespaced: entry.namespace !== "" });
       if (typeof desired === "string") return undefined;
       if (findSkipMarker(desired.rendered)) return { state: "InSync" };
       const result = resource && await this.#compare(ctx, entry, { resource, ...desired, cached });
@@ -227,24 +228,28 @@ export class DriftChecks {
 
   /** Returns the rendered object with overrides applied, or the reason why it is unavailable. */
   async #loadDesired(
-    release: Release,
+    { release, view }: CheckContext,
     entry: ManagedEntry,
     resource: Pick<Resource, "namespaced">,
   ): Promise<Pick<CheckInput, "rendered" | "redact"> | string> {
     try {
-      const render = await getRender(
-        this.#deps.client,
-        release.metadata.namespace ?? "",
-        toRenderName(entry.renderRef),
-      );
-      const rendered = findManifest(render, entry, release, resource);
+      const { client } = this.#deps;
+      const renderRef = toRenderName(entry.renderRef);
+      const render = await getRender(client, release.metadata.namespace ?? "", renderRef);
+      let rendered = findManifest(render, entry, release, resource);
       if (!rendered) return "the object is in the inventory but not in the Render";
+      if (isSecret(rendered) && runsStoredRender(release)) {
+        const completed = await withClusterValues(client, release, renderRef, render);
+        rendered = await keepClusterValues(rendered, completed, createValueReader(client, release, view.target));
+      }
       return {
         rendered: applyOverrides(rendered, release, this.#deps.clock.now()),
         redact: createRenderRedactor(release, [render]),
       };
     } catch (error) {
-      if (error instanceof RenderStoreError || error instanceof MutationError) return error.message;
+      if (error instanceof RenderStoreError || error instanceof MutationError || error instanceof RenderError) {
+        return error.message;
+      }
       throw error;
     }
   }

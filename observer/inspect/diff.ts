@@ -10,13 +10,7 @@ import {
   isApplyNoOp,
   OWNER_LABEL,
 } from "../../shared/cluster/apply/mod.ts";
-import {
-  type DiffSide,
-  formatChanges,
-  formatDiff,
-  type ReportEntry,
-  toDiffSide,
-} from "../../shared/cluster/diff/mod.ts";
+import { formatChanges, formatDiff, type ReportEntry, toDiffSide } from "../../shared/cluster/diff/mod.ts";
 import { isOwned, listByNamespace } from "../../shared/cluster/inspect/mod.ts";
 import { withClient } from "../../shared/cluster/target/mod.ts";
 import {
@@ -28,7 +22,8 @@ import {
   type Unstructured,
 } from "../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../shared/render/pipeline/mod.ts";
-import { compareLive } from "../../shared/release/preview/compare_live.ts";
+import { withClusterValues } from "../../shared/release/desired/mod.ts";
+import { compareLive, type Side } from "../../shared/release/preview/compare_live.ts";
 import { type ComparedRenders, findRender, readRender, reviewRollout } from "../../shared/release/diff/mod.ts";
 import { entryId, toEntryKey, toRenderName } from "../../shared/status/inventory/mod.ts";
 import type { Inspection } from "./access.ts";
@@ -48,13 +43,14 @@ export async function inspectDiff(
   const { client, release, inventory } = inspection;
   const isDrift = query.to === "live";
   const { renderRef, revision } = findRender(release, isDrift ? query.from : query.to);
-  const { objects } = await readRender(client, release, { renderRef, revision });
+  const stored = await readRender(client, release, { renderRef, revision });
+  const { objects, clusterValues } = await withClusterValues(client, release, renderRef, stored);
   const mask = (await inspection.loadMasks(release, inventory, renderRef)).current;
   const settled = isDrift ? await findSettled(inspection, objects) : new Map<Unstructured, string>();
   const unsettled = objects.filter((object) => !settled.has(object));
   const { hasForeign, ...content } = await compareOwned(
     { ...inspection, inventory: omitEntries(inventory, new Set(settled.values())) },
-    { ...toDiffSide({ renderRef, revision }), objects: unsettled, renderRef },
+    { ...toDiffSide({ renderRef, revision }), objects: unsettled, renderRef, clusterValues },
     mask,
     { isDrift, isInventoryOnly: isDrift || query.inventoryOnly === true },
   );
@@ -71,7 +67,7 @@ export async function inspectDiff(
 /** Compares manifests with the cluster, and removes everything that was read from objects that the Release does not own. */
 export async function compareOwned(
   inspection: Inspection,
-  side: DiffSide & RenderFacts,
+  side: Side,
   mask: Mask,
   options = { isDrift: true, isInventoryOnly: true },
 ): Promise<ComparedRenders & { hasForeign: boolean }> {

@@ -61,14 +61,18 @@ export function testFleet(
 export async function startFleet(
   stack: AsyncDisposableStack,
   clusters: string[],
-  { limits, prepare, tamper, usesRegistries = false }: {
+  { limits, prepare, tamper, usesRegistries = false, repeatsRenders = false }: {
+    /** Whether identical renders get different random values. */
+    repeatsRenders?: boolean;
     usesRegistries?: boolean;
     tamper?: Tamper;
     limits?: NamespaceLimits | undefined;
     prepare?(fleet: SimulatedFleet): Promise<void>;
   } = {},
 ): Promise<SimulatedFleet> {
-  const platform = stack.use(await startSimulatedPlatform(clusters, usesRegistries, { hasJitter: false }));
+  const platform = stack.use(
+    await startSimulatedPlatform(clusters, usesRegistries, { hasJitter: false, repeatsRenders }),
+  );
   const convoy = stack.use(await FullInstallation.start(platform, tamper ?? restartAtFetches, limits));
   const fleet = new SimulatedFleet(
     platform,

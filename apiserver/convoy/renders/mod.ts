@@ -8,6 +8,7 @@ import {
   VERSION,
 } from "../../../shared/api/mod.ts";
 import { assessBase, findRender, isDeployedRender, readRender } from "../../../shared/release/diff/mod.ts";
+import { withClusterValues } from "../../../shared/release/desired/mod.ts";
 import { createKubeClient, failure, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { type ApiHandler, type Authorizer, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
@@ -15,7 +16,7 @@ import { checkMask, explainRollout, NO_RENDER, respondWithDiff, withAwaitedSetti
 import { negotiateFormat, respondWithRender, streamResponse } from "./output_format.ts";
 import { respondWithLiveDiff } from "./live_diff.ts";
 import { createPlanDiffRead } from "./plan_diff.ts";
-import { previewReleaseRollback, respondWithRollback } from "./rollback.ts";
+import { compareForRollback, previewReleaseRollback, respondWithRollback } from "./rollback.ts";
 import { createSetDiffRead } from "./set_diff.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../shared/base/yaml/mod.ts";
@@ -53,12 +54,18 @@ export function releaseReads(
         const release = ctx.object as unknown as Release;
         const format = negotiateFormat(ctx, ["json", "yaml"]);
         const render = findRender(release, ctx.query.get("ref") ?? "");
-        const { objects, lookedUpSecrets, secretInputs, hiddenSpans } = await readRender(client(), release, render);
-        // Clients use these fields to mask diffs. The objects already contain the values.
+        const { objects, lookedUpSecrets, secretInputs, hiddenSpans, clusterValues } = await withClusterValues(
+          client(),
+          release,
+          render.renderRef,
+          await readRender(client(), release, render),
+        );
+        // Clients use these fields to compute and mask diffs. The objects already contain the values.
         const facts = {
           lookedUpSecrets: lookedUpSecrets ?? [],
           secretInputs: lookedUpSecrets ? true : secretInputs,
           hiddenSpans,
+          clusterValues,
         };
         return respondWithRender(objects, format, ctx.query.get("lookedUpSecrets") === "true" ? facts : {});
       },
@@ -109,7 +116,12 @@ export function releaseReads(
           : {};
         const base = assessBase(release, from.renderRef, after!.renderRef);
         const options = { client: client(), authorizer, format, remarks: { ...remarks, ...base }, isPreview };
-        return respondWithDiff(ctx, planned, [before!, after!], options);
+        const isReturn = isPreview && !isFirst &&
+          release.status?.renders?.some((row) => row.renderRef === after!.renderRef);
+        const sides = isReturn
+          ? await compareForRollback(client(), release, [before!, after!])
+          : [before!, after!] as const;
+        return respondWithDiff(ctx, planned, sides, options);
       },
     },
   };

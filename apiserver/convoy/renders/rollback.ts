@@ -23,10 +23,17 @@ import {
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { explainUnreadConfig, listChangedSecrets } from "../../../shared/release/diff/mod.ts";
+import { findSkipMarker } from "../../../shared/cluster/apply/mod.ts";
+import { createValueReader, withClusterValues, withLiveSecrets } from "../../../shared/release/desired/mod.ts";
+import {
+  compareSecrets,
+  explainUnreadConfig,
+  listChangedSecrets,
+  selectRolloutHooks,
+} from "../../../shared/release/diff/mod.ts";
 import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
-import { tryGetRender } from "../../../shared/render/pipeline/mod.ts";
+import { selectManagedObjects, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { badRequest, type ReadContext, type ServerResponse } from "../../generic/mod.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
 
@@ -45,7 +52,7 @@ export async function previewReleaseRollback(
   to: string,
 ): Promise<RollbackPreview> {
   const { metadata, spec, status } = release;
-  const secrets = await listChangedSecrets(client, metadata, [from, to]);
+  const { secrets, ...effects } = await describeReturn(client, release, from, to);
   const renderedAt = Date.parse(
     status?.history?.findLast(({ renderRef, action }) => renderRef === to && action !== "Rollback")?.startedAt ?? "",
   );
@@ -61,18 +68,52 @@ export async function previewReleaseRollback(
     name: metadata.name,
     renderRef: to,
     secrets: [...new Set(secrets)],
-    ...await listUnrestarted(client, release, from, to),
+    ...effects,
   };
 }
 
-async function listUnrestarted(
+/** Gives both Renders the latest known state of the values that a rollback leaves on the cluster. */
+export async function compareForRollback<T extends StoredRender & { renderRef: string }>(
+  client: KubeClient,
+  release: Release,
+  renders: readonly [T, T],
+): Promise<[T, T]> {
+  const read = createValueReader(client, release);
+  return await mapLimit(renders, async (stored) => {
+    const render = await withClusterValues(client, release, stored.renderRef, stored);
+    return { ...render, objects: await withLiveSecrets(render, read) };
+  }) as [T, T];
+}
+
+async function describeReturn(
   client: KubeClient,
   release: Release,
   ...refs: (string | undefined)[]
-): Promise<Pick<RollbackPreview, "unrestarted">> {
-  const [from, to] = await mapLimit(refs, async (ref) => ref && await tryGetRender(client, release.metadata, ref));
-  const notes = from && to ? explainUnreadConfig(from.objects, to.objects, release) : [];
-  return notes.length > 0 ? { unrestarted: notes.map(({ kind, name }) => `${kind}/${name}`) } : {};
+): Promise<Pick<RollbackPreview, "secrets" | "keptSecrets" | "unrestarted">> {
+  const [active, target] = await mapLimit(refs, async (renderRef) => {
+    const render = renderRef && await tryGetRender(client, release.metadata, renderRef);
+    return render ? { ...render, renderRef } : undefined;
+  });
+  if (!active || !target || active.renderRef === target.renderRef) return { secrets: [] };
+  const [from, to] = await compareForRollback(client, release, [active, target]);
+  const hooks = selectRolloutHooks(
+    release,
+    undefined,
+    to.objects,
+    { renderRef: to.renderRef, isPinned: true },
+    Date.now(),
+  );
+  const written = [...selectManagedObjects(to.objects), ...hooks.map(({ object }) => object)]
+    .filter((object) => !findSkipMarker(object, object));
+  const whole = to.clusterValues?.filter(({ spans }) => !spans) ?? [];
+  const keptSecrets = [...Map.groupBy(whole, ({ secret }) => secret.split("/")[1])]
+    .map(([name, values]) => `${name} (${values.map(({ key }) => key).join(", ")})`);
+  const unrestarted = explainUnreadConfig(from.objects, to.objects, release).map(({ kind, name }) => `${kind}/${name}`);
+  return {
+    secrets: compareSecrets(from.objects, written),
+    ...keptSecrets.length > 0 && { keptSecrets },
+    ...unrestarted.length > 0 && { unrestarted },
+  };
 }
 
 /**
@@ -122,12 +163,12 @@ export async function previewSetRollback(
       const renderRef = findRenderOf(release, content.digest, id);
       const referenced = await compare(spec.pinnedInputs?.references, content.spec.pinnedInputs?.references);
       const from = previews.length < limit ? activeRender(status)?.renderRef : undefined;
-      const rendered = await compare(from, renderRef);
+      const { secrets, ...effects } = await describeReturn(client, release, from, renderRef);
       previews.push({
         name,
         renderRef,
-        secrets: [...new Set([...referenced, ...rendered])],
-        ...from && await listUnrestarted(client, release, from, renderRef),
+        secrets: [...new Set([...referenced, ...secrets])],
+        ...effects,
       });
     }
   }

@@ -3,10 +3,18 @@ import { describeRollback, type Release } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import { Blocked } from "../../../shared/release/common/mod.ts";
+import { Blocked, type ConnectedCluster, POLL_MS } from "../../../shared/release/common/mod.ts";
 import { activePin, isRollbackReason } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
+import {
+  type ApplyItem,
+  createValueReader,
+  withClusterValues,
+  withLiveSecrets,
+} from "../../../shared/release/desired/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { Rendered } from "../../../shared/release/render/renderer.ts";
+import { RenderError } from "../../../shared/render/pipeline/mod.ts";
 
 /** Returns the value for `status.remediation.inputs`. @param inputs those of the candidate that failed */
 export function inputsDigest({ metadata }: Release, inputs: string): string {
@@ -50,4 +58,19 @@ export function selectBlocked(preferred: Blocked | undefined, fallback: Blocked)
 export function withoutMovedObjects({ release, peers }: Uses<"release" | "peers">, items: ApplyItem[]): ApplyItem[] {
   const claimed = new Set(peers.list(release).flatMap((peer) => peer.entries().map(entryId)));
   return items.filter((item) => !claimed.has(item.id));
+}
+
+/** Returns the objects of a stored Render, with the live values of the Secret keys that its chart reads from the cluster. */
+export async function keepLiveSecrets(
+  { release, client }: Uses<"release" | "client">,
+  rendered: Rendered,
+  { target }: ConnectedCluster,
+): Promise<readonly Unstructured[] | Blocked> {
+  const render = await withClusterValues(client, release, rendered.renderRef, rendered);
+  try {
+    return await withLiveSecrets(render, createValueReader(client, release, target));
+  } catch (error) {
+    if (!(error instanceof RenderError)) throw error;
+    return new Blocked("RenderFailed", error.message, POLL_MS);
+  }
 }

@@ -36,7 +36,7 @@ import {
 } from "../../../shared/release/desired/mod.ts";
 import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
 import { ParentPending } from "./parent.ts";
-import { checkRolledBack, withoutMovedObjects } from "./rollback.ts";
+import { checkRolledBack, keepLiveSecrets, withoutMovedObjects } from "./rollback.ts";
 import type { Uses } from "../context.ts";
 import { awaitsSetRollback, decideRolloutKind } from "../../../shared/release/diff/mod.ts";
 
@@ -134,8 +134,16 @@ async function prepare(
   if (settledRef) return { settledRef, source, cluster, isFallback };
   const rendered = await load(cluster.change);
   if (rendered instanceof Blocked) return rendered;
-  const overridden = checkRolledBack(ctx, { renderRef: rendered.renderRef }) ??
-    applyOverridesOrBlock(rendered.objects, release, wallTime);
+  // Only a pinned Render has no artifact digest.
+  const origin = { isPinned: rendered.digest === undefined, isClusterReplaced: cluster.change === "Replaced" };
+  const kind = decideRolloutKind(status, ctx.inventory(), {
+    ...rendered,
+    ...origin,
+    isSetRollback: awaitsSetRollback(release, status),
+  });
+  const objects = checkRolledBack(ctx, { renderRef: rendered.renderRef }) ??
+    (origin.isPinned || kind.action === "Rollback" ? await keepLiveSecrets(ctx, rendered, cluster) : rendered.objects);
+  const overridden = objects instanceof Blocked ? objects : applyOverridesOrBlock(objects, release, wallTime);
   if (overridden instanceof Blocked) return overridden;
   const items = await resolveItems(
     [...selectManagedObjects(overridden.objects), ...findLegacySyncHooks(ctx, rendered.renderRef, overridden.objects)],
@@ -152,13 +160,6 @@ async function prepare(
     : rendered.isFallback && !plan.rollout
     ? withoutHandedOver(items, ctx.inventory())
     : items;
-  // Only a pinned Render has no artifact digest.
-  const origin = { isPinned: rendered.digest === undefined, isClusterReplaced: cluster.change === "Replaced" };
-  const kind = decideRolloutKind(status, ctx.inventory(), {
-    ...rendered,
-    ...origin,
-    isSetRollback: awaitsSetRollback(release, status),
-  });
   // A mutation's message can quote map keys of a manifest, which may come from a Secret.
   const mutations = overridden.mutations.map((m) => m.message ? { ...m, message: rendered.mask(m.message) } : m);
   const previous = activeRender(status)?.inputs?.source;

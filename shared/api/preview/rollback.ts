@@ -8,6 +8,8 @@ export interface RollbackPreview {
   renderRef?: string | undefined;
   /** The Secrets that go back to an earlier value: referenced ones, and objects of the Render. */
   secrets: string[];
+  /** The Secret keys that keep their live values because the chart reads them from the cluster, each as `name (keys)`. */
+  keptSecrets?: string[];
   /** The workloads whose configuration goes back without a restart, each as `Kind/name`. */
   unrestarted?: string[];
 }
@@ -29,4 +31,9 @@ export function describeReturningSecrets(previews: readonly RollbackPreview[]): 
   return names.length > 0
     ? `these Secrets go back to earlier values, which may be revoked by now: ${names.join(", ")}`
     : undefined;
+}
+
+export function describeKeptSecrets(previews: readonly RollbackPreview[]): string | undefined {
+  const names = [...new Set(previews.flatMap(({ keptSecrets = [] }) => keptSecrets))].sort();
+  return names.length > 0 ? `these Secret values stay as they are on the cluster: ${names.join(", ")}` : undefined;
 }

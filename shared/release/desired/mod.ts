@@ -2,3 +2,4 @@
 export * from "./desired_state.ts";
 export * from "./items.ts";
 export * from "./plan_apply.ts";
+export * from "./live_secrets.ts";

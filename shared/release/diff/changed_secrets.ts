@@ -4,7 +4,7 @@ import { mapLimit } from "../../base/runtime/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
 import { isSecret } from "../../masking/mod.ts";
 import { decodePinnedReferences } from "../../render/inputs/mod.ts";
-import { tryGetRender } from "../../render/pipeline/mod.ts";
+import { secretData, tryGetRender } from "../../render/pipeline/mod.ts";
 
 /** Takes the Renders of a Release, or those in which a ReleaseSet stores referenced data. */
 export async function listChangedSecrets(
@@ -15,9 +15,16 @@ export async function listChangedSecrets(
   if (renderRefs[0] === renderRefs[1] || renderRefs.includes(undefined)) return [];
   const [before, after] = await mapLimit(
     renderRefs,
-    async (ref) => indexSecrets((await tryGetRender(client, owner, ref!))?.objects ?? []),
+    async (ref) => (await tryGetRender(client, owner, ref!))?.objects ?? [],
   );
-  const changed = [...before!].filter(([id, { data }]) => after!.has(id) && !equalJson(data, after!.get(id)!.data));
+  return compareSecrets(before!, after!);
+}
+
+export function compareSecrets(from: readonly Unstructured[], to: readonly Unstructured[]): string[] {
+  const after = indexSecrets(to);
+  const changed = [...indexSecrets(from)].filter(([id, { data }]) =>
+    after.has(id) && !equalJson(data, after.get(id)!.data)
+  );
   return [...new Set(changed.map(([, { name }]) => name))];
 }
 
@@ -27,8 +34,9 @@ function indexSecrets(objects: readonly Unstructured[]): Map<string, { name: str
   );
   return new Map<string, { name: string; data: unknown }>([
     ...referenced.map(([id, data]) => [id, { name: id.split("/")[1]!, data }] as const),
-    ...objects.filter(isSecret).map(({ metadata: { namespace, name }, data = null, stringData = null }) =>
-      [`${namespace}/${name}`, { name, data: [data, stringData] }] as const
-    ),
+    ...objects.filter(isSecret).map((secret) => {
+      const { namespace, name } = secret.metadata;
+      return [`${namespace}/${name}`, { name, data: Object.fromEntries(secretData(secret)) }] as const;
+    }),
   ]);
 }

@@ -10,4 +10,4 @@ export * from "./compare_renders.ts";
 export * from "./consequences.ts";
 export * from "./report_diff.ts";
 export * from "./review.ts";
-export { listChangedSecrets } from "./changed_secrets.ts";
+export { compareSecrets, listChangedSecrets } from "./changed_secrets.ts";

@@ -1,11 +1,12 @@
 /** Compares a Render with the live objects, for `convoy diff` and the `inspect` role. @module */
 import { activeRender, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
-import type { RolloutAction } from "../../render/pipeline/mod.ts";
+import { createValueReader, runsStoredRender, withLiveSecrets } from "../desired/mod.ts";
+import type { RenderContent, RolloutAction } from "../../render/pipeline/mod.ts";
 import { type ComparedRenders, compareRenders, previewHooks } from "../diff/mod.ts";
 import type { PreviewInput, RolloutPreview } from "./object_preview.ts";
 import { compareDrift, previewRollout } from "./preview_rollout.ts";
-import type { Mask, RenderFacts } from "../../masking/mod.ts";
+import type { Mask } from "../../masking/mod.ts";
 import { describeCluster, type DiffSide } from "../../cluster/diff/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { listRoots } from "../../cluster/inspect/mod.ts";
@@ -13,7 +14,7 @@ import { listRoots } from "../../cluster/inspect/mod.ts";
 /** The number of retained Renders that are searched for Secret values, in addition to those in use. */
 const MAX_RECENT_RENDERS = 10;
 
-export type Side = RenderFacts & DiffSide & { action?: RolloutAction | undefined };
+export type Side = RenderContent & DiffSide & { action?: RolloutAction | undefined };
 
 interface Comparison extends Omit<PreviewInput, "rendered" | "deployed"> {
   isDrift: boolean;
@@ -41,7 +42,11 @@ export async function compareLive({ side, deployed, mask, withhold, ...input }: 
   const active = activeRender(release.status)?.renderRef;
   // Local files that give the active Render start no new rollout.
   const renderRef = side.renderRef ?? (active && equalJson(deployed, objects) ? active : "local");
-  const rendered = { renderRef, revision: label, objects, inputs: "", rollout: 0, notes: [], mask: mask.text };
+  const isStored = renderRef === active
+    ? runsStoredRender(release)
+    : release.status?.renders?.some((row) => row.renderRef === renderRef);
+  const applied = isStored ? await withLiveSecrets(side, createValueReader(undefined, release, input.target)) : objects;
+  const rendered = { renderRef, revision: label, objects: applied, inputs: "", rollout: 0, notes: [], mask: mask.text };
   const compare = isDrift ? compareDrift : previewRollout;
   const preview = await compare({ ...input, rendered, deployed: deployed ?? [] }, isInventoryOnly);
   const redacted = {

@@ -76,7 +76,9 @@ interface CachedRender {
   /** The rest of the Release that the render depended on. */
   basis: string;
   reads: ReadLog;
-  outcome: Blocked | Omit<ResolvedRender, "objects" | "lookedUpSecrets"> & VersionInputs & { renderRef: string };
+  outcome:
+    | Blocked
+    | Omit<ResolvedRender, "objects" | "lookedUpSecrets" | "clusterValues"> & VersionInputs & { renderRef: string };
 }
 
 /**
@@ -262,12 +264,20 @@ export class Renderer {
           isReapplied && await readChartRecord(this.#client, { namespace, name: active }, name, digest) === "Missing",
       });
       const resolved = withHiddenSpans(result, job, reader);
-      const { objects, lookedUpSecrets, hiddenSpans, ...outcome } = resolved;
+      const { objects, lookedUpSecrets, hiddenSpans, clusterValues, ...outcome } = resolved;
       const renderRef = computeRenderRef({ namespace, name }, objects);
       const secretInputs = rendersSecrets(release);
       const chartRecord = chartOutput &&
         encodeChartRecord(resolved.digests!.source, createChartInfo(chartOutput, objects, job, reader));
-      const content = { objects, lookedUpSecrets, hiddenSpans, chartRecord, inputs: resolved.inputs, secretInputs };
+      const content = {
+        objects,
+        lookedUpSecrets,
+        hiddenSpans,
+        clusterValues,
+        chartRecord,
+        inputs: resolved.inputs,
+        secretInputs,
+      };
       this.#contents.set(renderRef, content, { size: stringifyJson(objects).length + (chartRecord?.length ?? 0) });
       const hasSecrets = secretInputs || lookedUpSecrets !== undefined || objects.some(isSecret);
       const versionInputs: VersionInputs = {

@@ -16,11 +16,14 @@ import { holdsForRevision, ignoreRenderError, type RenderedRelease, renderJob, r
 import { requireRead, type TargetReader } from "./helm/target_reader.ts";
 import { sha256 } from "../artifact/mod.ts";
 import type { RenderFacts } from "../../masking/mod.ts";
+import type { ClusterValue } from "./secrets/cluster_values.ts";
 
 /** The objects are in apply order. */
 export interface RenderContent extends RenderFacts {
   /** The digest of the job that produced the objects. */
   inputs?: string | undefined;
+  /** Unset if they are unknown, as for a chart that version 0.4.0 has rendered. */
+  clusterValues?: readonly ClusterValue[] | undefined;
 }
 
 export interface ResolvedRender extends RenderContent {
@@ -91,13 +94,13 @@ export class JobRenderer {
 
   /** Adds the digests: the `recorded` ones if they still apply, and otherwise those that the `rendered` chart needs. */
   async toResult(
-    { objects, lookedUpSecrets }: RenderContent,
+    { objects, lookedUpSecrets, clusterValues }: RenderContent,
     rollout: number,
     { recorded, rendered }: { recorded?: RenderRow["inputs"]; rendered?: RenderedRelease },
   ): Promise<ResolvedRender> {
     const job = this.atRevision(rollout);
     const notes = rendered?.notes.map(describeProblem);
-    const result = { objects, lookedUpSecrets, rollout, inputs: job.digest, notes };
+    const result = { objects, lookedUpSecrets, clusterValues, rollout, inputs: job.digest, notes };
     if (job.type !== "Helm") return result;
     const digests = {
       ...recorded,

@@ -14,11 +14,11 @@ export { finishObjects } from "./manifests/manifests.ts";
 export { applyOrder, applyRank } from "./manifests/order.ts";
 export { hasCharts, listSourceFiles, listSources, renderJob, renderObjects } from "./render.ts";
 export { definedKind, isPrerequisite, unmarkPrerequisite } from "./annotations/crds.ts";
-export { type InstallState, installState, nextRevision } from "./helm/install_state.ts";
+export { type InstallState, installState, newestRender, nextRevision } from "./helm/install_state.ts";
 export type { RenderContent, ResolveContext, ResolvedRender } from "./job_renderer.ts";
 export { resolveRender } from "./resolve.ts";
 export { createCounterpartFinder } from "./helm/keep_generated.ts";
-export { type ReadLog, TargetReader } from "./helm/target_reader.ts";
+export { type ReadLog, requireRead, TargetReader } from "./helm/target_reader.ts";
 export {
   computeRenderRef,
   deleteRender,
@@ -102,3 +102,4 @@ export { secretData } from "./secrets/secret_data.ts";
 export { removeEscapes } from "./common/set_value.ts";
 export { definesObject, type Definition, hasTemplates, listDefinitions } from "./files/manifest_files.ts";
 export { readConfigs } from "./manifests/config_digests.ts";
+export { decodeSecret, estimateClusterValues, keepClusterValues, type ValueReader } from "./secrets/cluster_values.ts";

@@ -5,7 +5,7 @@ import { findKeepMarker } from "../../cluster/deletion/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import { getGroupVersionKind, runsToCompletion, selectManagedObjects } from "./annotations/hooks.ts";
-import type { LookupRequest, LookupResponse } from "./engine/contract.ts";
+import type { HelmJob, LookupRequest, LookupResponse } from "./engine/contract.ts";
 import type { Engines } from "./engine/mod.ts";
 import type { TargetReader } from "./helm/target_reader.ts";
 import type { RenderJob } from "./job/job.ts";
@@ -78,8 +78,13 @@ export async function keepCreatedObjects(
 function hideFromLookups(engines: Engines, hidden: readonly Unstructured[]): Engines {
   const hide = (response: LookupResponse): LookupResponse =>
     hidden.some((object) => finds(response.request, object)) ? { request: response.request, object: {} } : response;
+  return withHelmJob(engines, (job) => ({ ...job, ...job.lookups && { lookups: job.lookups.map(hide) } }));
+}
+
+/** Returns engines that change each job of Helm before they run it. */
+export function withHelmJob(engines: Engines, change: (job: HelmJob) => HelmJob): Engines {
   return {
-    helm: (job, limits) => engines.helm({ ...job, ...job.lookups && { lookups: job.lookups.map(hide) } }, limits),
+    helm: (job, limits) => engines.helm(change(job), limits),
     kustomize: (job, limits) => engines.kustomize(job, limits),
     jsonnet: (job, limits) => engines.jsonnet(job, limits),
     close() {},

@@ -17,6 +17,7 @@ import {
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
+import { findClusterValues } from "./find_cluster_values.ts";
 import { hasNewLookups } from "./repeated_lookups.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { describeProblem, RenderError } from "./common/error.ts";
@@ -239,7 +240,11 @@ class Resolver {
     const stored = await this.#findStored(rendered, rollout);
     if (stored) return stored;
     const lookedUpSecrets = await this.#renderer.findLookedUpSecrets(rendered);
-    return await this.#renderer.toResult({ objects, lookedUpSecrets }, rollout, { rendered });
+    const chart = this.#renderer.atRevision(rollout);
+    const { engines, reader, hasPlaceholders } = this.context;
+    const isRecorded = chart.type === "Helm" && !hasPlaceholders && objects.some(isSecret);
+    const clusterValues = isRecorded ? await findClusterValues(chart, rendered, { engines, reader }) : undefined;
+    return await this.#renderer.toResult({ objects, lookedUpSecrets, clusterValues }, rollout, { rendered });
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Previews a rollback or a pin of earlier content, in the same way for a Release and for the Releases of a set. @module */
 import { activeRender, type Release, RELEASES, type ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
+  describeKeptSecrets,
   describeReturningSecrets,
   type DiffRequest,
   readRollbackPreviews,
@@ -33,6 +34,8 @@ async function warnAboutSecrets(
     const previews = await readRollbackPreviews(createDiffReader(api, owner), request);
     const warning = describeReturningSecrets(previews);
     if (warning) report(`warning: ${warning}`);
+    const kept = describeKeptSecrets(previews);
+    if (kept) report(`note: ${kept}`);
     const unread = previews.filter(({ unrestarted }) => unrestarted);
     if (unread.length > 0) {
       const workloads = formatNames([...new Set(unread.flatMap(({ unrestarted }) => unrestarted!))]);

@@ -98,7 +98,8 @@ class WasmEngines implements Engines {
       & { [K in Reported]: HelmOutput[K] | null };
     const body = { revision: 1, ...job };
     // Passwords, keys and certificates must differ between Releases.
-    const isRepeatable = ({ generated, missingKeys }: Result) => !generated?.length && !missingKeys;
+    const isRepeatable = ({ generated, missingKeys }: Result) =>
+      (job.placeholders === true || !generated?.length) && !missingKeys;
     const { result, files: out, warnings } = await this.#run<Result>("helm", body, files, limits, isRepeatable);
     if (result.invalidValues) throw new RejectedValuesError(out[0]!, result.invalidValues);
     if (result.missingKeys) {

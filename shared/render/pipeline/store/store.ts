@@ -20,6 +20,7 @@ import {
 import type { RenderFacts } from "../../../masking/mod.ts";
 import { unlessRejected } from "../../../base/errors/mod.ts";
 import { CHART_RECORD } from "./chart_record.ts";
+import type { ClusterValue } from "../secrets/cluster_values.ts";
 import { ExpiringCache } from "../../../base/runtime/mod.ts";
 
 /** The maximum data length of a chunk. It keeps the object's JSON under 1 MiB, within etcd's 1.5 MiB limit. */
@@ -30,6 +31,8 @@ const MAX_BYTES = 256 * 2 ** 20;
 const CACHE_BYTES = 32 * 2 ** 20;
 /** The annotation of chunk 0 that holds the result of `recordHiddenSpans`. */
 const HIDDEN_SPANS = "convoy.kumodo.io/hidden-spans";
+/** The annotation of chunk 0 that holds `clusterValues` as JSON. */
+const CLUSTER_VALUES = "convoy.kumodo.io/cluster-values";
 
 /** A stored render. The objects are shared and frozen. */
 export interface StoredRender extends RenderFacts {
@@ -37,9 +40,10 @@ export interface StoredRender extends RenderFacts {
   revision: string;
   /** The digest of the job that produced the Render, if it was recorded. */
   inputs?: string | undefined;
+  clusterValues?: readonly ClusterValue[] | undefined;
 }
 
-interface RenderDetails extends Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans"> {
+interface RenderDetails extends Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans" | "clusterValues"> {
   /** The result of `encodeChartRecord`. */
   chartRecord?: string | undefined;
 }
@@ -75,7 +79,7 @@ export async function putRender(
   release: Pick<Release, "metadata"> & Partial<Pick<Release, "kind" | "spec" | "status">>,
   revision: string,
   objects: readonly Unstructured[],
-  { inputs, lookedUpSecrets, hiddenSpans, chartRecord }: RenderDetails = {},
+  { inputs, lookedUpSecrets, hiddenSpans, chartRecord, clusterValues }: RenderDetails = {},
 ): Promise<{ renderRef: string; size: number; objects: number }> {
   const namespace = release.metadata.namespace ?? "";
   const text = canonicalJson(objects);
@@ -100,10 +104,12 @@ export async function putRender(
     return result;
   }
   if (lookedUpSecrets) renders[0]!.spec.masked = locateTexts(text, lookedUpSecrets);
-  if (hiddenSpans !== undefined) renders[0]!.metadata.annotations = { [HIDDEN_SPANS]: hiddenSpans };
-  if (chartRecord) {
-    renders[0]!.metadata.annotations = { ...renders[0]!.metadata.annotations, [CHART_RECORD]: chartRecord };
-  }
+  const annotations = {
+    ...hiddenSpans !== undefined && { [HIDDEN_SPANS]: hiddenSpans },
+    ...chartRecord && { [CHART_RECORD]: chartRecord },
+    ...clusterValues && { [CLUSTER_VALUES]: JSON.stringify(clusterValues) },
+  };
+  if (Object.keys(annotations).length > 0) renders[0]!.metadata.annotations = annotations;
   for (const render of renders.toReversed()) await createOrAdopt(client, render, owner);
   return result;
 }
@@ -297,7 +303,9 @@ async function readRender(
   const { release, revision, inputs, size, masked, secretInputs } = first.spec;
   const secrets = masked === undefined ? {} : { lookedUpSecrets: extractTexts(text, masked) };
   const hiddenSpans = first.metadata.annotations?.[HIDDEN_SPANS];
+  const clusterValues = first.metadata.annotations?.[CLUSTER_VALUES];
   const recorded = {
+    ...clusterValues && { clusterValues: JSON.parse(clusterValues) as ClusterValue[] },
     ...(hiddenSpans === undefined ? {} : { hiddenSpans }),
     ...(inputs === undefined ? {} : { inputs }),
     ...(secretInputs === undefined ? {} : { secretInputs }),
