@@ -5,9 +5,9 @@ import {
   describeRevision,
   describeStep,
   FINAL_STEP_NAME,
+  formatRunningVersions,
   formatShortHeadline,
   formatStepState,
-  formatStepVersions,
   getFinalStep,
   getRolloutCondition,
   isCurrent,
@@ -24,8 +24,8 @@ import {
 import { formatNextSteps, type NamespaceFlag, suggestManualSteps } from "./next_steps.ts";
 import { formatRows } from "../common/output.ts";
 
-interface PipelineStep extends StepStatus, RevisionSummary {
-  /** The images and the chart. */
+interface PipelineStep extends Omit<StepStatus, "versions">, RevisionSummary {
+  /** The images and the chart that run. */
   versions: string;
   pin?: StepPin | undefined;
 }
@@ -41,7 +41,7 @@ export interface Pipeline {
   next: NextStep[];
 }
 
-export function formatStepName(set: ReleaseSet, { step, name }: StepStatus): string {
+export function formatStepName(set: ReleaseSet, { step, name }: Pick<StepStatus, "step" | "name">): string {
   return `${step} ${name ?? (step === getFinalStep(set) ? FINAL_STEP_NAME : "")}`.trim();
 }
 
@@ -61,7 +61,7 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
     steps: listShownSteps(set).map((status) => ({
       ...status,
       ...summarizeRevision(set, status.revision),
-      versions: formatStepVersions(set, status.step, status.revision),
+      versions: formatRunningVersions(set, status),
       pin: pins.find(({ step }) => step === status.step),
     })),
     next: [

@@ -12,7 +12,7 @@ import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
 import { recordAttempts } from "./revisions/attempts.ts";
 import { digestInputs } from "./revisions/legacy.ts";
 import { applyRetention } from "./revisions/retention.ts";
-import { recordVersions } from "./revisions/versions.ts";
+import { recordVersions, withRunningVersions } from "./revisions/versions.ts";
 import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
 import { nextStatus } from "./status.ts";
 import { addPendingChanges, listPendingInstalls } from "./upcoming.ts";
@@ -37,7 +37,7 @@ export async function report(
   const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
   const installs = listPendingInstalls(set, fleet, plan);
   const previewed = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
-  const steps = await cache.secrets.update(previewed, fleet, plan);
+  const steps = withRunningVersions(set, await cache.secrets.update(previewed, fleet, plan), plan, fleet.members);
   const progress = applyRetention(set.spec, { ...plan.progress, steps });
   const archive = await cache.store.archive.update(set, { ...plan.progress, steps }, progress, revisions.loaded);
   recordVersions(set, progress.history, () => listMembers(deps.releases, set));

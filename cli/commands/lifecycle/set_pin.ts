@@ -15,6 +15,7 @@ import {
   describeStep,
   describeWaitingLimit,
   findReleaseStep,
+  formatRunningVersions,
   formatStepVersions,
   getFinalStep,
   isHeldFromSet,
@@ -220,7 +221,9 @@ async function storePins(
       : current
       ? `changes from ${describeRevision(set, current)} to`
       : "gets";
-    const [from, to] = [current, revision].map((id) => formatStepVersions(before, step, id));
+    const status = listSteps(before)[step - 1];
+    const from = status && formatRunningVersions(before, status).split(" -> ")[0];
+    const to = formatStepVersions(before, step, revision);
     const rows = [
       ...from && to && from !== to ? [["Versions:", `${from} -> ${to}`]] : [],
       ...toCommitRows(await fetchCommitRange(client, before, current, revision, context.report)),

@@ -1,14 +1,54 @@
-/** Records the images and the chart of each revision in a set's history, because a Release reports only its current ones. @module */
-import { type Release, type ReleaseSet, SET_NEXT, SET_ROLLOUT, type SetHistoryEntry } from "../../../shared/api/mod.ts";
+/** Records the images and the chart that each step of a set runs, and those of each revision in its history. @module */
+import {
+  type Release,
+  type ReleaseSet,
+  SET_NEXT,
+  SET_ROLLOUT,
+  type SetHistoryEntry,
+  type StepStatus,
+} from "../../../shared/api/mod.ts";
 import {
   findClusterStep,
   isHeldFromSet,
   listVersionItems,
   parseStepRevision,
+  readChange,
   readReleaseState,
+  type VersionChange,
 } from "../../../shared/api/state/mod.ts";
+import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
+import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
 
 const MAX_ITEMS = 10;
+
+const changes = new WeakMap<Release, VersionChange>();
+
+/** Returns the steps with the versions that their Releases report. Items have no common version. */
+export function withRunningVersions(
+  { spec }: ReleaseSet,
+  steps: readonly StepStatus[],
+  { assignments }: Plan,
+  members: readonly ObservedMember[],
+): StepStatus[] {
+  const byStep = Map.groupBy(spec.items ? [] : members, ({ cluster }) => assignments.get(cluster)?.step);
+  const merge = (lists: string[][]): string[] => {
+    const counts = Map.groupBy(lists.flat(), (item) => item);
+    // What only some of the clusters run must not be cut off.
+    return [...counts].sort(([, a], [, b]) => a.length - b.length).slice(0, MAX_ITEMS).map(([item]) => item);
+  };
+  return steps.map(({ versions: _, ...status }) => {
+    const own = (byStep.get(status.step) ?? []).flatMap(({ live }) =>
+      live ? changes.getOrInsertComputed(live, () => readChange(live, listVersionItems)) : []
+    );
+    const running = merge(own.map(({ running }) => running));
+    const rollouts = own.flatMap(({ rollout }) => rollout ?? []);
+    const phase = (["failed", "rolling out", "stopped"] as const).find((one) =>
+      rollouts.some(({ phase }) => phase === one)
+    );
+    const rollout = phase && { items: merge(rollouts.map(({ items }) => items)), phase };
+    return running.length > 0 || rollout ? { ...status, versions: { running, ...rollout && { rollout } } } : status;
+  });
+}
 
 /** Sets `versions` in the entries that a Release is running. Items and followed commits have no common version. */
 export function recordVersions(

@@ -132,6 +132,13 @@ const step = z.object({
     removed: atomicList(z.string()).optional().describe("Names of the first 20 Releases that it deletes."),
     previewRef: z.string().optional().describe("Name of the Render that lists the previews of the Releases to create."),
   }).optional().describe("The changes that the step's clusters are waiting for, if there are any."),
+  versions: z.object({
+    running: atomicList(z.string()).describe("The first 10 charts and images that run, without their registries."),
+    rollout: z.object({
+      items: atomicList(z.string()).describe("The first 10 charts and images of that rollout."),
+      phase: z.enum(["rolling out", "failed", "stopped"]).describe("Why they do not count as running."),
+    }).optional().describe("Set while a Release's latest rollout has another version than the one that runs."),
+  }).optional().describe("Summarizes status.versions of the step's Releases. A set with spec.items has none."),
   checks: atomicList(checkStatus).optional().describe("Results of the step's checks."),
   soakEndsAt: time().optional().describe("Time when the soak period ends. Set while the step is soaking."),
   finishedAt: time().optional().describe("Time when the step finished."),

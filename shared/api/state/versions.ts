@@ -2,10 +2,11 @@
 import { listShownSteps } from "./sets/set_actions.ts";
 import { formatList, formatNames } from "../../base/format/mod.ts";
 import type { Release, ReleaseSet } from "../kinds/types.ts";
+import type { StepStatus } from "../kinds/release_set_status.ts";
 import type { ReleaseVersion } from "../kinds/release_status.ts";
 
 /** Why the version of the latest rollout does not count as running. */
-export type RolloutPhase = "rolling out" | "failed" | "stopped";
+export type RolloutPhase = "rolling out" | "failed" | "stopped" | "pending";
 
 /** One aspect of `status.versions`, such as its images. */
 export interface VersionChange {
@@ -51,7 +52,7 @@ export function summarizeVersion(release: Release): VersionChange {
 }
 
 /** Omits the rollout if it does not change the listed items. */
-function readChange({ status }: Release, list: (version: ReleaseVersion) => string[]): VersionChange {
+export function readChange({ status }: Release, list: (version: ReleaseVersion) => string[]): VersionChange {
   const { running, rollout } = status?.versions ?? {};
   const current = running ? list(running) : [];
   const items = rollout ? list(rollout) : current;
@@ -97,22 +98,48 @@ export function listVersionItems({ chart, images = [] }: Partial<ReleaseVersion>
   return chart ? items.toSpliced(1, 0, `${chart.name}-${chart.version}`) : items;
 }
 
-/** Returns the images and the chart with which a step of a set has run a revision. Those that vary come first. */
+/** Returns the images and the chart with which a step of a set has run a revision. */
 export function formatStepVersions(
-  { status }: Pick<ReleaseSet, "status">,
+  set: Pick<ReleaseSet, "status">,
   step: number,
   revision: string | undefined,
 ): string {
-  const entries = status?.history?.filter((entry) => entry.step === step && entry.versions) ?? [];
-  const { versions = [] } = entries.findLast((entry) => entry.revision === revision) ?? {};
-  const count = (item: string): number => entries.filter((entry) => entry.versions!.includes(item)).length;
-  return formatNames(versions.toSorted((a, b) => count(a) - count(b)), MAX_SUMMARY_ITEMS);
+  return formatItems(set, step, listRevisionVersions(set, step, revision));
 }
 
-/** Returns the versions of a set's steps, such as `staging: web:1.2; prod: web:1.1`, or only one if they are equal. */
+/** Returns what a step's clusters run, and its target if they do not run that, as in `web:1.2 -> web:1.1 (failed)`. */
+export function formatRunningVersions(set: Pick<ReleaseSet, "status">, status: StepStatus): string {
+  const { step, state, revision, trigger, versions: { running = [], rollout } = {} } = status;
+  // A Release that has not started on the step's revision knows nothing about it.
+  const isDue = state === "Failed" || state === "Progressing" || trigger === "Pin" || trigger === "Rollback";
+  const { items, phase } = rollout ?? {
+    items: isDue && status.versions ? listRevisionVersions(set, step, revision) : [],
+    phase: state === "Failed" ? "failed" : "pending",
+  };
+  const added = items.filter((item) => !running.includes(item));
+  const list = (items: string[]): string[] => items.length > 0 ? [formatItems(set, step, items)] : [];
+  return formatVersionChange({
+    running: list(running),
+    ...added.length > 0 && { rollout: { items: list(added), phase } },
+  });
+}
+
+function listRevisionVersions({ status }: Pick<ReleaseSet, "status">, step: number, id: string | undefined): string[] {
+  return status?.history?.findLast((entry) => entry.step === step && entry.revision === id && entry.versions)
+    ?.versions ?? [];
+}
+
+/** Those that vary come first. */
+function formatItems({ status }: Pick<ReleaseSet, "status">, step: number, items: readonly string[]): string {
+  const entries = status?.history?.filter((entry) => entry.step === step) ?? [];
+  const count = (item: string): number => entries.filter(({ versions }) => versions?.includes(item)).length;
+  return formatNames(items.toSorted((a, b) => count(a) - count(b)), MAX_SUMMARY_ITEMS);
+}
+
+/** Returns the versions that a set's steps run, such as `staging: web:1.2; prod: web:1.1`, or only one if they are equal. */
 export function formatSetVersions(set: ReleaseSet): string {
-  const steps = listShownSteps(set).map(({ step, name, revision }) =>
-    [name ?? `step ${step}`, formatStepVersions(set, step, revision)] as const
+  const steps = listShownSteps(set).map((status) =>
+    [status.name ?? `step ${status.step}`, formatRunningVersions(set, status)] as const
   );
   if (new Set(steps.map(([, versions]) => versions)).size === 1) return steps[0]![1];
   return formatList(steps.filter(([, versions]) => versions).map((step) => step.join(": ")));

@@ -61,7 +61,7 @@ export function listShownSteps(set: SetState): StepStatus[] {
 }
 
 /** Returns the state of a step, or its reason where that is more specific. */
-export function formatStepState({ state, reason }: StepStatus): string {
+export function formatStepState({ state, reason }: Pick<StepStatus, "state" | "reason">): string {
   return state === "Waiting" || state === "Failed" ? reason ?? state : state;
 }
 

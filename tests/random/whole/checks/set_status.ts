@@ -117,6 +117,15 @@ export function checkSetStatus(
     );
     if (numbers.length > 0) checkPassed(world, app, reporter, set.listVersions(revision), numbers);
   }
+  for (const image of status?.steps?.flatMap(({ versions }) => versions?.running ?? []) ?? []) {
+    if (!image.startsWith("web:") || !isNew("running", image)) continue;
+    const snapshots = world.listReleases(app).flatMap(({ snapshots }) => snapshots);
+    if (snapshots.some(({ objects }) => objects["web"]?.split(" ")[0] === image)) continue;
+    world.report({
+      rule: "claim/images",
+      message: `${app.name} reports that ${image} runs, but no cluster has had it`,
+    });
+  }
   for (const { name, revision, state } of status?.steps?.[0]?.checks ?? []) {
     if (name === "errors" && state === "Failed" && isNew(revision, name)) {
       checkFailed(world, app, reporter, set.listVersions(revision));

@@ -177,7 +177,7 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
       <h3>{describeStep(set, step)}: {formatClusterNames(clusterNames, ownClusters) || "no clusters"}</h3>
       <Fields
         values={{
-          From: isChange && revision && <Revision set={set} id={revision} step={step} />,
+          From: isChange && revision && <Revision set={set} id={revision} current={status} />,
           [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} step={step} />,
         }}
       />

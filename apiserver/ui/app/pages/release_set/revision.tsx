@@ -1,18 +1,24 @@
 /** Identifies a revision of a ReleaseSet by its commit or version. @module */
 import { commitHref } from "../../router.ts";
 import type { JSX } from "preact";
-import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
+import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
+  formatRunningVersions,
   formatStepVersions,
   getRevision,
   listShownSources,
   summarizeRevision,
 } from "../../../../../shared/api/state/mod.ts";
 
-/** The ID is shown too, because messages use it and because revisions can share a commit. With `step`, its images and chart come first. */
-export function Revision({ set, id, step = 0 }: { set: ReleaseSet; id: string; step?: number }): JSX.Element {
+/**
+ * The ID is shown too, because messages use it and because revisions can share a commit. With `step`, its images and chart come first.
+ * With `current`, those that run in that step do.
+ */
+export function Revision(
+  { set, id, step = 0, current }: { set: ReleaseSet; id: string; step?: number; current?: StepStatus },
+): JSX.Element {
   const { version, subject, author } = summarizeRevision(set, id);
-  const versions = formatStepVersions(set, step, id);
+  const versions = current ? formatRunningVersions(set, current) : formatStepVersions(set, step, id);
   const commit = listShownSources(getRevision(set, id)).find(({ kind }) => kind === "GitRepository")?.revision?.split(
     ":",
   ).at(-1);

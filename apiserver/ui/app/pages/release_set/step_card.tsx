@@ -57,7 +57,7 @@ export function StepCard(
         </h2>
         <Badge tone={tone}>{formatStepState(step)}</Badge>
       </div>
-      {revision ? <Revision set={set} id={revision} step={step.step} /> : <p class="muted">No revision yet</p>}
+      {revision ? <Revision set={set} id={revision} current={step} /> : <p class="muted">No revision yet</p>}
       {nextRevision && (
         <div class={`step-note tone-${tone}`}>
           <h3>Next</h3>
