@@ -1,5 +1,12 @@
 /** Stores a Release's Renders, and deletes each one when the status stops referring to it. @module */
-import { activeRender, durationMs, type Release, type ReleaseStatus, type RenderRow } from "../../shared/api/mod.ts";
+import {
+  activeRender,
+  durationMs,
+  readSetRenders,
+  type Release,
+  type ReleaseStatus,
+  type RenderRow,
+} from "../../shared/api/mod.ts";
 import { deleteRender, putRender, replaceChartRecord } from "../../shared/render/pipeline/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import type { Uses } from "./context.ts";
@@ -77,7 +84,7 @@ export function splitRenders(
 }
 
 /**
- * Deletes the Renders beyond the retention policy, except those that inventory entries refer to.
+ * Deletes the Renders beyond the retention policy, except those that inventory entries or the Release's set refer to.
  *
  * @returns the new `status.renders`; the same array if nothing was deleted
  */
@@ -87,7 +94,7 @@ export async function deleteExpiredRenders(
   const { renders, resolvedRetentionPolicy = { count: 10 } } = status;
   const split = (needed: readonly string[]) =>
     splitRenders(renders ?? [], resolvedRetentionPolicy, new Set(needed), now);
-  const needed = protectedRenders(status, release.spec.pin);
+  const needed = [...protectedRenders(status, release.spec.pin), ...readSetRenders(release).values()];
   if (split(needed).drop.length === 0) return renders;
   const { keep, drop } = split([...needed, ...managedEntries(inventory()).map((entry) => entry.renderRef)]);
   await deleteUnreferenced({ release, status, client }, { renders: keep });

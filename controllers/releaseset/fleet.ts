@@ -20,6 +20,7 @@ export class Fleet {
   removal: Removal = { delete: [] };
   readonly #newest: RemovedItems;
   readonly #views = new Map<string, Map<string, ObservedCluster>>();
+  #clusters: Map<string, Cluster> | undefined;
 
   /** @param revisions must have the newest one */
   constructor(
@@ -53,6 +54,17 @@ export class Fleet {
 
   find(revision: string, cluster: string): ObservedCluster | undefined {
     return this.#getView(revision).get(cluster);
+  }
+
+  /** Returns the IDs of the retained revisions, by the digest of the content that they give a Release. */
+  listContents({ cluster, item }: ObservedMember): Map<string, string[]> {
+    this.#clusters ??= new Map(this.input.clusters.map(({ object }) => [object.metadata.name, object]));
+    const contents = new Map<string, string[]>();
+    for (const [id, revision] of this.revisions) {
+      const { content } = revision.resolveCluster(this.#clusters.get(cluster)!).find((one) => one.item === item) ?? {};
+      if (content && "digest" in content) contents.getOrInsert(content.digest, []).push(id);
+    }
+    return contents;
   }
 
   /** Returns each cluster compared with the revision of its step. */

@@ -1,12 +1,14 @@
 /** Applies and deletes the Releases and GitRepositories of a set. No other module writes them for the set. @module */
 import {
   API_VERSION,
+  formatSetRenders,
   type Release,
   RELEASE_SET,
   RELEASES,
   type ReleaseSet,
   SET_ITEM,
   SET_NEXT,
+  SET_RENDERS,
   SET_REVISION,
   SET_ROLLBACK,
   SET_ROLLOUT,
@@ -41,6 +43,8 @@ interface ReleaseWrite {
   now: number;
   update: StepRevision;
   isRollback: boolean;
+  /** The Renders to retain, by content. If `content` has one, the Release applies it. */
+  renders: ReadonlyMap<string, string>;
   /** The user and the reason for the Release's history. */
   cause: { by: string | undefined; reason: string };
   freezeOverride: { id: string; reason: string } | undefined;
@@ -59,7 +63,8 @@ export async function writeRelease(client: KubeClient, input: ReleaseWrite, sign
   const { [SET_ITEM]: _, ...own } = content.labels;
   const labels = { ...own, ...(item !== undefined && { [SET_ITEM]: item }) };
   // The API server believes this controller, so the author of a template must not be able to name a user.
-  const { [CHANGED_BY]: _by, [CHANGES]: _changes, [SET_NEXT]: _next, ...templated } = content.annotations;
+  const { [CHANGED_BY]: _by, [CHANGES]: _changes, [SET_NEXT]: _next, [SET_RENDERS]: _renders, ...templated } =
+    content.annotations;
   const annotations = {
     ...templated,
     ...input.backupMarks,
@@ -67,6 +72,7 @@ export async function writeRelease(client: KubeClient, input: ReleaseWrite, sign
     [CHANGE_REASON]: cause.reason,
     [SET_REVISION]: content.digest,
     ...input.isRollback && { [SET_ROLLBACK]: content.digest },
+    ...input.renders.size > 0 && { [SET_RENDERS]: formatSetRenders(input.renders) },
     [SET_ROLLOUT]: formatStepRevision(update),
     [SET_UPDATED_AT]: rfc3339(now),
     // An apply cannot remove the annotation that a patch has set, until it has taken it over.

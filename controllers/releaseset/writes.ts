@@ -1,5 +1,6 @@
 /** Carries out a plan: it updates and deletes the set's Releases, and tells the waiting ones what comes next. @module */
 import {
+  getSelectedRender,
   type Release,
   RELEASES,
   type ReleaseSet,
@@ -18,6 +19,7 @@ import type { SetDeps } from "./deps.ts";
 import type { Fleet } from "./fleet.ts";
 import { annotateRelease, deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
 import type { ObservedMember, RecentWrite, RejectedWrite } from "../../shared/releaseset/members/members.ts";
+import { findPastRender } from "../../shared/releaseset/members/past_render.ts";
 import { needsRestore, type Plan } from "../../shared/releaseset/steps/mod.ts";
 import type { ItemRemovalPlan } from "./removal/removed_items.ts";
 import { isFullyClaimed } from "../../shared/releaseset/removal/successors.ts";
@@ -46,8 +48,14 @@ export class ReleaseWriter {
     const updates = listUpdates(set, fleet, plan);
     await inParallel(removals.mark, async (r) => void await recordUpdate(client, r, clock.now(), signal, REMOVED));
     // A new Release must exist before an updated one drops the objects that move to it.
-    await inParallel(updates.filter(({ member }) => !member.live), (update) => this.#write(set, plan, update, signal));
-    await inParallel(updates.filter(({ member }) => member.live), (update) => this.#write(set, plan, update, signal));
+    await inParallel(
+      updates.filter(({ member }) => !member.live),
+      (update) => this.#write(set, fleet, plan, update, signal),
+    );
+    await inParallel(
+      updates.filter(({ member }) => member.live),
+      (update) => this.#write(set, fleet, plan, update, signal),
+    );
     await this.#delete(set, removals.delete, signal);
     const updated = new Set(updates.map(({ member }) => member.live));
     await inParallel(
@@ -62,7 +70,13 @@ export class ReleaseWriter {
     return updates.length + removals.mark.length > 0;
   }
 
-  async #write(set: ReleaseSet, plan: Plan, { member, ...update }: Update, signal: AbortSignal): Promise<void> {
+  async #write(
+    set: ReleaseSet,
+    fleet: Fleet,
+    plan: Plan,
+    { member, ...update }: Update,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { client, clock } = this.deps;
     const { key, cluster, item, live, isFrozen } = member;
     const content = member.content!;
@@ -82,8 +96,12 @@ export class ReleaseWriter {
     try {
       const isRollback = live !== undefined && update.step > 0 &&
         plan.assignments.get(cluster)?.returning?.includes(item) === true;
+      const renders = listPastRenders(set, fleet, member);
+      // A promotion renders its content, even if that has run before. Writing an edited Release again changes nothing.
+      const isReturn = isRollback || (update.step > 0 && plan.progress.steps[update.step - 1]!.trigger === "Pin");
+      if (!isReturn && !(member.isGiven && live && getSelectedRender(live))) renders.delete(digest);
       const write = { set, cluster, item, content, live, now, update, isRollback, cause, freezeOverride, backupMarks };
-      const { metadata: { resourceVersion = "" } } = await writeRelease(client, write, signal);
+      const { metadata: { resourceVersion = "" } } = await writeRelease(client, { ...write, renders }, signal);
       this.written.set(key, { digest, update, resourceVersion, at: clock.monotonic() });
     } catch (error) {
       // The cached Release is stale. The next reconcile retries with the current one.
@@ -111,6 +129,18 @@ export class ReleaseWriter {
     const names = formatNames(deleted.map((r) => r.metadata.name));
     events.event(set, "Normal", "Deleted", `Deleted ${formatCount(deleted.length, "Release")}: ${names}`);
   }
+}
+
+/** Returns the Render that ran for each content that the set retains. A set that follows commits or pull requests returns to none. */
+function listPastRenders({ spec }: ReleaseSet, fleet: Fleet, member: ObservedMember): Map<string, string> {
+  const { live } = member;
+  const renders = new Map<string, string>();
+  if (!live || spec.strategy.commits === "Follow" || spec.items?.pullRequests) return renders;
+  for (const [digest, revisions] of fleet.listContents(member)) {
+    const renderRef = findPastRender(live, digest, revisions);
+    if (renderRef) renders.set(digest, renderRef);
+  }
+  return renders;
 }
 
 export function isRejection(error: unknown): error is StatusError {

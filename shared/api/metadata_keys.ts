@@ -28,6 +28,8 @@ export const SET_UPDATED_AT = "convoy.kumodo.io/release-set-updated-at";
 export const SET_ROLLOUT = "convoy.kumodo.io/release-set-rollout";
 /** Annotation of a Release whose ReleaseSet has returned it to earlier content. It repeats the value of `SET_REVISION`. */
 export const SET_ROLLBACK = "convoy.kumodo.io/release-set-rollback";
+/** Release annotation `DIGEST=RENDER,...`: the Render that ran for each content to which its ReleaseSet can return it. */
+export const SET_RENDERS = "convoy.kumodo.io/release-set-renders";
 /** Release annotation `REVISION/STEP`: the revision of its ReleaseSet that it waits for, and the step that will bring it. */
 export const SET_NEXT = "convoy.kumodo.io/release-set-next";
 /** Holds the UID of the owning Release. Shared watches select objects by this label. */

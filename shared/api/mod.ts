@@ -43,6 +43,7 @@ export * from "./grants/grant_cache.ts";
 export * from "./kinds/notification.ts";
 export * from "./requests/fetch_request.ts";
 export * from "./queries/active_render.ts";
+export * from "./queries/set_renders.ts";
 export * from "./queries/deleted_sets.ts";
 export * from "./queries/remediation.ts";
 export { toOpenApi } from "./schema/openapi.ts";

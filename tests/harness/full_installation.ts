@@ -13,7 +13,7 @@ import { createInspectRole } from "../../observer/inspect/mod.ts";
 import { SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { HostAllowlist, HostPolicy, parseHostRule } from "../../shared/base/net/mod.ts";
 import { createKubeClient, type KubeClient, type Transport } from "../../shared/kube/client/mod.ts";
-import { DiskArtifactStore } from "../../shared/render/artifact/mod.ts";
+import { ArtifactRecovery, DiskArtifactStore } from "../../shared/render/artifact/mod.ts";
 import { type LocalInspector, NamespaceLimits, type Role, type RoleOptions } from "../../shared/role/mod.ts";
 import { LogRecorder } from "./log_recorder.ts";
 import { Installation } from "./installation.ts";
@@ -47,6 +47,8 @@ export class FullInstallation extends Installation implements AsyncDisposable {
   workers: number | undefined;
   /** With 0, even the few Releases of a test defer the commits that do not affect them. */
   maxUndeferredReleases: number | undefined;
+  /** Whether processes that start from now on give a lost artifact time to return, as those of `convoy run` do. */
+  awaitsArtifacts = false;
 
   private constructor(
     private readonly platform: ConvoyPlatform,
@@ -121,7 +123,10 @@ export class FullInstallation extends Installation implements AsyncDisposable {
       roles: name === "manager"
         ? [clusterRole, ...sources.roles, releaseRole, releaseSetRole, notifierRole].filter((role) => role !== omitted)
         : [driftRole, healthRole, createInspectRole()],
-      artifacts: new DiskArtifactStore(dataDir, { clock }),
+      artifacts: new DiskArtifactStore(dataDir, {
+        clock,
+        ...this.awaitsArtifacts && { recovery: new ArtifactRecovery(clock) },
+      }),
       heartbeatNamespace: SYSTEM_NAMESPACE,
       roleOptions: {
         dataDir,

@@ -13,13 +13,7 @@ import {
   SET_REVISION,
 } from "../../../shared/api/mod.ts";
 import type { RollbackPreview } from "../../../shared/api/preview/mod.ts";
-import {
-  findClusterStep,
-  isNewerRevision,
-  listSteps,
-  parseSetRevision,
-  planRollback,
-} from "../../../shared/api/state/mod.ts";
+import { findClusterStep, isNewerRevision, listSteps, planRollback } from "../../../shared/api/state/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
@@ -31,6 +25,7 @@ import {
   listChangedSecrets,
   selectRolloutHooks,
 } from "../../../shared/release/diff/mod.ts";
+import { findPastRender } from "../../../shared/releaseset/members/past_render.ts";
 import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { selectManagedObjects, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
@@ -160,7 +155,7 @@ export async function previewSetRollback(
       const stored = await revisions.getOrInsertComputed(id, () => loadRevision(client, set, id));
       const content = stored?.resolveCluster(cluster).find(({ item }) => item === labels?.[SET_ITEM])?.content;
       if (!content || !("digest" in content) || content.digest === annotations?.[SET_REVISION]) continue;
-      const renderRef = findRenderOf(release, content.digest, id);
+      const renderRef = findPastRender(release, content.digest, [id]);
       const referenced = await compare(spec.pinnedInputs?.references, content.spec.pinnedInputs?.references);
       const from = previews.length < limit ? activeRender(status)?.renderRef : undefined;
       const { secrets, ...effects } = await describeReturn(client, release, from, renderRef);
@@ -173,15 +168,4 @@ export async function previewSetRollback(
     }
   }
   return previews;
-}
-
-/** A Render names only the last spec that yielded it, and none if an earlier version stored it. The history then has the revision. */
-function findRenderOf(
-  { status: { renders = [], history = [] } = {} }: Release,
-  digest: string,
-  revision: string,
-): string | undefined {
-  const named = history.findLast(({ reason }) => parseSetRevision(reason) === revision)?.renderRef;
-  return (renders.findLast(({ setContent }) => setContent === digest) ??
-    renders.find(({ renderRef }) => renderRef === named))?.renderRef;
 }

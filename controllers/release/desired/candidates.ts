@@ -1,4 +1,4 @@
-/** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
+/** The origins of a Render: the source, a pin, a ReleaseSet, and the active Render as a fallback. @module */
 import { activeRender, appliedRender } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import {
@@ -17,6 +17,7 @@ import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
 import { type Candidate, findPinnedRender } from "../../../shared/release/desired/mod.ts";
 import { loadSource, type SourceContext } from "../../../shared/release/render/render_release.ts";
 import type { ReadOptions } from "../../../shared/render/inputs/mod.ts";
+import { setCandidate, storedCandidate } from "./set_render.ts";
 import { describeReads } from "./source_reads.ts";
 
 export type CandidateContext =
@@ -25,18 +26,13 @@ export type CandidateContext =
   & Pick<ReadOptions, "onRead">
   & Uses<"status" | "syncRequest" | "now" | "wallTime" | "renderer" | "targets" | "peers" | "waitingForCharts">;
 
-/** Returns the pinned Render if there is a pin, otherwise the source's. `refresh` bypasses cached values. */
+/** Returns the pinned Render if there is a pin, otherwise the set's or the source's. `refresh` bypasses cached values. */
 export async function preferredCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
-  const { release, status, wallTime, renderer } = ctx;
+  const { release, status, wallTime } = ctx;
   const pin = activePin(release, wallTime);
-  if (!pin) return await sourceCandidate(ctx, refresh);
+  if (!pin) return await setCandidate(ctx, refresh, () => sourceCandidate(ctx, refresh));
   const row = findPinnedRender(pin, status);
-  if (row instanceof Blocked) return row;
-  return {
-    inputs: `pinned ${row.renderRef}`,
-    source: pickRevisions(row),
-    load: () => renderer.load(release, row, {}),
-  };
+  return row instanceof Blocked ? row : storedCandidate(ctx, row);
 }
 
 /** Returns the Render of the source's current artifact. */

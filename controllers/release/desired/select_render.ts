@@ -1,9 +1,16 @@
 /** Selects the Render to apply and prepares its objects. @module */
-import { activeRender, type Release, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  getSelectedRender,
+  type Release,
+  type ReleaseInventory,
+  type ReleaseStatus,
+} from "../../../shared/api/mod.ts";
 import {
   activePin,
   type AppliedReason,
   isCurrent,
+  pickRevisions,
   recordReferences,
   type ReferenceVersions,
   type Revisions,
@@ -69,12 +76,16 @@ export async function selectRender(
     const candidate = await preferredCandidate({ ...ctx, onRead: (read) => versions = read }, isReapplied);
     const settled = candidate instanceof ParentPending && !isReapplied && findStillSettled(ctx, cluster);
     if (settled) return { subject: settled, attempt: { ...unchanged, rereadAfter: candidate.requeueAfter } };
+    // A Render that the Release's set has selected needs no artifact.
+    const { source, inputs, sourceProblem }: Partial<Candidate> = candidate instanceof Blocked ? {} : candidate;
+    const revisions = found instanceof Blocked ? source && pickRevisions(source) : getRevisions(found);
     const attempt = {
-      attempted: found instanceof Blocked || activePin(release, wallTime) ? undefined : getRevisions(found),
+      attempted: activePin(release, wallTime) ? undefined : revisions,
       attemptedGenerators,
       references: recordReferences(ctx.status, versions),
-      failedPolls,
-      inputs: candidate instanceof Blocked ? undefined : candidate.inputs,
+      failedPolls: sourceProblem?.reason === "SourceFailed" ? [sourceProblem.message] : failedPolls,
+      inputs,
+      rereadAfter: sourceProblem?.requeueAfter,
     };
     return { ...await select(candidate), attempt };
   } catch (error) {
@@ -134,15 +145,18 @@ async function prepare(
   if (settledRef) return { settledRef, source, cluster, isFallback };
   const rendered = await load(cluster.change);
   if (rendered instanceof Blocked) return rendered;
-  // Only a pinned Render has no artifact digest.
+  // Only a Render that a pin or a rollback has selected has no artifact digest.
   const origin = { isPinned: rendered.digest === undefined, isClusterReplaced: cluster.change === "Replaced" };
   const kind = decideRolloutKind(status, ctx.inventory(), {
     ...rendered,
     ...origin,
+    // A set says whether its stored Render is a rollback. One that goes forward again needs the hooks of an upgrade.
+    isPinned: origin.isPinned && (isFallback || activePin(release, wallTime) !== undefined),
     isSetRollback: awaitsSetRollback(release, status),
   });
+  const isStored = origin.isPinned || kind.action === "Rollback" || getSelectedRender(release) === rendered.renderRef;
   const objects = checkRolledBack(ctx, { renderRef: rendered.renderRef }) ??
-    (origin.isPinned || kind.action === "Rollback" ? await keepLiveSecrets(ctx, rendered, cluster) : rendered.objects);
+    (isStored ? await keepLiveSecrets(ctx, rendered, cluster) : rendered.objects);
   const overridden = objects instanceof Blocked ? objects : applyOverridesOrBlock(objects, release, wallTime);
   if (overridden instanceof Blocked) return overridden;
   const items = await resolveItems(

@@ -1,7 +1,13 @@
 /** Records the start of an apply, so that a restarted controller continues it. @module */
 import type { Cause, HistoryEntry } from "../../../shared/api/history/mod.ts";
-import { activeRender, type ReleaseStatus, SET_REVISION, sourceObjectKey } from "../../../shared/api/mod.ts";
-import { hasDrifted, pickRevisions } from "../../../shared/api/state/mod.ts";
+import {
+  activeRender,
+  type Release,
+  type ReleaseStatus,
+  SET_REVISION,
+  sourceObjectKey,
+} from "../../../shared/api/mod.ts";
+import { activePin, hasDrifted, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { holdsWorkloads, rolloutPhases, selectHooks } from "../../../shared/release/diff/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
@@ -9,6 +15,7 @@ import { isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import { type DesiredState, overridesDigest, settingsDigest } from "../../../shared/release/desired/mod.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
+import { digestRenderedSpec } from "../desired/set_render.ts";
 import { computeWaves } from "../rollout/evaluate.ts";
 import { spendApproval } from "./approval.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
@@ -47,8 +54,8 @@ export function recordStart(
     spendApproval(builder);
   }
   if (stored) addRender(status, rendered, stored, now);
-  const isFromSpec = !desired.isFallback && rendered.digest !== undefined;
-  recordInputs(status, rendered, isFromSpec ? release.metadata.annotations?.[SET_REVISION] : undefined);
+  const isFromSpec = !desired.isFallback && !activePin(release, wallTime);
+  recordInputs(status, rendered, isFromSpec ? release : undefined);
   const hasDrift = managedEntries(ctx.inventory()).some(hasDrifted);
   const causes = takeCauses(builder, ctx.status, desired, hasDrift);
   if (plan.rollout) openRollout(ctx, builder, desired, causes.shift(), origin);
@@ -90,12 +97,13 @@ function addRender(
  * Records the Render's inputs, which can change without changing its objects. A restarted controller would otherwise
  * render them again with new lookups.
  */
-function recordInputs(status: ReleaseStatus, rendered: Rendered, setContent: string | undefined): void {
+function recordInputs(status: ReleaseStatus, rendered: Rendered, origin: Release | undefined): void {
+  const setContent = origin?.metadata.annotations?.[SET_REVISION];
   const { renderRef, rollout, digests, chart, publicImageParts } = rendered;
   const recorded = {
     rollout,
     ...digests && { inputs: digests },
-    ...setContent && { setContent },
+    ...setContent && { setContent, renderedSpec: digestRenderedSpec(origin) },
     ...chart && { chart },
     ...publicImageParts && { publicImageParts },
   };

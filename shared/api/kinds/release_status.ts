@@ -373,6 +373,7 @@ export const releaseStatus = z.object({
         "For a Render with Secret data, one digit for each distinct part of its images. Versions show only the parts with a 1.",
       ),
       setContent: z.string().optional().describe("Digest of the last spec from a ReleaseSet that yielded this Render."),
+      renderedSpec: z.string().optional().describe("Digest of the fields of that spec on which the Render depends."),
       hooksCompleted: z.boolean().optional().describe(
         "Its rollout succeeded and was reopened by a change of spec.mutations, which runs no hooks.",
       ),

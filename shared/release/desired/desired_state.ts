@@ -14,6 +14,8 @@ export interface Candidate {
   /** Identifies everything that the Render depends on. */
   inputs: string;
   source: NonNullable<ReleaseStatus["source"]>;
+  /** Why the source cannot be read, if a stored Render stands in for it. */
+  sourceProblem?: Blocked;
   load(cluster?: ClusterChange): Promise<Rendered | Blocked>;
 }
 

@@ -1,5 +1,5 @@
 /** Decides the Secret values with which a stored Render is applied, compared or previewed in a rollback. @module */
-import type { Release } from "../../api/mod.ts";
+import { activeRender, getSelectedRender, type Release } from "../../api/mod.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
@@ -20,8 +20,10 @@ import {
 type Content = Pick<RenderContent, "objects" | "clusterValues">;
 
 /** Whether a pin or a rollback has selected the active Render, so that its lookups were not repeated. */
-export function runsStoredRender({ status }: Pick<Release, "status">): boolean {
-  return status?.pin !== undefined || status?.history?.at(-1)?.action === "Rollback";
+export function runsStoredRender(release: Pick<Release, "metadata" | "status">): boolean {
+  const { status } = release;
+  return status?.pin !== undefined || status?.history?.at(-1)?.action === "Rollback" ||
+    getSelectedRender(release) === (activeRender(status)?.renderRef ?? "");
 }
 
 /** Completes a Render that has no record of its cluster values, such as one of version 0.4.0. */

@@ -1,6 +1,7 @@
 /** Holds changes back while the Cluster is frozen. See docs/reference/freezes.md. @module */
 import {
   activeRender,
+  findSetReturn,
   getRestoreState,
   isRenderName,
   matchesRevision,
@@ -149,6 +150,10 @@ function selectTarget(
     const row = findPinnedRender(pin, status);
     const isExpected = !(row instanceof Blocked) && (!expected || matchesRevision(row.revision, expected));
     return isExpected ? { renderRef: row.renderRef } : onlyActive;
+  }
+  const selected = findSetReturn(release);
+  if (selected) {
+    return !expected || matchesRevision(selected.revision, expected) ? { renderRef: selected.renderRef } : onlyActive;
   }
   const found = findSource();
   // If the revision is not available, keep waiting only if the override or a ReleaseSet names it, because no other

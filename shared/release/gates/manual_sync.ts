@@ -1,5 +1,12 @@
 /** Holds back a new Render until a sync request approves it. @module */
-import { activeRender, findNewApproval, getRestoreState, isRenderName, type ReleaseStatus } from "../../api/mod.ts";
+import {
+  activeRender,
+  findNewApproval,
+  findSetReturn,
+  getRestoreState,
+  isRenderName,
+  type ReleaseStatus,
+} from "../../api/mod.ts";
 import {
   describeImages,
   describeRolledBack,
@@ -16,7 +23,7 @@ import type { PendingRollout } from "../desired/mod.ts";
 import { repeatsRollback } from "./rolled_back.ts";
 
 /**
- * Returns `Blocked` for a Render of the source that no sync has approved. A pinned Render needs no approval, because a
+ * Returns `Blocked` for a Render of the source or the set that no sync has approved. A pinned Render needs no approval, because a
  * user chose it explicitly.
  */
 export async function checkApproval(
@@ -25,7 +32,8 @@ export async function checkApproval(
 ): Promise<Blocked | undefined> {
   const { release, status } = ctx;
   const { renderRef, revision, digest, isFallback } = rendered;
-  if (isFallback || digest === undefined) return undefined;
+  const isFromSet = !status.pin && findSetReturn({ ...release, status })?.renderRef === renderRef;
+  if (isFallback || (digest === undefined && !isFromSet)) return undefined;
   // The active Render needs no new approval, except after an observation. Another tool may have deployed something
   // newer during that time, which reapplying the active Render would revert.
   if (renderRef === activeRender(status)?.renderRef && !status.observedSince) return undefined;

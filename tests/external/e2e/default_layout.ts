@@ -9,6 +9,7 @@ import { runConvoy } from "../../harness/run_convoy.ts";
 import { Application } from "./application.ts";
 import { COMPONENTS, Installation, waitFor } from "./installation.ts";
 import { testLiveObjects } from "./live_objects.ts";
+import { testLostSources } from "./lost_sources.ts";
 import { testPromotion } from "./promotion.ts";
 import type { Tools } from "./tools.ts";
 
@@ -110,11 +111,14 @@ export async function testDefaultLayout(t: Deno.TestContext, tools: Tools): Prom
     await convoy.helm("upgrade", { ...etcd, confirmStorageChange }, "--dry-run=server");
   });
 
-  await undisturbedStep("helm upgrade replaces every Convoy pod", async () => {
-    const before = (await cluster.pods(convoy.namespace)).map((pod) => pod.metadata.uid);
-    await convoy.helm("upgrade", { log: { format: "text" } });
-    for (const component of COMPONENTS) assert(!before.includes((await convoy.readyPods(component))[0]!.metadata.uid));
-  });
+  await testLostSources(convoy, tools, () =>
+    undisturbedStep("helm upgrade replaces every Convoy pod", async () => {
+      const before = (await cluster.pods(convoy.namespace)).map((pod) => pod.metadata.uid);
+      await convoy.helm("upgrade", { log: { format: "text" } });
+      for (const component of COMPONENTS) {
+        assert(!before.includes((await convoy.readyPods(component))[0]!.metadata.uid));
+      }
+    }));
 
   await undisturbedStep("after helm uninstall, an installation from install.yaml finds the data", async () => {
     await convoy.uninstall();

@@ -200,8 +200,7 @@ async function moveRemoteFile(fleet: Fleet, charts: ChartRepository): Promise<vo
   const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: "now" } } };
   await fleet.system.client.patch(GIT_REPOSITORIES, { namespace: NS, name }, { type: "merge", body });
   await fleet.promote("two", "one", async () => {
-    const refuses = ({ status }: Release) =>
-      /remote bases .* changed since/.test(findCondition(status?.conditions, "Applied")?.message ?? "");
+    const refuses = ({ status }: Release) => /remote bases .* changed since/.test(status?.warnings?.join() ?? "");
     await fleet.system.until("remote-c2", refuses, "the refusal of other content");
   });
 }

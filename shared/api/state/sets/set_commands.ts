@@ -39,7 +39,21 @@ export function suggestSetCommands(set: ReleaseSet, now: number, only?: number):
   const all = steps.filter(({ step }) => step === (only ?? step)).sort((a, b) => rank(a) - rank(b)).flatMap((step) =>
     suggestForStep(set, step, now)
   );
+  if (condition!.reason === "WaitingForSource") all.push(...suggestWithoutSource(set, now, only));
   return all.filter(({ command }, index) => all.findIndex((other) => other.command === command) === index);
+}
+
+/** No fix can arrive while the source fails. A rollback is not the first suggestion, because the version may be fine. */
+function suggestWithoutSource(set: ReleaseSet, now: number, only: number | undefined): SetCommand[] {
+  const target = `releaseset/${set.metadata.name}`;
+  const rollbacks = listSteps(set).filter(({ step, trigger, ownClusters }) =>
+    step === (only ?? step) && trigger !== "Pin" && ownClusters !== 0 &&
+    typeof planRollback(set, step, now) !== "string"
+  ).map(({ step }) => ({
+    command: `convoy rollback ${target}${formatStepFlags(set, step)}`,
+    purpose: "if its version is bad, go back, which needs no source",
+  }));
+  return [{ command: `convoy status ${target}`, purpose: "show what each step runs" }, ...rollbacks.reverse()];
 }
 
 function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCommand[] {
