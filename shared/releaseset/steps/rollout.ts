@@ -275,6 +275,7 @@ export function mayUpdate({ input, record }: StepContext): boolean {
   if (!record.mayDeploy()) return false;
   if (input.spec.strategy.onChange === "Queue") return true;
   const { passed, trigger } = record.status;
-  return !input.isNewestUncertain &&
-    (passed === true || trigger === "Unpin" || revision === input.progress.revisions[0]);
+  // The return from a pin finishes a rollback, which must not wait for a source.
+  if (trigger === "Unpin") return true;
+  return !input.isNewestUncertain && (passed === true || revision === input.progress.revisions[0]);
 }

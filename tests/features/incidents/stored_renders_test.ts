@@ -1,19 +1,28 @@
 /** A set returns a cluster to the Render that ran there, which needs only the store and the cluster. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { CONFIG_MAPS, type Release, RELEASES, type Secret, SECRETS, SET_RENDERS } from "../../../shared/api/mod.ts";
-import { type SimulatedFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { APPROVAL, type Files, testIncident, version } from "./on_call.ts";
+import {
+  CONFIG_MAPS,
+  HELM_REGISTRIES,
+  type Release,
+  RELEASES,
+  type Secret,
+  SECRETS,
+  SET_RENDERS,
+} from "../../../shared/api/mod.ts";
+import { type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { APPROVAL, type Files, OnCall, testIncident, version } from "./on_call.ts";
 
 const namespace = "default";
 const QUICK = { staging: { soak: "2s" }, prod: APPROVAL };
 const ROLLBACK = "rollback web --step prod --wait";
 
 /** The Git host refuses every fetch, and the controllers start again without their artifacts. */
-async function loseSources(fleet: SimulatedFleet): Promise<void> {
+async function loseSources(fleet: SimulatedFleet, whileDown?: () => Promise<void>): Promise<void> {
   fleet.platform.sources.setDown!(true);
   fleet.convoy.killProcess("manager");
   await fleet.platform.settle();
+  await whileDown?.();
   await Deno.remove(join(fleet.platform.dir, "manager"), { recursive: true });
   fleet.convoy.awaitsArtifacts = true;
   fleet.convoy.startProcess("manager");
@@ -170,7 +179,12 @@ testIncident(
     const body = { metadata: { annotations: { [SET_RENDERS]: null } } };
     await fleet.convoy.client.patch(RELEASES, { namespace, name: "web-c2" }, { type: "merge", body });
     await team.run("pause cluster/c2 --freeze --for 1h --reason sale");
-    await loseSources(fleet);
+    await loseSources(fleet, async () => {
+      const release = await getProd(fleet);
+      for (const row of release.status!.renders!) delete row.renderedSpec;
+      await fleet.convoy.client.update(RELEASES, release, { subresource: "status" });
+    });
+    assert.match(await fleet.describe(RELEASES, "web-c2", "Applied"), /^Applied/);
     await team.run(`${ROLLBACK} --override-freeze outage`);
     await team.expect("2 1");
   },
@@ -195,3 +209,48 @@ testIncident("a failed source is reported where a new Render needs it", QUICK, a
   assert.match(await fleet.output("status web-c1"), /connection was refused/);
   await team.expect("1 1");
 });
+
+testIncident("the return from a pin needs no source", {
+  strategy: { onChange: "Restart", steps: [{ name: "prod", clusters: { names: ["c1", "c2"] }, soak: "2s" }] },
+}, async (team, fleet) => {
+  await team.run(`wait releaseset/web --revision ${await team.push(version("2"))}`);
+  await team.run("pause cluster/c2 --freeze --for 2m --reason sale");
+  await loseSources(fleet);
+  await team.run("rollback web --step prod");
+  await team.expect("1 2");
+  await team.run("unpin releaseset/web");
+  await team.expect("1 2", 30);
+  await team.expect("1 1");
+});
+
+testFleet(
+  "a chart is rolled back without its registry and the ConfigMap of its values",
+  {},
+  async (fleet) => {
+    const team = new OnCall(fleet);
+    const { sources } = fleet.platform;
+    const publish = (patch: string): Promise<void> =>
+      sources.publishChart("web", `1.0.${patch}`, {
+        "Chart.yaml": `{apiVersion: v2, name: web, version: 1.0.${patch}}`,
+        "templates/web.yaml": versioned("web", `${patch}{{ .Values.suffix }}`),
+      });
+    await publish("1");
+    await fleet.apply(HELM_REGISTRIES, "charts", { spec: sources.specs.chart });
+    await fleet.apply(CONFIG_MAPS, "values", { data: { "values.yaml": "suffix: a" } });
+    await fleet.applySet("web", {
+      source: { chart: { registry: "charts", name: "web", version: "1.x" } },
+      render: { helm: { valuesFrom: [{ kind: "ConfigMap", name: "values" }] } },
+    });
+    await team.expect("1a 1a", 20);
+    await publish("2");
+    await team.expect("2a 2a", 20);
+    await loseSources(
+      fleet,
+      async () => void await fleet.convoy.client.delete(CONFIG_MAPS, { namespace, name: "values" }),
+    );
+    await team.run("rollback web --wait");
+    await team.expect("1a 1a");
+  },
+  undefined,
+  true,
+);

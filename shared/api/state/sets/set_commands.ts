@@ -39,7 +39,10 @@ export function suggestSetCommands(set: ReleaseSet, now: number, only?: number):
   const all = steps.filter(({ step }) => step === (only ?? step)).sort((a, b) => rank(a) - rank(b)).flatMap((step) =>
     suggestForStep(set, step, now)
   );
-  if (condition!.reason === "WaitingForSource") all.push(...suggestWithoutSource(set, now, only));
+  if (condition!.reason === "WaitingForSource") {
+    all.unshift({ command: `convoy status ${target}`, purpose: "show what each step runs" });
+    all.push(...suggestWithoutSource(set, now, only));
+  }
   return all.filter(({ command }, index) => all.findIndex((other) => other.command === command) === index);
 }
 
@@ -53,7 +56,7 @@ function suggestWithoutSource(set: ReleaseSet, now: number, only: number | undef
     command: `convoy rollback ${target}${formatStepFlags(set, step)}`,
     purpose: "if its version is bad, go back, which needs no source",
   }));
-  return [{ command: `convoy status ${target}`, purpose: "show what each step runs" }, ...rollbacks.reverse()];
+  return rollbacks.reverse();
 }
 
 function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCommand[] {
