@@ -1,4 +1,5 @@
 /** Prunes the objects that were removed from the Render. @module */
+import { isRollingBack } from "../../../shared/release/changes/rollback_hold.ts";
 import { type PreviewContext, renderSetRevision } from "../set_preview.ts";
 import { durationMs, pruneToken, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -159,6 +160,7 @@ async function pruneEntries(
     cause: "prune",
     manifests: await loadLastManifests(entries, release, client),
     desired: items,
+    isRollback: isRollingBack(ctx),
   };
   const limit = await checkPruneLimit(ctx, changes, options, entries);
   if (limit) return { removed: new Set(), ...describeWaits(limit.changes), blocked: limit.blocked };

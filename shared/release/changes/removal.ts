@@ -8,30 +8,21 @@ import {
   wasApplied,
 } from "../../cluster/apply/mod.ts";
 import {
-  ClusterReader,
   type DeletionCause,
   DeletionGuard,
   type DeletionScope,
   type Denial,
   findKeepMarker,
   type RetainedObject,
-  unlessForbidden,
 } from "../../cluster/deletion/mod.ts";
-import {
-  DiscoveryError,
-  isKubeMessage,
-  keyOf,
-  type ObjectKey,
-  type Resource,
-  StatusError,
-  type Unstructured,
-} from "../../kube/client/mod.ts";
+import { DiscoveryError, isKubeMessage, keyOf, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { applyRank, getGroupVersionKind, loadRedactor, wasCreatedAsHook } from "../../render/pipeline/mod.ts";
 import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
 import { isKnownApplied, type LastManifests, loadStoredObjects } from "../../hub/mod.ts";
-import { activeRender, type Release, type ReleaseStatus } from "../../api/mod.ts";
+import { activeRender, type Release } from "../../api/mod.ts";
+import { checkRollbackHold } from "./rollback_hold.ts";
 import { locateEntry } from "./live.ts";
 import { groupByRank, isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
 import { formatObjectRef } from "../../base/format/mod.ts";
@@ -49,6 +40,8 @@ export interface RemoveOptions {
   manifests: LastManifests;
   /** The objects of the current Render. */
   desired?: readonly EntryKey[];
+  /** Whether the current Render is the target of a rollback or a pin. */
+  isRollback?: boolean | undefined;
   findUpdate?: DeletionScope["findUpdate"];
   /** Deletes an object if the guard allows it. Only the controller passes this. */
   remove?: typeof removeObject | undefined;
@@ -124,15 +117,15 @@ async function removeEntry(
   { target, release, signal, client, peers }: RemoveContext,
   entry: ManagedEntry,
   guard: DeletionGuard,
-  { manifests, cause, remove }: RemoveOptions,
+  { manifests, cause, remove, isRollback = false }: RemoveOptions,
 ): Promise<Outcome> {
   const redact = async (text: string): Promise<string> => (await loadRedactor(client, release, entry.renderRef))(text);
   async function attempt(): Promise<RemoveOutcome> {
     const location = await locateEntry(entry, target);
     const options = { guard, manifest: manifests.find(entry), dryRun: !remove, signal };
     if (!location) return { kind: "gone" };
-    const remediation = cause === "prune" ? release.status?.remediation : undefined;
-    return await checkRollbackHold({ target, signal }, remediation, location) ??
+    const ctx = { target, signal, release, client };
+    return (cause === "prune" ? await checkRollbackHold(ctx, entry, location, isRollback) : undefined) ??
       await checkGeneratedUse({ release, peers, client }, entry) ??
       await (remove ?? removeObject)(target, location.resource, location.key, release, options);
   }
@@ -155,27 +148,6 @@ async function removeEntry(
     const fix = isUser ? `; ${user} needs that permission, or change spec.serviceAccountName` : "";
     return { kind: "failed", reason: `cannot be deleted: ${await redact(error.message)}${fix}` };
   }
-}
-
-/**
- * Keeps an automatic rollback from deleting two types of objects. One is an object that existed before the failed
- * rollout, which only adopted it or took it over. The other is any Secret, because retained data may need its generated
- * values, such as a database password.
- */
-async function checkRollbackHold(
-  { target, signal }: Uses<"target" | "signal">,
-  remediation: ReleaseStatus["remediation"],
-  { resource, key }: { resource: Resource; key: ObjectKey },
-): Promise<Denial | undefined> {
-  if (!remediation?.rollback) return undefined;
-  const live = await unlessForbidden(new ClusterReader(target, signal).get(resource, key.name, key.namespace));
-  if (!live) return undefined;
-  if (resource.group === "" && resource.kind === "Secret") {
-    return { kind: "hold", reason: "an automatic rollback deletes no Secrets" };
-  }
-  return Date.parse(live.metadata.creationTimestamp ?? "") >= Date.parse(remediation.startedAt)
-    ? undefined
-    : { kind: "hold", reason: "it existed before the failed rollout" };
 }
 
 function groupForDeletion(entries: readonly ManagedEntry[]): ManagedEntry[][] {

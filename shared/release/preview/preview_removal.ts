@@ -1,4 +1,5 @@
 /** Asks for every step of a prune or an uninstall at once, where the controller asks for one at a time. @module */
+import { isRollingBack } from "../changes/rollback_hold.ts";
 import { type ChangeSet, decideUninstall, describeWaits, explainKept, selectEntries } from "../changes/change_set.ts";
 import { withoutPosition } from "../changes/successors.ts";
 import { type ObjectPreview, type ObjectsInput, orUnknown, previewDeletion, unlessBlocked } from "./object_preview.ts";
@@ -60,6 +61,7 @@ export async function previewPrune(
     cause: "prune",
     manifests: await loadLastManifests(stale, release, client),
     desired: items,
+    isRollback: isRollback || (renderRef === current.renderRef && isRollingBack(ctx)),
     findUpdate: (live) => updates.get(entryId({ ...getGroupVersionKind(live), ...live.metadata })),
   };
   const limit = await checkPruneLimit(ctx, changes, options);
