@@ -105,6 +105,8 @@ export interface FleetApplication {
 }
 
 export interface Fleet {
+  /** For one ReleaseSet, the hooks that the last rollout of any of its Releases has skipped. */
+  skippedHooks?: string[];
   /** The ReleaseSets, and the Releases that have no set and are no parents. */
   applications: FleetApplication[];
   /** The number of Releases in each state. */
@@ -192,6 +194,8 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     if (states && !listStateWords(overview).some((word) => states.includes(word))) continue;
     fleet.releases[overview.overall] = (fleet.releases[overview.overall] ?? 0) + 1;
     for (const name of overview.flags) fleet.flags[name] = (fleet.flags[name] ?? 0) + 1;
+    const skipped = releaseSet && release.status?.history?.at(-1)?.skippedHooks;
+    if (skipped) fleet.skippedHooks = [...new Set([...fleet.skippedHooks ?? [], ...skipped])];
     const set = sets.get(getMemberSetKey(release));
     if (set) memberStates.getOrInsert(set, []).push(overview.overall);
     else if (release.metadata.labels?.[RELEASE_SET]) orphans.push({ ...release, status: {} });

@@ -138,7 +138,7 @@ async function* listEffects(hub: KubeClient, { release, inventory }: Member, now
   if (!renderRef) return;
   const title = `Release ${keyOf(release)}`;
   const { objects } = await readRender(hub, release, renderRef);
-  const hooks = previewHooks(release, inventory, objects, { renderRef }, now)
+  const hooks = previewHooks(release, inventory, objects, { renderRef }, now).hooks
     .filter(({ phase }) => phase !== "OnFailure")
     .map(({ phase, kind, name }) => `${kind} ${name} (${phase})`);
   yield `The takeover by ${title} runs ${hooks.length > 0 ? `these hooks: ${hooks.join(", ")}` : "no hooks"}.`;

@@ -97,10 +97,9 @@ export async function explainRollout(
   const cluster = isHubOnly(release)
     ? undefined
     : await ignoreNotFound(client.get<Cluster>(CLUSTERS, getClusterRef(release)));
-  return {
-    notes: explainChanges(from.objects, to.objects, { release, ignoreRules: cluster?.spec.drift?.ignore, now }),
-    hooks: previewHooks(release, inventory, to.objects, { renderRef: to.renderRef, isPinned }, now),
-  };
+  const notes = explainChanges(from.objects, to.objects, { release, ignoreRules: cluster?.spec.drift?.ignore, now });
+  const { hooks, skipped } = previewHooks(release, inventory, to.objects, { renderRef: to.renderRef, isPinned }, now);
+  return { notes: [...notes, ...skipped], hooks };
 }
 
 /** Returns the Release with the settings for pruning that its set gives it together with this Render. */

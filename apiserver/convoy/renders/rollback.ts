@@ -91,7 +91,7 @@ async function describeReturn(
   });
   if (!active || !target || active.renderRef === target.renderRef) return { secrets: [] };
   const [from, to] = await compareForRollback(client, release, [active, target]);
-  const hooks = selectRolloutHooks(
+  const { hooks } = selectRolloutHooks(
     release,
     undefined,
     to.objects,

@@ -24,6 +24,7 @@ import {
   explainChanges,
   isDeployedRender,
   previewHooks,
+  toLocalTarget,
 } from "../../../shared/release/diff/mod.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { resolveRenderCommit } from "../../wait/commit.ts";
@@ -335,8 +336,12 @@ async function diffSides(
     const inventory = release.status?.history?.at(-1)?.result === "Succeeded"
       ? undefined
       : await readInventory(client, release);
-    const hooks = previewHooks(release, inventory, other.objects, { renderRef: "local", action: other.action }, now);
-    return toDiffResult(release, compareRenders(release, stored, other, { notes, hooks, ...base }), format);
+    const { hooks, skipped } = previewHooks(release, inventory, other.objects, toLocalTarget(release, other), now);
+    return toDiffResult(
+      release,
+      compareRenders(release, stored, other, { notes: [...notes, ...skipped], hooks, ...base }),
+      format,
+    );
   } catch (error) {
     if (hub.result && isAccessError(error)) return hub.result;
     throw error;

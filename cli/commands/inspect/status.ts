@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
 import { CLUSTERS, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
-import { type CommitReport, STATE_WORDS, type StateWord } from "../../../shared/api/state/mod.ts";
+import { type CommitReport, describeSkippedHooks, STATE_WORDS, type StateWord } from "../../../shared/api/state/mod.ts";
 import type { ConnectOptions } from "../../common/connect.ts";
 import { fetchCommitReport, formatCommitReport, resolveLocalCommit } from "../../explain/commits.ts";
 import { withWarnedConnection } from "../../explain/connection.ts";
@@ -108,7 +108,9 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
             const set = releaseSet &&
               await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
             const pipeline = set ? buildPipeline(set, flag, clock.now()) : undefined;
-            const notes = set ? await describeWaiting(api.client, set) : [];
+            const notes = set
+              ? [...await describeWaiting(api.client, set), ...describeSkippedHooks(report.skippedHooks)]
+              : [];
             if (isData) {
               print(serialize({ ...report, ...notes.length > 0 && { notes }, ...pipeline && { pipeline } }, format));
               continue;

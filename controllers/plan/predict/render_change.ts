@@ -49,7 +49,7 @@ export interface BaseRender extends Pick<ReleaseVersion, "chart"> {
   real: Objects;
 }
 
-export interface MergedRender extends Pick<ResolvedRender, "action">, Pick<ReleaseVersion, "chart"> {
+export interface MergedRender extends Pick<ResolvedRender, "action" | "digests">, Pick<ReleaseVersion, "chart"> {
   revision: string;
   shown: Objects;
   /** The text of `shown` that a diff hides. */
@@ -235,6 +235,7 @@ async function renderMerged(
     revision: source.artifact.revision,
     chart: readChartVersion(job),
     ...result.action && { action: result.action },
+    digests: result.digests,
     shown,
     hiddenSpans: recordSourceSecrets(shown, job),
     candidate: base && !isChanged ? base.shown : candidate,
@@ -279,7 +280,9 @@ async function resolveMerged(
   base: PreparedBase | undefined,
   { isProbe, replacesUnknownChart }: MergeOptions,
 ): Promise<
-  Record<"shown" | "fresh" | "next", Objects> & { action: ResolvedRender["action"] } & Pick<ResolvedRender, "notes">
+  & Record<"shown" | "fresh" | "next", Objects>
+  & { action: ResolvedRender["action"] }
+  & Pick<ResolvedRender, "notes" | "digests">
 > {
   const { release } = renderer.side;
   const state = installState(release.status);
@@ -298,7 +301,11 @@ async function resolveMerged(
   const active = activeRender(release.status);
   const deployed = active && await loadStoredObjects(active.renderRef, release, ctx.client);
   const options = { release: standIn?.release ?? release, load, deployed };
-  const { objects, rollout, action, notes } = await renderer.render(job, keepsValues ? "Fixed" : "Fresh", options);
+  const { objects, rollout, action, notes, digests } = await renderer.render(
+    job,
+    keepsValues ? "Fixed" : "Fresh",
+    options,
+  );
   if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action, notes };
   // A stored Render may have real generated values.
   const mayBeRandom = renderer.hasGenerated || stored.has(objects);
@@ -306,7 +313,7 @@ async function resolveMerged(
   const fresh = keepsValues && base?.real === base?.shown
     ? (await renderer.render(job, "Fresh", { rollout })).objects
     : objects;
-  return { shown, fresh, next: objects, action, notes };
+  return { shown, fresh, next: objects, action, notes, digests };
 }
 
 /**

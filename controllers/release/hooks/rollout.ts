@@ -44,13 +44,7 @@ export function rolloutHookContext(
   const last = status.history?.at(-1);
   const startedAt = Date.parse(activeRender(status)?.time ?? "") || 0;
   const legacy = findLegacySyncHooks(ctx, renderRef, objects);
-  const hooks = selectHooks(
-    objects,
-    activePhases(ctx),
-    last?.action ?? "Upgrade",
-    last?.completesInstall,
-    last?.restores,
-  )
+  const hooks = selectHooks(objects, activePhases(ctx), { ...last, action: last?.action ?? "Upgrade" })
     .filter((hook) => !legacy.includes(hook.object))
     .map((hook) => {
       const timeout = spec.waves?.find(({ wave }) => wave === hook.sync?.wave)?.timeout;

@@ -111,7 +111,7 @@ class Fixture {
       hookCache: new HookCache(),
       mask: (text) => text,
       operation: { renderRef: "r1", startedAt: NOW, attemptedAt: attempt, now, timeout: 300_000 },
-      hooks: selectHooks(objects, ["PreApply"], "Upgrade"),
+      hooks: selectHooks(objects, ["PreApply"], { action: "Upgrade" }),
       inventory: () => writer.writeCache.latest(RELEASE_INVENTORIES.kind, `${NS}/web`, cached),
     };
   }

@@ -130,7 +130,7 @@ Deno.test("the state of a hook follows from its record", () => {
       ...(testCase.timeout ? { "convoy.kumodo.io/hook-timeout": testCase.timeout } : {}),
     };
     const object = { apiVersion: kind === "Job" ? "batch/v1" : "v1", kind, metadata: { name: "h", annotations } };
-    const hooks = selectHooks([object], ["PreApply"], "Upgrade");
+    const hooks = selectHooks([object], ["PreApply"], { action: "Upgrade" });
     const { name } = hooks[0]!;
     const records = testCase.record ? [{ name, phase: "PreApply" as const, ...testCase.record }] : [];
     const delays = new Map(testCase.delay ? [[`PreApply|${name}`, testCase.delay]] : []);

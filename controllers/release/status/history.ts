@@ -50,6 +50,8 @@ export function appendRollout(
     ...(row.rollbackOf ? { rollbackOf: row.rollbackOf } : {}),
     ...(row.completesInstall ? { completesInstall: true } : {}),
     ...(row.restores ? { restores: true } : {}),
+    ...(row.restoredAction ? { restoredAction: row.restoredAction } : {}),
+    ...(row.skippedHooks?.length ? { skippedHooks: row.skippedHooks } : {}),
     ...(row.hooksPending ? { hooksPending: true } : {}),
     ...(row.moved ? { moved: true } : {}),
     ...(row.clusterReplaced ? { clusterReplaced: true } : {}),

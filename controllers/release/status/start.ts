@@ -9,7 +9,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { activePin, hasDrifted, pickRevisions } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { holdsWorkloads, rolloutPhases, selectHooks } from "../../../shared/release/diff/mod.ts";
+import { holdsWorkloads, rolloutPhases, selectHooks, selectSkippedHooks } from "../../../shared/release/diff/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
@@ -29,6 +29,8 @@ import { recordAppliedVersion } from "./versions.ts";
 
 /** Limits the size of `status.degradedBeforeRollout`. */
 const MAX_DEGRADED = 100;
+/** Limits the size of an entry of `status.history`. */
+const MAX_SKIPPED_HOOKS = 20;
 
 /** The size of a stored Render in bytes, and its number of objects. */
 interface RenderSize {
@@ -137,6 +139,8 @@ function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "
     completesInstall,
     moved,
     restores,
+    restoredAction,
+    skippedHooks,
     clusterReplaced,
     hooksPending,
   } = entry;
@@ -151,6 +155,8 @@ function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "
     completesInstall,
     moved,
     restores,
+    restoredAction,
+    skippedHooks,
     clusterReplaced,
     hooksPending,
   };
@@ -159,12 +165,18 @@ function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "
 function openRollout(
   { release, now, inventory, repositories }: Uses<"release" | "now" | "inventory" | "repositories">,
   builder: StatusBuilder,
-  { plan, rendered, items, objects, action, completesInstall, moved, restores, cluster }: DesiredState,
+  desired: DesiredState,
   cause: Cause | undefined,
   origin: RolloutOrigin | undefined,
 ): void {
   const { status } = builder;
+  const { plan, rendered, items, objects, action, completesInstall, moved, restores, restoredAction, cluster } =
+    desired;
   const { revision, renderRef } = rendered;
+  const phases = rolloutPhases(release);
+  const skipped = selectSkippedHooks(objects, phases, desired).map(({ kind, object }) =>
+    `${kind}/${object.metadata.name}`
+  );
   const clusterReplaced = cluster.change === "Replaced";
   const reopened = plan.rollout === "Reevaluate" ? status.history?.at(-1) : undefined;
   const artifact = release.spec.source.git && repositories.get(sourceObjectKey(release))?.status?.artifact;
@@ -180,8 +192,10 @@ function openRollout(
     completesInstall,
     moved,
     restores,
+    restoredAction,
+    skippedHooks: [...new Set(skipped)].slice(0, MAX_SKIPPED_HOOKS),
     ...remedy,
-    hooksPending: selectHooks(objects, rolloutPhases(release), action, completesInstall, restores)
+    hooksPending: selectHooks(objects, phases, desired)
       .some(holdsWorkloads),
   };
   const isAutomaticRetry = plan.rollout === "Retry" && status.interruptedBy === "Remediation" && !cause;

@@ -268,6 +268,12 @@ export const releaseStatus = z.object({
       restores: z.boolean().optional().describe(
         "Whether it returns to content that ran before. Of the Jobs and Pods that precede the workloads, it runs only pre-rollback hooks.",
       ),
+      restoredAction: z.enum(["Install", "Upgrade", "None"]).optional().describe(
+        "For a rollback, the action of the Render's own rollout, or None if its chart has generated new values. It selects the ConfigMaps and Secrets among the hooks that are restored.",
+      ),
+      skippedHooks: z.array(z.string()).optional().describe(
+        "Up to 20 hooks, each as Kind/name, that an upgrade runs but this return to an earlier version does not.",
+      ),
       hooksPending: z.boolean().optional().describe(
         "Whether a Job or Pod among its PreApply and Sync hooks, such as a migration, has not succeeded.",
       ),

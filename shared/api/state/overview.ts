@@ -157,12 +157,20 @@ function listFlags({ mode, holds, conditions: { Applied, InSync } }: ReleaseStat
   return inSync === "True" ? [...holds, "Matching"] : inSync === "False" ? [...holds, "Differing"] : holds;
 }
 
+export const SKIPPED_HOOK_ADVICE =
+  "To run a skipped hook, deploy a commit that changes any manifest, such as an annotation of the hook";
+
+/** @param hooks from `skippedHooks` of the last rollout */
+export function describeSkippedHooks(hooks: readonly string[] = []): string[] {
+  return hooks.length > 0 ? [`The return to an earlier version skips ${hooks.join(", ")}. ${SKIPPED_HOOK_ADVICE}`] : [];
+}
+
 /** Returns the reports about input that has no effect, or only a partial one. */
 export function listWarnings({ status }: Release): string[] {
   const mutations = (status?.mutations ?? []).flatMap(({ name, message }) =>
     message ? `Mutation ${name}: ${message}` : []
   );
-  return [...status?.warnings ?? [], ...mutations];
+  return [...status?.warnings ?? [], ...mutations, ...describeSkippedHooks(status?.history?.at(-1)?.skippedHooks)];
 }
 
 /** Explains each hold of the Release. */

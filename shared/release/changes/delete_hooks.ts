@@ -94,7 +94,7 @@ export function selectDeleteHooks(
   const overridden = applyOverridesOrBlock(onCluster, release, wallTime);
   return overridden instanceof Blocked
     ? overridden
-    : selectHooks(overridden.objects, ["PreDelete", "PostDelete"], "Upgrade");
+    : selectHooks(overridden.objects, ["PreDelete", "PostDelete"], { action: "Upgrade" });
 }
 
 /** Whether a retirement has already removed the objects, and run the delete hooks. */

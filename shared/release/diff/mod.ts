@@ -1,5 +1,5 @@
 /** The decisions about a rollout that the Release controller shares with the previews of the API server and the CLI. @module */
-export { holdsWorkloads, type RenderHook, selectHooks } from "./select_hooks.ts";
+export { holdsWorkloads, type RenderHook, type RolloutKind, selectHooks, selectSkippedHooks } from "./select_hooks.ts";
 export * from "./rollout_hooks.ts";
 export { explainChanges, explainUnreadConfig, isDeployedRender } from "./explain_changes.ts";
 export * from "./find_render.ts";

@@ -8,15 +8,20 @@ import {
   SET_REVISION,
   SET_ROLLBACK,
 } from "../../api/mod.ts";
-import { activePin } from "../../api/state/mod.ts";
+import { activePin, SKIPPED_HOOK_ADVICE } from "../../api/state/mod.ts";
 import { unlessThrown } from "../../base/errors/mod.ts";
 import { applyOverrides, MutationError } from "../../cluster/apply/mod.ts";
-import type { PlannedHook } from "../../cluster/diff/mod.ts";
+import type { ObjectNote, PlannedHook } from "../../cluster/diff/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { type HookPhase, installState, isHook, type RolloutAction } from "../../render/pipeline/mod.ts";
+import {
+  computeRenderRef,
+  type HookPhase,
+  installState,
+  isHook,
+  type RolloutAction,
+} from "../../render/pipeline/mod.ts";
 import { recordedHooks } from "../../status/inventory/mod.ts";
-import { type RenderHook, selectHooks } from "./select_hooks.ts";
-import type { HistoryEntry } from "../../api/history/mod.ts";
+import { type RenderHook, type RolloutKind, selectHooks, selectSkippedHooks } from "./select_hooks.ts";
 
 /** The Release annotation that skips all hooks when it is set to `Disabled`. */
 export const HOOKS_ANNOTATION = "convoy.kumodo.io/hooks";
@@ -48,11 +53,6 @@ interface RolloutTarget {
 
 type PreviewTarget = Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined };
 
-/** What selects the hooks of a rollout. Its entry in `status.history` records it. */
-export interface RolloutKind extends Pick<HistoryEntry, "completesInstall" | "moved" | "restores"> {
-  action: RolloutAction;
-}
-
 /** The action agrees with the chart's `.Release.IsInstall`. */
 export function decideRolloutKind(
   status: ReleaseStatus,
@@ -67,12 +67,31 @@ export function decideRolloutKind(
       : { action, completesInstall: isPostInstallPending(status, target, inventory) };
   if (state !== "Installed" && state !== "Installing") return decide(target.action ?? "Install");
   if (last?.action && last.renderRef === target.renderRef) {
-    return { ...decide(last.action, last.moved), ...last.restores && { restores: true } };
+    return {
+      ...decide(last.action, last.moved),
+      ...last.restores && { restores: true },
+      ...last.restoredAction && { restoredAction: last.restoredAction },
+    };
   }
   const restores = isRestoring(status, target) && { restores: true };
-  if (target.isPinned || target.isSetRollback) return { ...decide("Rollback"), ...restores };
+  if (target.isPinned || target.isSetRollback) {
+    return { ...decide("Rollback"), ...restores, restoredAction: findOwnAction(status, target) };
+  }
   if (state === "Installing") return decide(target.action ?? "Install", last?.moved);
   return { ...decide(target.action ?? "Upgrade", true), ...target.action !== "Install" && restores };
+}
+
+/** Returns `Install` if the Render has only been rolled out as one, and `None` for a new Render with values that never ran. */
+function findOwnAction(
+  { history = [], renders }: ReleaseStatus,
+  { renderRef, digests }: RolloutTarget,
+): RolloutKind["restoredAction"] {
+  const row = renders?.find((one) => one.renderRef === renderRef);
+  if (!row) return digests && !digests.pure ? "None" : "Upgrade";
+  const actions = history.filter((entry) => entry.renderRef === renderRef).map(({ action }) => action);
+  // The history may have dropped that rollout.
+  const isInstall = actions.includes("Install") || row.rollout === 1;
+  return isInstall && !actions.includes("Upgrade") ? "Install" : "Upgrade";
 }
 
 /** Whether the rollout returns to content whose migrations have run: in a rollback, or in the revert of a failed change. */
@@ -120,7 +139,8 @@ function isPostInstallPending(
 }
 
 /**
- * Returns the hooks that a rollout of these objects would run. The active Render starts no new rollout, so it has none.
+ * Returns the hooks that a rollout of these objects would run, and a note for each that it skips. The active Render starts
+ * no new rollout, so it has none.
  * @param target without `isPinned`, a retained Render counts as pinned unless the source is about to roll it out
  */
 export function previewHooks(
@@ -129,10 +149,28 @@ export function previewHooks(
   objects: readonly Unstructured[],
   target: PreviewTarget,
   now: number,
-): PlannedHook[] {
-  if (target.renderRef === activeRender(release.status)?.renderRef) return [];
-  return selectRolloutHooks(release, inventory, objects, target, now)
-    .map(({ phase, kind, object }) => ({ phase, kind, name: object.metadata.name }));
+): { hooks: PlannedHook[]; skipped: ObjectNote[] } {
+  if (target.renderRef === activeRender(release.status)?.renderRef) return { hooks: [], skipped: [] };
+  const { hooks, skipped } = selectRolloutHooks(release, inventory, objects, target, now);
+  return {
+    hooks: hooks.map(({ phase, kind, object }) => ({ phase, kind, name: object.metadata.name })),
+    skipped: skipped.map((hook) => {
+      const { group, kind, object: { metadata: { namespace = "", name } } } = hook;
+      return { group, kind, namespace, name, message: describeSkippedHook(hook) };
+    }),
+  };
+}
+
+export function describeSkippedHook({ phase }: RenderHook): string {
+  return `this ${phase} hook is skipped, because the rollout returns to an earlier version. ${SKIPPED_HOOK_ADVICE}`;
+}
+
+/** Identifies objects that were rendered for a preview, so that a revert is recognized. */
+export function toLocalTarget(
+  { metadata: { namespace = "", name } }: Release,
+  { objects, action, digests }: Pick<RolloutTarget, "action" | "digests"> & { objects: readonly Unstructured[] },
+): PreviewTarget {
+  return { renderRef: computeRenderRef({ namespace, name }, objects), action, digests, isPinned: false };
 }
 
 /** Like {@link previewHooks}, but with the manifests, and also for the active Render. */
@@ -142,7 +180,7 @@ export function selectRolloutHooks(
   objects: readonly Unstructured[],
   target: PreviewTarget,
   now: number,
-): RenderHook[] {
+): Record<"hooks" | "skipped", RenderHook[]> {
   const status = release.status ?? {};
   const { renderRef } = target;
   const row = status.renders?.find((row) => row.renderRef === renderRef);
@@ -152,13 +190,15 @@ export function selectRolloutHooks(
   const isPinned = target.isPinned ?? (isSelected || (row !== undefined && !pending));
   const checked = isPinned ? undefined : target.action ?? pending?.action;
   const isSetRollback = renderRef === status.next?.renderRef && awaitsSetRollback(release, status);
-  const { action, completesInstall, restores } = decideRolloutKind(status, inventory, {
+  const kind = decideRolloutKind(status, inventory, {
     renderRef,
     isPinned,
     isSetRollback,
+    digests: target.digests,
     action: checked,
   });
   const hooks = objects.filter(isHook);
   const overridden = unlessThrown(MutationError, () => hooks.map((hook) => applyOverrides(hook, release, now)));
-  return selectHooks(overridden ?? hooks, rolloutPhases(release), action, completesInstall, restores);
+  const phases = rolloutPhases(release);
+  return { hooks: selectHooks(overridden ?? hooks, phases, kind), skipped: selectSkippedHooks(hooks, phases, kind) };
 }

@@ -1,4 +1,5 @@
 /** Selects the hooks of a Render and puts them in execution order. @module */
+import type { HistoryEntry } from "../../api/history/mod.ts";
 import { findSkipMarker } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import {
@@ -42,23 +43,57 @@ export function holdsWorkloads({ phase, runsToCompletion }: RenderHook): boolean
   return runsToCompletion && (phase === "PreApply" || phase === "Sync");
 }
 
+/** What selects the hooks of a rollout. Its entry in `status.history` records it. */
+export interface RolloutKind extends Pick<HistoryEntry, "completesInstall" | "moved" | "restores" | "restoredAction"> {
+  action: RolloutAction;
+}
+
+/** Whether the hook holds data that stays on the cluster, as a ConfigMap, a Secret or an ExternalSecret does. */
+function isConfiguration(object: Unstructured): boolean {
+  return /(ConfigMap|Secret)$/.test(object.kind) && !hookSettings(object).deleteAfter.includes("Succeeded");
+}
+
+/** Whether a rollback writes the hook, because upgrades change it. @param action that of the Render's own rollout */
+function isRestored(object: Unstructured, phase: HookPhase, action: RolloutAction | "None"): boolean {
+  if (!isConfiguration(object) || !hookPhases(object, "Upgrade").includes(phase)) return false;
+  // A Secret that the rollout did not write can hold a random key that never ran.
+  return object.kind !== "Secret" || (action !== "None" && hookPhases(object, action).includes(phase));
+}
+
+/** Returns the hooks that an upgrade to these objects would run, but that this rollout does not. */
+export function selectSkippedHooks(
+  objects: readonly Unstructured[],
+  phases: readonly HookPhase[],
+  kind: RolloutKind,
+): RenderHook[] {
+  if (kind.action !== "Rollback" && !kind.restores) return [];
+  const selected = new Set(selectHooks(objects, phases, kind).map(({ name, phase }) => `${phase} ${name}`));
+  return selectHooks(objects, phases, { action: "Upgrade" }).filter(({ name, phase, runsToCompletion, deleteAfter }) =>
+    !selected.has(`${phase} ${name}`) && (runsToCompletion || !deleteAfter.includes("Succeeded"))
+  );
+}
+
 /**
- * Returns the hooks that run in these phases of an install, upgrade or rollback.
- * @param restores omits the Jobs and Pods that would hold the workloads, except for a rollback's `pre-rollback` hooks
+ * Returns the hooks that run in these phases of an install, upgrade or rollback. `restores` omits the Jobs and Pods that
+ * would hold the workloads, except for a rollback's `pre-rollback` hooks. `restoredAction` adds a chart's configuration.
  */
 export function selectHooks(
   objects: readonly Unstructured[],
   phases: readonly HookPhase[],
-  action: RolloutAction,
-  completesInstall = false,
-  restores = false,
+  { action, completesInstall, restores, restoredAction }: RolloutKind,
 ): RenderHook[] {
   const all = objects.filter(isHook);
   const getRecordName = createRecordNamer(all);
   return phases.flatMap((phase) => {
     const actions: RolloutAction[] = completesInstall && phase === "PostApply" ? [action, "Install"] : [action];
     const isInPhase = (object: Unstructured) => actions.some((one) => hookPhases(object, one).includes(phase));
-    const hooks = all.filter((object) => isInPhase(object) && !findSkipMarker(object)).map(
+    const names = new Set(all.filter(isInPhase).map(getRecordName));
+    const restored = new Set(
+      all.filter((object) =>
+        restoredAction && !names.has(getRecordName(object)) && isRestored(object, phase, restoredAction)
+      ),
+    );
+    const hooks = all.filter((object) => (isInPhase(object) || restored.has(object)) && !findSkipMarker(object)).map(
       (object): RenderHook => {
         const settings = hookSettings(object);
         const kind = getGroupVersionKind(object);
@@ -66,6 +101,8 @@ export function selectHooks(
         const sync = phase === "Sync" ? { wave: settings.weight, beforeObjects } : undefined;
         return {
           ...settings,
+          // Recreating it would lose the keys that a skipped Job has added.
+          ...restored.has(object) && !object.immutable && { deleteBefore: false },
           ...kind,
           name: getRecordName(object),
           phase,

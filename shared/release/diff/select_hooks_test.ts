@@ -11,7 +11,7 @@ const object = (kind: string, name: string, annotations: Record<string, string>,
 });
 /** Returns "<order> <name>" for each PreApply hook. */
 const listHooks = (...objects: Unstructured[]) =>
-  selectHooks(objects, ["PreApply"], "Install").map((h) => `${h.order} ${h.name}`);
+  selectHooks(objects, ["PreApply"], { action: "Install" }).map((h) => `${h.order} ${h.name}`);
 
 Deno.test("hooks run by weight, and Jobs of equal weight run concurrently after the other kinds", () => {
   const before = (weight: number) => ({ [own]: "PreApply", [`${own}-weight`]: `${weight}` });
@@ -63,7 +63,8 @@ Deno.test("hook record names are unique within a Render and identical across pha
     { ...object("Service", "clear", hook), apiVersion: "serving.example/v1" },
     object("Service", "clear", hook),
   ];
-  const names = (phase: "PreApply" | "PostApply") => selectHooks(objects, [phase], "Install").map((h) => h.name).sort();
+  const names = (phase: "PreApply" | "PostApply") =>
+    selectHooks(objects, [phase], { action: "Install" }).map((h) => h.name).sort();
   assert.deepEqual(names("PreApply"), [
     "ConfigMap/clear",
     "Job.batch/apps/migrate",

@@ -26,7 +26,9 @@ export function checkResumed(
   // A resume that fails or times out lets the upgrade start, because that may be the fix.
   if (!isStopped && !(isResume && last?.result === "Progressing")) return undefined;
   const target = { renderRef: rendered.renderRef, isPinned: false };
-  const hook = selectRolloutHooks({ ...release, status }, undefined, objects, target, wallTime).find(holdsWorkloads);
+  const hook = selectRolloutHooks({ ...release, status }, undefined, objects, target, wallTime).hooks.find(
+    holdsWorkloads,
+  );
   if (!hook) return undefined;
   const message =
     `The rollout of ${rendered.revision} waits until the workloads run, because its ${hook.phase} hooks may need them`;

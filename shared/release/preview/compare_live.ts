@@ -3,7 +3,7 @@ import { activeRender, type Release, type ReleaseInventory } from "../../api/mod
 import { equalJson } from "../../base/json/mod.ts";
 import { createValueReader, runsStoredRender, withLiveSecrets } from "../desired/mod.ts";
 import type { RenderContent, RolloutAction } from "../../render/pipeline/mod.ts";
-import { type ComparedRenders, compareRenders, previewHooks } from "../diff/mod.ts";
+import { type ComparedRenders, compareRenders, previewHooks, toLocalTarget } from "../diff/mod.ts";
 import type { PreviewInput, RolloutPreview } from "./object_preview.ts";
 import { compareDrift, previewRollout } from "./preview_rollout.ts";
 import type { Mask } from "../../masking/mod.ts";
@@ -55,10 +55,12 @@ export async function compareLive({ side, deployed, mask, withhold, ...input }: 
   };
   const { live, desired, unknown, addedFields, notes, ...rest } = withhold?.(redacted) ?? redacted;
   const maskPath = (path: string): string => path.replace(/[^/]{4,}/g, (key) => mask.text(key) === key ? key : "***");
+  const hookTarget = renderRef === "local" ? toLocalTarget(release, side) : { renderRef, action };
+  const { hooks, skipped } = previewHooks(release, inventory, isInventoryOnly ? [] : objects, hookTarget, now);
   const remarks = {
     addedFields: addedFields.map((entry) => ({ ...entry, paths: entry.paths.map(maskPath) })),
-    notes: notes.map((note) => ({ ...note, message: mask.text(note.message) })),
-    hooks: isInventoryOnly ? [] : previewHooks(release, inventory, objects, { renderRef, action }, now),
+    notes: [...notes.map((note) => ({ ...note, message: mask.text(note.message) })), ...skipped],
+    hooks,
     ...rest,
   };
   const liveSide = { ...describeCluster(release), objects: live };

@@ -15,11 +15,13 @@ import {
   tryGetRender,
 } from "../../../../shared/render/pipeline/mod.ts";
 import {
+  describeSkippedHook,
   explainChanges,
   explainUnreadConfig,
   predictRestart,
   type RenderHook,
   selectRolloutHooks,
+  toLocalTarget,
 } from "../../../../shared/release/diff/mod.ts";
 import { entryId, type EntryKey } from "../../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../../shared/hub/mod.ts";
@@ -71,7 +73,7 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   await reportWithheld(ctx, input, preview);
 
   findings.addHold(await findBrokenParent(ctx));
-  const hooks = listHooks(ctx, input, merged);
+  const hooks = await listHooks(ctx, input, merged);
   const started = hooks.filter(({ phase }) => phase !== "OnFailure");
   for (const { object, phase } of started) findings.add("Hook", await locateManifest(ctx, object), phase);
   const ids = new Set(preview.items.map(({ id }) => id));
@@ -242,14 +244,37 @@ function listOwnEdits(
   ];
 }
 
-function listHooks(
-  { release }: ClusterContext,
+/** Returns the hooks that run, and reports those that are skipped. */
+async function listHooks(
+  ctx: ClusterContext,
   { inventory, rendered, now }: ObjectsInput,
-  { action }: MergedRender,
-): RenderHook[] {
+  { action, digests }: MergedRender,
+): Promise<RenderHook[]> {
+  const { release, findings, client } = ctx;
   const { renderRef, objects } = rendered;
-  const hooks = selectRolloutHooks(release, inventory, objects, { renderRef, action, isPinned: false }, now);
-  if (renderRef === NEW_RENDER) return hooks;
+  const select = (target: Parameters<typeof selectRolloutHooks>[3]) =>
+    selectRolloutHooks(release, inventory, objects, target, now);
+  const note = async ({ object }: RenderHook, text: string) =>
+    findings.add("Note", await locateManifest(ctx, object), text);
+  const unknown = { renderRef, action, isPinned: false };
+  const { hooks } = select(unknown);
+  if (renderRef === NEW_RENDER) {
+    const success = release.status?.history?.findLast(({ result }) => result === "Succeeded")?.renderRef;
+    const ifReverted = success ? select({ ...unknown, renderRef: success }).skipped : [];
+    if (ifReverted.length === 0) return hooks;
+    const restored = await tryGetRender(client, release.metadata, success!);
+    // Whether the change reproduces a Render with Secret data would confirm a guess of that data.
+    if (restored?.secretInputs !== false) {
+      for (const hook of ifReverted) {
+        await note(hook, `if this change restores the last successful version, ${describeSkippedHook(hook)}`);
+      }
+      return hooks;
+    }
+    // A chart's objects can hold generated or looked-up Secret data, so only its inputs are compared.
+    const selected = select(digests ? { ...unknown, digests } : toLocalTarget(release, { objects, action }));
+    for (const hook of selected.skipped) await note(hook, describeSkippedHook(hook));
+    return selected.hooks;
+  }
   // A rollout during a suspension leaves its PostApply hooks and tests until the Release is resumed.
   return release.status?.history?.at(-1)?.result === "Suspended"
     ? hooks.filter(({ phase }) => phase === "PostApply" || phase === "Test")
