@@ -75,10 +75,10 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [step("diff", "show what a takeover would change"), { command: command + flag(namespace), purpose }];
     }
     case "WaitingForSync":
-      if (isRolledBack(release.status)) {
+      if (isRolledBack(release)) {
         return [
           step("diff", "show the pending changes"),
-          sync("only if they need no further fix, deploy them", "", next),
+          step("unpin", "only if they need no further fix, deploy them", ` --revision ${next!.renderRef}`),
         ];
       }
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];

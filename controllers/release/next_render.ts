@@ -6,7 +6,7 @@ import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { Blocked, catchTargetErrors } from "../../shared/release/common/mod.ts";
 import { RefusedRender } from "../../shared/release/gates/refusals.ts";
-import { repeatsRollback } from "../../shared/release/gates/rolled_back.ts";
+import { hasRolledBackChanges } from "../../shared/release/gates/rolled_back.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
 import { listOtherPaths } from "./desired/source_reads.ts";
@@ -126,7 +126,7 @@ export async function replaceNext(
     next = { renderRef, size, objects, time, revision, ...images && { images }, ...action && { action } };
     if (commit) next.commit = commit;
     if (chart) next.chart = chart;
-    if (await repeatsRollback({ release, status, client }, renderRef, rendered.objects)) next.rolledBack = true;
+    if (await hasRolledBackChanges({ release, status, client }, renderRef, rendered.objects)) next.rolledBack = true;
   }
   await onStored?.();
   await deleteUnreferenced({ release, status, client }, { next });

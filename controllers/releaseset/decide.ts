@@ -60,6 +60,7 @@ export async function decide(
   while (await cache.differences.loadRequested()) plan = planSet(deps, pass, fleet, inputs);
   cache.differences.deleteUnused();
   cache.workloads.deleteUnused();
+  cache.rollbacks.deleteUnused();
   const addedSince = cache.delayTimer.retainAddedSince(set, now, {
     removes: fleet.unmatched.length > 0,
     adds: listUpdates(set, fleet, plan).some(({ member }) => !member.live),
@@ -171,6 +172,12 @@ export function planSet(deps: SetDeps, pass: Pass, fleet: Fleet, inputs: Current
     predictWorkloads: (member) => cache.workloads.predict(set, member as ObservedMember),
     listDifferences: (cluster, base, revision) =>
       cache.differences.list(fleet.find(base, cluster)!, fleet.find(revision, cluster)!),
+    compareWithRollback: (cluster, { good, bad, candidate }) =>
+      cache.rollbacks.compare(set, {
+        good: fleet.find(good, cluster)!,
+        bad: fleet.find(bad, cluster)!,
+        candidate: fleet.find(candidate, cluster)!,
+      }),
     readCheck: createCheckReader(deps, pass, fleet),
     soakTimer: cache.soakTimer.advanceTo(deps.clock.monotonic()),
     now,

@@ -9,6 +9,7 @@ import { LackingSecrets } from "./lacking_secrets.ts";
 import { DelayTimer } from "./removal/delay_timer.ts";
 import { InputReader } from "./revisions/current_inputs.ts";
 import { InputDifferences } from "./revisions/differences.ts";
+import { RollbackComparisons } from "./revisions/rollback_comparisons.ts";
 import { type Revisions, RevisionStore } from "./revisions/store.ts";
 import { type FetchedSyncRequest, readSyncRequest } from "./sync_request.ts";
 import { WorkloadPreviews } from "./workload_previews.ts";
@@ -25,6 +26,7 @@ interface SetCache {
   previews: InstallPreviews;
   workloads: WorkloadPreviews;
   differences: InputDifferences;
+  rollbacks: RollbackComparisons;
   secrets: LackingSecrets;
   soakTimer: SoakTimer;
   delayTimer: DelayTimer;
@@ -74,6 +76,7 @@ export class SetCaches {
       previews: new InstallPreviews(this.deps, key),
       workloads: new WorkloadPreviews(this.deps.previewRenderer, key),
       differences: new InputDifferences(this.deps, set.metadata),
+      rollbacks: new RollbackComparisons(this.deps.previewRenderer, key),
       secrets: new LackingSecrets(this.deps.client, set.metadata),
       soakTimer: new SoakTimer(),
       delayTimer: new DelayTimer(),
@@ -85,6 +88,7 @@ export class SetCaches {
   forget(key: string): void {
     this.#caches.get(key)?.previews.close();
     this.#caches.get(key)?.workloads.deleteUnused();
+    this.#caches.get(key)?.rollbacks.close();
     this.#caches.delete(key);
   }
 }

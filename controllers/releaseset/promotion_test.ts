@@ -407,7 +407,7 @@ Deno.test("ReleaseSet: a step reports the freeze that delays a rollback beyond i
   await set.wait(50);
   await set.settle();
   assert.equal(await set.paths(), "a:v2 p:v1 q:v1");
-  assert.doesNotMatch(await set.message(2), /pin|not yet/);
+  assert.doesNotMatch(await set.message(2), /\bpin|not yet/);
 });
 
 Deno.test("ReleaseSet: after its pin, a hotfix reaches no further cluster until it has passed the earlier steps", async () => {

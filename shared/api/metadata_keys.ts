@@ -6,6 +6,8 @@ export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
 export const FETCH_REQUESTED_AT = "convoy.kumodo.io/fetch-requested-at";
 /** If this Release annotation equals the sync request, that request only restarts one workload and applies nothing. */
 export const RESTART_REQUESTED_AT = "convoy.kumodo.io/restart-requested-at";
+/** Release annotation `TIME RENDER`, which identifies the rollback whose fix a user has named. DELETE /pin sets it. */
+export const FIX_CONFIRMED = "convoy.kumodo.io/fix-confirmed";
 /** Release annotation with a `RestoreState`. The controller removes it when the Release has caught up. */
 export const RESTORED = "convoy.kumodo.io/restored";
 /** Annotation of a restored Release or ReleaseSet: the time of its last history entry, revision or step pin in the backup. */

@@ -36,7 +36,10 @@ Deno.test("guide: roll back", async () => {
   guide.after("convoy unpin web", async () => assert.equal(await readImage(guide, "prod", "web"), "nginx:1.27"));
   guide.after("shop --step prod", () => share("shop"));
   guide.after("status releaseset/shop", async () => assert.deepEqual(await readShop(), ["nginx:1.28", "nginx:1.27"]));
-  guide.before("unpin releaseset/shop", () => pushImage(guide, "shop", "nginx:1.29"));
+  guide.before("unpin releaseset/shop", async () => {
+    await pushImage(guide, "shop", "nginx:1.29");
+    await guide.sh("git pull --rebase");
+  });
   guide.after("unpin releaseset/shop", async () => {
     await untilShopRuns(guide, "nginx:1.29");
     // The install, the bad version, the rollback and the fix.

@@ -5,7 +5,8 @@
  * `-unhealthy` records applications that later versions no longer assess as Healthy. One that ends in `-holds` records
  * Releases that are pinned, observed, waiting, stopped or rolled back. One that ends in `-steps` records ReleaseSets
  * that are halfway through their steps, and one that ends in `-sets` those that are soaking, pinned, rolled back or
- * awaiting an approval after two earlier versions. `-incidents` records pins and approvals that are in force.
+ * awaiting an approval after two earlier versions. `-incidents` records pins and approvals that are in force, and
+ * `-rollbacks` the revisions that wait after a rollback.
  *
  * @module
  */
@@ -34,6 +35,7 @@ import { NS, targetResource } from "../harness/system.ts";
 import { applicationFiles, UNHEALTHY_RELEASES, unhealthyFiles } from "./applications.ts";
 import { deployHolds } from "./deploy_holds.ts";
 import { deployIncidents } from "./deploy_incidents.ts";
+import { deployRollbacks } from "./deploy_rollbacks.ts";
 import { deploySets } from "./deploy_sets.ts";
 import { deploySteps, STEP_CLUSTERS } from "./deploy_steps.ts";
 import { listObjects, STORED_KINDS, waitForCommit } from "./state.ts";
@@ -46,6 +48,7 @@ const scenario = [
   { suffix: "-steps", deploy: deploySteps, clusters: [...STEP_CLUSTERS] },
   { suffix: "-sets", deploy: deploySets, clusters: ["c1", "c2"] },
   { suffix: "-incidents", deploy: deployIncidents, clusters: ["c1", "c2"] },
+  { suffix: "-rollbacks", deploy: deployRollbacks, clusters: ["c1", "c2"] },
 ].find(({ suffix }) => fixtureName.endsWith(suffix));
 const clusterNames = scenario?.clusters ?? ["c1"];
 const program = ["run", "-A", "--quiet", resolve(checkout, "mod.ts")];

@@ -1,6 +1,13 @@
 /** The `releases/pin` subresource, which pins a Release to a Render or revision. @module */
-import { activeRender, nextRender, type ReleaseStatus } from "../../../shared/api/mod.ts";
-import { isRolledBack } from "../../../shared/api/state/mod.ts";
+import {
+  activeRender,
+  findOpenRollback,
+  FIX_CONFIRMED,
+  matchesRevision,
+  nextRender,
+  type Release,
+  type ReleaseStatus,
+} from "../../../shared/api/mod.ts";
 import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
@@ -15,7 +22,7 @@ const RENDER_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 /**
  * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a retained Render. DELETE removes the pin. Its
  * query parameter `renderRef` is a precondition: it must be the pending Render or, if there is none, the active one.
- * Its query parameter `reason` is recorded in the history.
+ * Its query parameter `revision` names the pending revision or Render as the fix of a rollback, and `reason` is recorded in the history.
  */
 export const pin: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -32,8 +39,10 @@ export const pin: ActionHandler = {
           throw failure(409, "Conflict", message, { name: ctx.name });
         }
         delete ensureSpec(release)["pin"];
+        const fix = ctx.query.get("revision");
+        if (fix !== null) confirmFix(release as unknown as Release, fix);
         // The fix that a rollback waits for may have been pushed since the last fetch.
-        requestSync(release, ctx.now, expected === null && isRolledBack(status));
+        requestSync(release, ctx.now, expected === null && !!findOpenRollback(release as unknown as Release));
         setChangeReason(release, ctx.query.get("reason"));
       });
     }
@@ -59,6 +68,20 @@ export const pin: ActionHandler = {
     });
   },
 };
+
+/** Ends the comparison with what was rolled back. @throws StatusError 409 if another revision would be deployed */
+function confirmFix(release: Release, fix: string): void {
+  const { metadata, status } = release;
+  const { name } = metadata;
+  const next = nextRender(status);
+  if (next && next.renderRef !== fix && !matchesRevision(next.revision, fix)) {
+    const message = `Cannot unpin Release "${name}" with the fix "${fix}": the pending revision is ${next.revision}; ` +
+      "name that one if it contains the fix";
+    throw failure(409, "Conflict", message, { name });
+  }
+  const rollback = findOpenRollback(release);
+  if (rollback) metadata.annotations = { ...metadata.annotations, [FIX_CONFIRMED]: rollback.id };
+}
 
 /** @throws StatusError 422 if the pin matches no retained Render */
 function checkRetained(

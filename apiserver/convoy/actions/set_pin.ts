@@ -2,9 +2,14 @@
 import { CHANGE_REASON } from "../../../shared/api/history/mod.ts";
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import {
+  describeStep,
   describeWaitingLimit,
+  findRolledBackRevision,
   getFinalStep,
+  getRevision,
+  isNewerRevision,
   isRetainedRevision,
+  listFixableSteps,
   planRollback,
   type StepPin,
 } from "../../../shared/api/state/mod.ts";
@@ -13,12 +18,15 @@ import type { ActionHandler } from "../../generic/mod.ts";
 import { type FieldReader, invalidRequest, readActionBody } from "./body.ts";
 import { readStep, resolveStep, setConflict } from "./set_step.ts";
 
+type Fix = NonNullable<ReleaseSet["spec"]["fixes"]>[number];
+
 const MAX_LISTED_REVISIONS = 5;
 
 /**
  * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all of them, to a retained
  * revision. With `rollback: true`, each cluster gets its previous content instead.
- * DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`.
+ * DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`. Its
+ * parameter `revision` names the fix that ends a rollback, also after the pin has ended.
  */
 export const setPin: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -27,7 +35,10 @@ export const setPin: ActionHandler = {
       return ctx.modify((object) => {
         const set = object as unknown as ReleaseSet;
         const reason = ctx.query.get("reason");
-        removePins(set, ctx.query.get("step"));
+        const revision = ctx.query.get("revision");
+        const step = readPinnedStep(set, ctx.query.get("step"));
+        if (revision !== null) nameFix(set, step, { revision, by: ctx.user.name, at: rfc3339(ctx.now) });
+        removePins(set, step);
         // Admission records the reason with the user.
         if (reason) set.metadata.annotations = { ...set.metadata.annotations, [CHANGE_REASON]: reason };
       });
@@ -44,6 +55,7 @@ export const setPin: ActionHandler = {
       const others = set.spec.pins?.filter((pin) => number && pin.step !== number) ?? [];
       const added = pins.map((pin) => ({ ...request, ...pin, by: ctx.user.name, at: rfc3339(ctx.now) }));
       set.spec.pins = [...others, ...added].sort((a, b) => a.step - b.step);
+      replaceFixes(set, steps, []);
     });
   },
 };
@@ -81,11 +93,38 @@ function readRequest(
   };
 }
 
-function removePins(set: ReleaseSet, step: string | null): void {
-  const { pins = [] } = set.spec;
+function readPinnedStep(set: ReleaseSet, step: string | null): number | undefined {
+  if (step === null) return undefined;
   // A pin outlives the removal of its step from the spec.
-  const number = step === null ? undefined : pins.find((pin) => `${pin.step}` === step)?.step ?? resolveStep(set, step);
-  const rest = pins.filter((pin) => number !== undefined && pin.step !== number);
+  return set.spec.pins?.find((pin) => `${pin.step}` === step)?.step ?? resolveStep(set, step);
+}
+
+/** @throws StatusError 409 if the set has no such revision, or if it precedes the one that was rolled back */
+function nameFix(set: ReleaseSet, only: number | undefined, fix: Omit<Fix, "step">): void {
+  const { revision } = fix;
+  if (!getRevision(set, revision)) throw setConflict(set, `has no revision "${revision}" (see status.revisions)`);
+  const steps = only ? [only] : listFixableSteps(set);
+  for (const step of steps) {
+    const undone = findRolledBackRevision(set, step);
+    if (!isNewerRevision(set, undone, revision)) continue;
+    throw setConflict(
+      set,
+      `has rolled back revision "${undone}" in ${
+        describeStep(set, step)
+      }, so the older "${revision}" cannot be its fix`,
+    );
+  }
+  replaceFixes(set, steps, steps.map((step) => ({ step, ...fix })));
+}
+
+function replaceFixes({ spec }: ReleaseSet, steps: readonly number[], added: readonly Fix[]): void {
+  const fixes = [...spec.fixes?.filter(({ step }) => !steps.includes(step)) ?? [], ...added];
+  if (fixes.length > 0) spec.fixes = fixes.sort((a, b) => a.step - b.step);
+  else delete spec.fixes;
+}
+
+function removePins(set: ReleaseSet, step: number | undefined): void {
+  const rest = set.spec.pins?.filter((pin) => step !== undefined && pin.step !== step) ?? [];
   if (rest.length > 0) set.spec.pins = rest;
   else delete set.spec.pins;
 }

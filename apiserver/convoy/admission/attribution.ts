@@ -64,7 +64,7 @@ export function attributeRequests(
     const names = new Set(objectItems(mutations).map(({ name }) => name));
     if (stored.some(({ name }) => !names.has(name))) need("mutations", "mutations", "delete");
   } else if (kind === "ReleaseSet") {
-    const { approvals, pins } = spec;
+    const { approvals, pins, fixes } = spec;
     if (isObject(approvals)) {
       spec["approvals"] = Object.fromEntries(
         Object.entries(approvals).map(([key, value]) => [
@@ -74,6 +74,7 @@ export function attributeRequests(
       );
     }
     if (pins) spec["pins"] = attributeEach(pins, before["pins"], () => need("pins", "pin", "update"));
+    if (fixes) spec["fixes"] = attributeEach(fixes, before["fixes"], () => need("fixes", "pin", "delete"));
     const pinned = new Set(objectItems(pins).map(({ step }) => step));
     if (objectItems(before["pins"]).some(({ step }) => !pinned.has(step))) need("pins", "pin", "delete");
   } else return [];

@@ -9,6 +9,7 @@ import {
 } from "../../../shared/api/history/mod.ts";
 import {
   findNewApproval,
+  FIX_CONFIRMED,
   PRUNE_CONFIRMED,
   type Release,
   RELEASE_SET,
@@ -180,6 +181,7 @@ function listReleaseCauses(
     const read = (one: JsonObject): unknown => getObject(one, "metadata", "annotations")[name];
     return read(object) !== undefined && read(object) !== read(old ?? {});
   };
+  if (isNew(FIX_CONFIRMED) && !before["pin"]) causes.push({ trigger: "Unpin" });
   if (isNew(PRUNE_CONFIRMED)) causes.push({ trigger: "PruneConfirmation" });
   // The other subresources request a sync only to start their own change.
   else if (isNew(SYNC_REQUESTED_AT) && (request.action ?? "sync") === "sync") {

@@ -152,10 +152,11 @@ function changesObjects(release: JsonObject, old: JsonObject): boolean {
 /** Accepts only a request that deploys nothing, such as a pin to the active Render. @throws StatusError 409 */
 function holdRequest(release: JsonObject, old: JsonObject, request: AdmissionRequest, freeze: Freeze): void {
   const { metadata: { name, annotations = {} }, spec, status } = old as unknown as Release;
-  const { pin } = (release as unknown as Release).spec;
+  const { metadata: requested, spec: { pin } } = release as unknown as Release;
   const selected = pin
     ? status?.renders?.findLast((row) => row.renderRef === pin.renderRef || row.revision === pin.revision)
-    : spec.pin && !isRolledBack(status) && status?.next;
+    : (spec.pin || isRolledBack(old as unknown as Release)) &&
+      !isRolledBack({ ...old, metadata: requested } as Release) && status?.next;
   const movesPin = request.action === "pin" && selected && selected.renderRef !== activeRender(status)?.renderRef;
   if (request.action === "sync" || movesPin || changesObjects(release, old)) {
     const how = request.action ? `pass --override-freeze REASON (?${OVERRIDE_FREEZE}=)` : "set spec.freezeOverride";

@@ -6,6 +6,7 @@ import {
   type CommitRange,
   countWaitingContents,
   describeRevision,
+  describeRollbackReturn,
   describeStep,
   findApproval,
   findReleaseStep,
@@ -206,6 +207,8 @@ async function approveStep(
     ) {
       context.report(line);
     }
+    const returning = waive ? undefined : describeRollbackReturn(before, target.step, target.revision);
+    if (returning) context.report(`warning: ${returning}`);
     if (waiting > 1) {
       context.report(
         `warning: ${waiting} revisions have arrived for this step. This approves the one above; --revision selects another`,

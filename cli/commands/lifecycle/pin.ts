@@ -2,18 +2,19 @@
 import { type Command, Option } from "commander";
 import { findRender } from "../../../apiserver/mod.ts";
 import { matchesRevision, type Release } from "../../../shared/api/mod.ts";
-import { isRolledBack, needsSync } from "../../../shared/api/state/mod.ts";
 import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { resolveRenderCommit } from "../../wait/commit.ts";
 import { previewReleaseReturn } from "../common/preview/rollback.ts";
-import { pinSets, unpinSets } from "./set_pin.ts";
+import { pinSets } from "./set_pin.ts";
+import { unpinRelease } from "./unpin/release.ts";
+import { unpinSets } from "./unpin/set.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../../set/selection.ts";
 import { runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../../common/targets.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "../common/shared.ts";
-import { ignoreForbidden, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { waitForSetUpdate } from "../../set/member_update.ts";
 import { waitForRequest } from "../../wait/request.ts";
 import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "../common/change.ts";
@@ -52,7 +53,8 @@ const HELP = {
     examples: {
       "Remove the pin of a Release": "convoy unpin web",
       "Remove the pins of several Releases": "convoy unpin -l env=prod",
-      "End the rollback or hotfix of a step": "convoy unpin releaseset/web --step prod",
+      "End a rollback with the commit that fixes it": "convoy unpin releaseset/web --revision 4f2a9c1",
+      "End the hotfix of a step": "convoy unpin releaseset/web --step prod",
     },
   },
 } satisfies Record<string, CommandHelp>;
@@ -111,44 +113,28 @@ export function addPin(program: Command, io: CommandIo): void {
         return await sendAction<Release>(client, { method: "PUT", path: `${path}/pin`, body }, options, io.printError);
       }, "pinned");
     });
-  command("unpin", "Remove the pin of a Release, or of a ReleaseSet's steps, so that new revisions are deployed again.")
-    .action(async (args: string[], options: Options) => {
+  command(
+    "unpin",
+    "Remove the pin of a Release, or of a ReleaseSet's steps, so that new revisions are deployed again. " +
+      "After a rollback, name the fix with --revision.",
+  )
+    .option(
+      "--revision <revision>",
+      "commit, version or ID of the fix that ends a rollback; it and later revisions pass the usual gates, and older ones are discarded",
+    )
+    .action(async (args: string[], options: PinOptions) => {
+      if (options.revision === "") throw new UsageError("Cannot unpin: the value of --revision is empty");
       const selection = parseSelection(args, options, RELEASES_OR_SETS);
       if (selectsSets(selection, options)) return await unpinSets(selection, options, io);
       await updateReleases(
         selection,
         options,
         io,
-        async (client, path) => {
-          await confirmRedeploy(await ignoreForbidden(client.raw<Release>({ method: "GET", path })), options, io);
-          const query = { reason: options.reason || undefined };
-          return sendAction<Release>(client, { method: "DELETE", path: `${path}/pin`, query }, options, io.printError);
-        },
+        (client, path) => unpinRelease(client, path, options, io),
         "unpinned",
       );
     });
   addMutate(program, io);
-}
-
-/** Says what becomes of the content that the pin has replaced, if the source still has it. */
-async function confirmRedeploy(release: Release | undefined, { dryRun }: Options, io: CommandIo): Promise<void> {
-  const { history = [], next, pin } = release?.status ?? {};
-  if (!pin || !next) return;
-  const replaced = history.findLast(({ action }) => action !== "Rollback");
-  if (next.renderRef !== replaced?.renderRef && !isRolledBack(release!.status)) return;
-  const { name } = release!.metadata;
-  const warn = (advice: string): void =>
-    io.printError(`warning: the source of Release "${name}" still has the changes that were rolled back. ${advice}`);
-  if (needsSync(release!)) {
-    return warn(
-      "They stay away after the unpin, until Convoy has fetched a fix. " +
-        `To deploy them anyway, run "convoy sync ${name} --revision ${next.renderRef}"`,
-    );
-  }
-  warn("To keep them away, push a fix and let Convoy fetch it before you unpin");
-  if (!dryRun && io.confirm && !await io.confirm("Deploy them again?")) {
-    throw new Error("Unpin was canceled, and nothing was changed");
-  }
 }
 
 /** The pending Render cannot be pinned, and it has the revision of a retained one if only an image or a value is new. */

@@ -1,4 +1,4 @@
-/** Implements `convoy pin`, `unpin` and `rollback` for ReleaseSets. @module */
+/** Implements `convoy pin` and `rollback` for ReleaseSets. @module */
 import {
   ENVIRONMENT_PIN_ERROR,
   parseCommit,
@@ -36,7 +36,7 @@ import { sendAction } from "../common/change.ts";
 import { previewSetReturn } from "../common/preview/rollback.ts";
 import { parseExpiry } from "../common/requests.ts";
 import type { CommandIo } from "../common/shared.ts";
-import { formatRows, UsageError } from "../../common/output.ts";
+import { formatRows } from "../../common/output.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Selection } from "../../common/targets.ts";
 import { poll } from "../../wait/poll.ts";
@@ -50,9 +50,9 @@ import {
   warnIfPaused,
 } from "../common/set_run.ts";
 import { findOnlyRevision, resolveStep, unknownRevision } from "../../set/selection.ts";
-import { waitForSet, waitForSetSync } from "../../set/wait.ts";
+import { waitForSetSync } from "../../set/wait.ts";
 
-interface PinOptions extends SetOptions {
+export interface PinOptions extends SetOptions {
   revision?: string;
   for?: string;
 }
@@ -107,37 +107,6 @@ export function rollBackSets(selection: Selection, options: PinOptions, io: Comm
   });
 }
 
-export function unpinSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
-  if (options.overrideFreeze !== undefined) {
-    throw new UsageError("Cannot use --override-freeze to unpin a ReleaseSet: only a pin can override a freeze");
-  }
-  return runSetRequest(selection, options, io, async (before, { client, report }) => {
-    // A pin outlives the removal of its step from the spec.
-    const step = before.spec.pins?.find((pin) => `${pin.step}` === options.step)?.step ?? resolveStep(before, options);
-    const query = { step: step?.toString(), reason: options.reason || undefined };
-    const path = `${setPath(before.metadata)}/pin`;
-    const set = await sendAction<ReleaseSet>(client, { method: "DELETE", path, query }, options, report);
-    const lines = (before.spec.pins ?? []).filter((pin) => !step || pin.step === step).map((pin) =>
-      `  ${describeStep(set, pin.step)} is pinned to ${
-        describeRevision(set, pin.revision)
-      }, and gets revisions that pass its gates again`
-    );
-    if (before.status?.records?.some((record) => record.rolledBack && record.step === (step ?? record.step))) {
-      report("The changes that were rolled back stay away. A revision that still has them needs an approval");
-    }
-    warnIfPaused(set, report);
-    return {
-      set,
-      wait: (context) => waitForSet(client, set, { ...context, step }),
-      describe(title, waited) {
-        const subject = `${title}${step ? `: ${describeStep(set, step)}` : ""}`;
-        if (options.dryRun) return [`${subject} would be unpinned (dry run)`, ...lines].join("\n");
-        return `${subject} is unpinned${waited ? `\n${title} ${waited}` : ""}`;
-      },
-    };
-  });
-}
-
 function selectPreviewIo({ dryRun, output }: PinOptions, io: CommandIo): CommandIo | undefined {
   return dryRun && output === "name" ? io : undefined;
 }
@@ -161,12 +130,16 @@ function listCurrentRevisions(set: ReleaseSet, step: number | undefined, now: nu
   return targets.every((target) => target.revision === revision) ? [{ step, revision }] : targets;
 }
 
-/** Returns the ID of a revision. If the set has not seen it, its sources are fetched first. */
-async function fetchRevision(
+/**
+ * Returns the ID of a revision. If the set has not seen it, its sources are fetched first.
+ * @param acceptsLater whether the revision of a later commit may stand for a commit that has none
+ */
+export async function fetchRevision(
   set: ReleaseSet,
   text: string,
   { dryRun }: PinOptions,
   { api, client, timeoutMs, report }: SetRequestContext,
+  acceptsLater = false,
 ): Promise<string> {
   const known = await findOnlyRevision(client, set, text);
   if (known) return known;
@@ -187,6 +160,7 @@ async function fetchRevision(
   const later = replacedBy &&
     (await findOnlyRevision(client, fetched, parseCommit(replacedBy)!) ?? fetched.status?.revision);
   if (!later) throw unknownRevision(fetched, text);
+  if (acceptsLater) return later;
   throw new Error(
     `${formatSet(set)} has no revision for "${text}", because a later commit to it has replaced that one. ` +
       `Revision ${

@@ -1,5 +1,11 @@
 /** The origins of a Render: the source, a pin, a ReleaseSet, and the active Render as a fallback. @module */
-import { activeRender, appliedRender } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  appliedRender,
+  findOpenRollback,
+  pendingFetchRequest,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import {
   Blocked,
@@ -8,7 +14,7 @@ import {
   isReapplyRequested,
   mayRunUnrecorded,
 } from "../../../shared/release/common/mod.ts";
-import { activePin, haveSameRevisions, pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
+import { activePin, haveSameRevisions, isRolledBack, pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
 import { renderInputs } from "../../../shared/release/render/renderer.ts";
@@ -30,9 +36,17 @@ export type CandidateContext =
 export async function preferredCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
   const { release, status, wallTime } = ctx;
   const pin = activePin(release, wallTime);
-  if (!pin) return await setCandidate(ctx, refresh, () => sourceCandidate(ctx, refresh));
+  if (!pin) return checkFixIsFetched(ctx) ?? await setCandidate(ctx, refresh, () => sourceCandidate(ctx, refresh));
   const row = findPinnedRender(pin, status);
   return row instanceof Blocked ? row : storedCandidate(ctx, row);
+}
+
+/** The end of a rollback's pin fetches the source. The revision from before that fetch may precede the fix. */
+function checkFixIsFetched({ release, status, syncRequest }: CandidateContext): Blocked | undefined {
+  const isFetching = pendingFetchRequest(release) && syncRequest !== release.metadata.annotations?.[SYNC_REQUESTED_AT];
+  const current = { ...release, status };
+  if (!isFetching || !status.next || !findOpenRollback(current) || isRolledBack(current)) return undefined;
+  return new Blocked("WaitingForSync", "The Release was rolled back, and waits for the fetch that may find its fix");
 }
 
 /** Returns the Render of the source's current artifact. */

@@ -134,7 +134,8 @@ function findStartCause(
   }
   if (isRollbackTarget(before, rendered)) return { trigger: "Remediation" };
   if (
-    needsSync({ spec, status: before }, rendered.renderRef) && (before.approval?.revision ?? before.approval?.renderRef)
+    needsSync({ ...release, status: before }, rendered.renderRef) &&
+    (before.approval?.revision ?? before.approval?.renderRef)
   ) {
     // Search the handled changes too, because another gate can hold an approved Render back after its sync was handled.
     return { ...readChanges(release).findLast(({ trigger }) => trigger === "Sync"), trigger: "Approval" };

@@ -24,7 +24,7 @@ export function recordRequests(inputs: StatusInputs): ReleaseStatus {
   if (metadata.deletionTimestamp) return status;
   if (spec.observeOnly) status.observedSince ??= rfc3339(wallTime);
   dropUnknownVersions(builder);
-  if (!needsSync({ spec, status })) delete status.approval;
+  if (!needsSync({ metadata, spec, status })) delete status.approval;
   status.resolvedRetentionPolicy = resolveRetention(spec);
   const pin = activePin(builder.release, wallTime);
   if (pin) {

@@ -10,7 +10,7 @@ import { canonicalJson, isObject } from "../../../shared/base/json/mod.ts";
 import { mapLimit } from "../../../shared/base/runtime/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import { type Differences, IMAGE_MARK, REMOVED_MARK } from "../../../shared/releaseset/steps/mod.ts";
+import { type Differences, REMOVED_MARK } from "../../../shared/releaseset/steps/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import {
   listArtifact,
@@ -125,8 +125,7 @@ export class InputDifferences {
 
 function listChanged(before: Set<string>, after: Set<string>, identify: (text: string) => string): string[] {
   return [...before.symmetricDifference(after)].map((text) =>
-    identify(text) + (before.has(text) && /[:=]\s*\S/.test(text) ? REMOVED_MARK : "") +
-    (/\b(image|(new|image)?tag|digest|chart\.version)"?\s*[:=]\s*\S/i.test(text) ? IMAGE_MARK : "")
+    identify(text) + (before.has(text) && /[:=]\s*\S/.test(text) ? REMOVED_MARK : "")
   );
 }
 

@@ -262,6 +262,16 @@ const fields = z.object({
   pins: boundedListMap(pin, 21, "step").optional().describe(
     "Holds steps at a revision, for a rollback or a hotfix. Set by PUT …/pin.",
   ),
+  fixes: boundedListMap(
+    z.object({
+      step: stepNumber("Number of the step, starting at 1."),
+      revision: text(64).describe("The revision with the fix."),
+      by: text(1024).optional().describe("The user who named it."),
+      at: time().optional().describe("Time of the request."),
+    }),
+    21,
+    "step",
+  ).optional().describe("The fix that has ended each step's last rollback. Set by DELETE …/pin?revision=."),
 }).describe("Desired state of the ReleaseSet.");
 
 export const ENVIRONMENT_PIN_ERROR =

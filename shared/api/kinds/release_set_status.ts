@@ -101,10 +101,17 @@ const step = z.object({
   spentApprovals: atomicList(z.string()).optional().describe(
     "The approvals, skips and waivers in the spec that no longer count, as REVISION/TIME.",
   ),
+  discardedBefore: int(0).optional().describe(
+    "After a rollback, the sequence number of the oldest revision that the step may still start.",
+  ),
+  acceptedFix: z.string().optional().describe("The entry of spec.fixes that has taken effect, as REVISION/TIME."),
+  repeatsRollback: z.record(z.string(), z.boolean()).optional().describe(
+    "Until a rollback's fix is named or deployed, whether the newest and the next revision still have what was rolled back.",
+  ),
   withheld: z.object({
     revision: z.string().describe("The revision."),
     reason: z.enum(["RolledBack", "Reverted"]).describe(
-      "RolledBack: it has changes that a rollback has undone, and needs an approval. Reverted: the newest revision undoes its changes.",
+      "RolledBack: it has changes that a rollback has undone, and waits for a named fix or an approval. Reverted: the newest revision undoes its changes.",
     ),
   }).optional().describe("A revision that has passed the earlier steps, but that the step does not start by itself."),
   lacksSecrets: atomicList(z.string()).optional().describe(
@@ -189,7 +196,7 @@ const record = z.object({
   passed: atomicList(passedContent).optional().describe("The last 5 different contents that passed, newest first."),
   unproven: z.boolean().optional().describe("Whether they were given other content than the one that passed last."),
   rolledBack: atomicList(z.string()).optional().describe(
-    "The last 5 revisions that a user has rolled back on them, until their step gets a newer one.",
+    "The last 5 revisions that a user has rolled back on them, until a fix is named or their step gets a newer one.",
   ),
   failure: z.object({
     revision: z.string().describe("A revision with the content that failed."),

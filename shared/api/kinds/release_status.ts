@@ -396,7 +396,7 @@ export const releaseStatus = z.object({
     images: imageRevisions,
     action: pendingAction,
     rolledBack: z.boolean().optional().describe(
-      "Whether it still has the changes that convoy rollback has undone, and therefore needs a sync that names it.",
+      "Whether it still has the changes that convoy rollback has undone, and therefore waits until a user names the fix.",
     ),
   }).optional().describe("The Render that is pending while the Release is suspended, pinned, observe-only or waiting."),
   setPreview,

@@ -1,5 +1,7 @@
 /** The Renders that a Release's status refers to. @module */
 import type { ReleaseStatus } from "../kinds/release_status.ts";
+import type { Release } from "../kinds/types.ts";
+import { FIX_CONFIRMED } from "../metadata_keys.ts";
 
 export type RenderRow = NonNullable<ReleaseStatus["renders"]>[number];
 
@@ -34,15 +36,32 @@ export function rollbackRender(status: ReleaseStatus | undefined): RenderRow | u
     .flatMap((h) => renders.filter((r) => r.renderRef === h.renderRef)).at(-1);
 }
 
-/** Returns the Render that `convoy rollback` has replaced, until the Release follows its source again. */
-export function rolledBackRenderRef(status: ReleaseStatus | undefined): string | undefined {
+/** A user's return to an earlier Render. */
+export interface Replacement {
+  /** The rollout that the user has undone. */
+  replaced: NonNullable<ReleaseStatus["history"]>[number];
+  by: "Rollback" | "Pin";
+  /** The value of {@link FIX_CONFIRMED} that ends it. */
+  id: string;
+}
+
+/** Returns what a rollback or a pin has replaced, until the Release follows its source again. */
+export function findReplacement(status: ReleaseStatus | undefined): Replacement | undefined {
   const { history = [], source } = status ?? {};
-  // A rollback removes the digest. A revert starts no rollout, but brings the digest back.
+  // Both remove the digest. A revert starts no rollout, but brings the digest back.
   if (source?.digest !== undefined) return undefined;
   const index = history.findLastIndex(({ trigger, renderRef }, i) =>
     trigger !== "Rollback" && trigger !== "Pin" && renderRef !== history[i - 1]?.renderRef
   );
-  const renderRef = history[index]?.renderRef;
-  const isRequested = history.slice(index + 1).some(({ trigger }) => trigger === "Rollback");
-  return isRequested && renderRef !== history.at(-1)!.renderRef ? renderRef : undefined;
+  const replaced = history[index];
+  if (!replaced || replaced.renderRef === history.at(-1)!.renderRef) return undefined;
+  const rollback = history.slice(index + 1).findLast(({ trigger }) => trigger === "Rollback");
+  const { startedAt } = rollback ?? history.at(-1)!;
+  return { replaced, by: rollback ? "Rollback" : "Pin", id: `${startedAt} ${replaced.renderRef}` };
+}
+
+/** Returns the Release's rollback, until its fix is named or deployed. */
+export function findOpenRollback({ metadata, status }: Pick<Release, "metadata" | "status">): Replacement | undefined {
+  const found = findReplacement(status);
+  return found?.by === "Rollback" && metadata.annotations?.[FIX_CONFIRMED] !== found.id ? found : undefined;
 }

@@ -37,3 +37,4 @@ export * from "./versions.ts";
 export * from "./application_state.ts";
 export * from "./commit_report.ts";
 export * from "./sets/set_commands.ts";
+export * from "./sets/set_fix.ts";

@@ -5,6 +5,7 @@ import type { Release } from "../kinds/types.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { awaitsFirstPush, describeFirstPush } from "./first_push.ts";
 import { describeFreeze } from "./freeze.ts";
+import { findOpenRollback } from "../queries/active_render.ts";
 import { describeRolledBack, describeUnhealthy, hasNothingToCheck, isRolledBack } from "./questions.ts";
 import {
   type ConditionState,
@@ -200,7 +201,9 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
       return explain(text, `resume ${name}`, "install it again");
     }
     case "Pinned":
-      return explain(describePin(state), `unpin ${name}`, "follow the source again");
+      return findOpenRollback(state.release)
+        ? explain(describePin(state), `unpin ${name} --revision FIX`, "follow the source again, from the fix on")
+        : explain(describePin(state), `unpin ${name}`, "follow the source again");
     case "Mutated": {
       const texts = (status.mutations ?? []).map(({ name, expiresAt }) =>
         `Mutation ${name} is active${formatExpiry(expiresAt)}`
@@ -254,7 +257,7 @@ export function describeTakeover(name: string): NonNullable<HoldExplanation["end
 
 function explainPendingRevision(state: ReleaseState): HoldExplanation {
   const { release, holds, conditions } = state;
-  if (isRolledBack(release.status)) return { hold: "Behind", message: describeRolledBack(release.status) };
+  if (isRolledBack(release)) return { hold: "Behind", message: describeRolledBack(release) };
   const revision = findPendingRevision(release);
   const next = release.status?.next;
   const subject = revision === release.status?.source?.revision ? "A new Render of" : "Revision";

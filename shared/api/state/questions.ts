@@ -1,5 +1,5 @@
 /** The questions that readers ask about a Release. Every intended difference between their answers is in this file. @module */
-import { rolledBackRenderRef } from "../queries/active_render.ts";
+import { findOpenRollback } from "../queries/active_render.ts";
 import type { Release } from "../kinds/types.ts";
 import { hasUnappliedAttempt } from "../queries/input_revisions.ts";
 import { reasonHas } from "./applied_reasons.ts";
@@ -105,26 +105,26 @@ export function isHeldFromSet({ release, mode }: ReleaseState): boolean {
 }
 
 /** Whether a Render of the source, by default the pending one, is deployed only after a sync. */
-export function needsSync({ spec, status }: Pick<Release, "spec" | "status">, renderRef?: string): boolean {
-  return spec.syncPolicy === "Manual" || isRolledBack(status, renderRef);
+export function needsSync(release: Pick<Release, "metadata" | "spec" | "status">, renderRef?: string): boolean {
+  return release.spec.syncPolicy === "Manual" || isRolledBack(release, renderRef);
 }
 
 /** Whether a Render, by default the pending one, is known to have the changes that `convoy rollback` has undone. */
 export function isRolledBack(
-  status: Release["status"],
-  renderRef: string | undefined = status?.next?.renderRef,
+  release: Pick<Release, "metadata" | "status">,
+  renderRef: string | undefined = release.status?.next?.renderRef,
 ): boolean {
-  const undone = rolledBackRenderRef(status);
-  const { next } = status ?? {};
+  const undone = findOpenRollback(release)?.replaced.renderRef;
+  const { next } = release.status ?? {};
   return undone !== undefined && (renderRef === undone || (renderRef === next?.renderRef && next?.rolledBack === true));
 }
 
 /** Explains the wait of a Render that has the changes which `convoy rollback` has undone. */
-export function describeRolledBack(status: Release["status"]): string {
-  const undone = rolledBackRenderRef(status);
-  const entry = status!.history!.find(({ renderRef }) => renderRef === undone)!;
-  const { revision } = entry.changedBy ?? entry;
-  return `Revision ${revision} was rolled back, but the source still has its changes: push a fix`;
+export function describeRolledBack(release: Pick<Release, "metadata" | "status">): string {
+  const { replaced } = findOpenRollback(release)!;
+  const { revision } = replaced.changedBy ?? replaced;
+  return `Revision ${revision} was rolled back, but the source still has its changes: push a fix, and name it with ` +
+    `convoy unpin ${release.metadata.name} --revision FIX`;
 }
 
 /** For `convoy wait` on a parent: whether the child deploys a new commit without a further request. */

@@ -74,7 +74,7 @@ export const ROLLOUT_GATES = {
   /**
    * The Release has [manual sync](docs/reference/manual-sync.md), or its source still has the changes that `convoy rollback` undid.
    * @reason WaitingForSync
-   * @end Run `convoy sync NAME --revision REVISION`.
+   * @end Run `convoy sync NAME --revision REVISION`, or after a rollback `convoy unpin NAME --revision FIX`.
    */
   ManualSync: checkApproval,
   /**

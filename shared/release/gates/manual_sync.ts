@@ -20,7 +20,7 @@ import { Blocked } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import { isNamedBy } from "../render/source.ts";
 import type { PendingRollout } from "../desired/mod.ts";
-import { repeatsRollback } from "./rolled_back.ts";
+import { hasRolledBackChanges } from "./rolled_back.ts";
 
 /**
  * Returns `Blocked` for a Render of the source or the set that no sync has approved. A pinned Render needs no approval, because a
@@ -39,8 +39,8 @@ export async function checkApproval(
   if (renderRef === activeRender(status)?.renderRef && !status.observedSince) return undefined;
   const { approval } = status;
   if (haveSameRevisions(approval, rendered) || approval?.renderRef === renderRef) return undefined;
-  if (isRolledBack(status, renderRef) || await repeatsRollback(ctx, renderRef, objects)) {
-    return new Blocked("WaitingForSync", describeRolledBack(status));
+  if (isRolledBack({ ...release, status }, renderRef) || await hasRolledBackChanges(ctx, renderRef, objects)) {
+    return new Blocked("WaitingForSync", describeRolledBack({ ...release, status }));
   }
   if (release.spec.syncPolicy !== "Manual") return undefined;
   const images = describeImages(findChangedImages(status.source?.images, rendered.images));

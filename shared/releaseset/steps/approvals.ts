@@ -1,5 +1,11 @@
 /** An approval covers the content that was reviewed, until the step leaves that content or moves past it. @module */
-import { hasSameContent, identifyApproval, listApprovals, type StepApproval } from "../../api/state/mod.ts";
+import {
+  hasSameContent,
+  identifyApproval,
+  isDiscardedFromStep,
+  listApprovals,
+  type StepApproval,
+} from "../../api/state/mod.ts";
 import { sha256 } from "../../hub/mod.ts";
 import type { StepContext } from "./context.ts";
 import { assignClusters, listGuarded } from "./step_clusters.ts";
@@ -22,7 +28,8 @@ export function spendApprovals({ input: { progress }, approvals, record }: StepC
   const covers = ({ revision }: StepApproval, id: string | undefined): boolean =>
     hasSameContent({ status: progress }, step, revision, id);
   const isBehind = ({ revision }: StepApproval): boolean =>
-    record.find(revision) !== undefined && record.isNewer(current, revision);
+    record.find(revision) !== undefined && record.isNewer(current, revision) ||
+    isDiscardedFromStep(record.status, record.find(revision));
   const wasUsed = (approval: StepApproval): boolean =>
     progress.history.some((entry) =>
       entry.step === step && entry.approvedAt === approval.at && covers(approval, entry.revision)

@@ -4,7 +4,7 @@
  * @module
  */
 import { nextValidOpening } from "../../api/releaseset/mod.ts";
-import { selectUnspent } from "../../api/state/mod.ts";
+import { isDiscardedFromStep, selectUnspent } from "../../api/state/mod.ts";
 import { selectUpdates } from "./budget.ts";
 import { ClusterRecords } from "./cluster_records.ts";
 import type { StepResult } from "./context.ts";
@@ -105,6 +105,7 @@ function listAssignments(
   const { step, state, nextRevision, withheld, revision = revisions[0]!.revision } = record.status;
   // Of the newer revisions, the one that has passed the most steps reaches this step first.
   const coming = revisions.filter((other) => record.isNewer(other.revision, record.status.revision))
+    .filter((other) => !isDiscardedFromStep(record.status, other))
     .filter((other) => !withheld || record.isNewer(other.revision, withheld.revision))
     .filter((_, i) => i === 0 || input.spec.strategy.onChange === "Queue")
     .sort((a, b) => b.passedSteps - a.passedSteps)[0];

@@ -1,6 +1,13 @@
 /** Records what each step has started, passed and withdrawn. No other module changes the progress of a revision. @module */
 import type { SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../api/mod.ts";
-import { isNewerRevision, SET_HOLDS, type StepApproval, type StepPin, type StepSkip } from "../../api/state/mod.ts";
+import {
+  isDiscardedFromStep,
+  isNewerRevision,
+  SET_HOLDS,
+  type StepApproval,
+  type StepPin,
+  type StepSkip,
+} from "../../api/state/mod.ts";
 import { rfc3339 } from "../../base/runtime/mod.ts";
 import type { Progress } from "./types.ts";
 
@@ -57,6 +64,11 @@ export class StepRecord {
   /** Whether the revision has passed every earlier step, and none of them has withdrawn it. */
   mayRun(revision: SetRevisionStatus): boolean {
     return revision.passedSteps >= this.index && !(this.previous && this.previous.#held.has(revision));
+  }
+
+  /** Whether the revision can no longer start in this step, except through a pin. */
+  isDiscarded(revision: SetRevisionStatus | undefined): boolean {
+    return !!revision?.discarded || isDiscardedFromStep(this.status, revision);
   }
 
   /** Whether the step's own revision may start on a cluster. After a pin, it can be one from before an edit of the steps. */
@@ -184,6 +196,7 @@ export class StepRecord {
         (rollbackTo !== undefined && revision !== status.revision)
       ? { trigger: "Rollback", message: `Rollback from ${status.revision}` }
       : undefined;
+    delete status.repeatsRollback;
     this.#switchTo(revision, "Pin", hasClusters ? { by, reason, ...rollback } : undefined);
   }
 

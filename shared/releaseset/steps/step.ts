@@ -1,22 +1,31 @@
 /** Selects the revision of one step: a pin, a rollback, the one that it has started, or the next one. @module */
 import type { SetRevisionStatus } from "../../api/mod.ts";
-import { findSkip, listActivePins, locatePin, type StepApproval, type StepPin } from "../../api/state/mod.ts";
+import {
+  findSkip,
+  isDiscardedFromStep,
+  listActivePins,
+  locatePin,
+  type StepApproval,
+  type StepPin,
+} from "../../api/state/mod.ts";
 import { asksForApproval, findStepApproval, recordStepDigests, spendApprovals } from "./approvals.ts";
 import { getSoakMs, type StepContext, type StepResult } from "./context.ts";
 import { advancePin, advanceReturn, advanceRollback, assignRollbackTargets, recheckForced } from "./forced.ts";
 import { checkStart, UNAPPROVED } from "./gates.ts";
 import { convertStepStatus, findCommonPass, recordHotfix, revokePasses } from "./passes.ts";
+import { acceptFix, endRollbackPin, keepWithheld, recordRollback, updateRollbacks } from "./rollback_end.ts";
 import { advanceRollout, mayUpdate } from "./rollout.ts";
 import { assignClusters } from "./step_clusters.ts";
 import type { StepClusters, Verdict } from "./types.ts";
-import { findObjection, forgetRollbacks, recordRollback } from "./undone_changes.ts";
+import { findObjection } from "./undone_changes.ts";
 
 export function planStep(context: StepContext): StepResult {
+  keepWithheld(context);
   delete context.record.status.withheld;
   recordStepDigests(context);
   const result = selectRevision(context);
   spendApprovals(context);
-  forgetRollbacks(context, result.clusters.own);
+  updateRollbacks(context, result.clusters.own);
   return result;
 }
 
@@ -35,9 +44,10 @@ function selectRevision(context: StepContext): StepResult {
     const request = input.changes?.findLast(({ trigger, detail }) =>
       trigger === "Unpin" && detail?.split(",").includes(String(status.step))
     );
-    recordRollback(context, assignClusters(context, status.revision!).own);
+    endRollbackPin(context);
     record.unpin(expired ? undefined : request ?? {});
   }
+  acceptFix(context);
   if (input.isRetryRequested) retry(context);
 
   let result = advance(context);
@@ -188,7 +198,7 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
   if (passedSteps === index) return running.isStuck === true;
   const hasFailedLater = input.progress.steps.some((later) =>
     (later.revision === revision && later.state === "Failed") || later.failedRevision === revision ||
-    later.trigger === "Pin"
+    later.trigger === "Pin" || isDiscardedFromStep(later, record.revision)
   );
   if (hasFailedLater || discarded) return true;
   // The step keeps its revision for the later steps that soak it on these clusters. An approval may never come, so one
@@ -249,7 +259,8 @@ function selectNext(context: StepContext): SetRevisionStatus | undefined {
   };
   const eligible = (spec.strategy.onChange === "Queue" ? revisions : revisions.slice(0, 1))
     .filter((candidate) =>
-      candidate.renderRef && !candidate.discarded && record.mayRun(candidate) && isNewEnough(candidate.revision)
+      candidate.renderRef && !record.isDiscarded(candidate) && record.mayRun(candidate) &&
+      isNewEnough(candidate.revision)
     );
   const isAsked = asksForApproval(context);
   const findRequest = ({ revision }: SetRevisionStatus): StepApproval | undefined =>

@@ -131,14 +131,16 @@ export interface Progress {
  */
 export type Differences = ReadonlySet<string> | "Loading" | "Unknown";
 
-/** Entries of {@link Differences} contain these if they are a line or setting of the base, or name an image or a version. */
+/** Entries of {@link Differences} contain this if they are a line or setting of the base. */
 export const REMOVED_MARK = "\0removed";
-export const IMAGE_MARK = "\0image";
+
+/** Whether a revision renders what was rolled back. After `Loading`, the set is enqueued again. */
+export type RollbackComparison = boolean | "Loading" | "Unknown";
 
 export interface PlanInput {
   /** The name of the set, for the commands in messages. */
   name: string;
-  spec: Pick<ReleaseSetSpec, "strategy" | "approvals" | "pins" | "suspend">;
+  spec: Pick<ReleaseSetSpec, "strategy" | "approvals" | "pins" | "fixes" | "suspend">;
   /** The expiries that stay in effect if the clock is set back. */
   status?: Pick<ReleaseSetStatus, "expired"> | undefined;
   /** Who has changed the set. */
@@ -155,6 +157,8 @@ export interface PlanInput {
   predictWorkloads?: ((member: ReleaseEvidence) => readonly Workload[] | undefined) | undefined;
   /** Compares what two retained revisions give a cluster. */
   listDifferences?(cluster: string, base: string, revision: string): Differences;
+  /** Compares what three retained revisions render for a cluster. */
+  compareWithRollback?(cluster: string, revisions: Record<"good" | "bad" | "candidate", string>): RollbackComparison;
   readCheck: CheckReader;
   soakTimer: SoakTimer;
   now: number;

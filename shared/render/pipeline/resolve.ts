@@ -7,13 +7,7 @@
  *
  * @module
  */
-import {
-  activeRender,
-  getRestoreState,
-  type ReleaseStatus,
-  type RenderRow,
-  rolledBackRenderRef,
-} from "../../api/mod.ts";
+import { activeRender, findReplacement, getRestoreState, type ReleaseStatus, type RenderRow } from "../../api/mod.ts";
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { wasApplied } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
@@ -174,7 +168,8 @@ class Resolver {
   async #findRolledBack(): Promise<ResolvedRender | undefined> {
     const { remediation, renders = [], history = [] } = this.#status;
     const isAutomatic = remediation?.rollback && !remediation.attemptRequested;
-    const name = isAutomatic ? remediation.renderRef : rolledBackRenderRef(this.#status);
+    const manual = findReplacement(this.#status);
+    const name = isAutomatic ? remediation.renderRef : manual?.by === "Rollback" && manual.replaced.renderRef;
     const row = renders.find(({ renderRef }) => renderRef === name);
     const stored = row && await this.context.load(row.renderRef);
     const rollout = row?.rollout ?? 1;

@@ -119,8 +119,8 @@ export async function testDatabaseIncidents(t: Deno.TestContext, { cluster }: { 
       return pattern.exec(status)!.at(-1);
     }, { timeout: 240_000, every: 1_000 });
   /** Runs the command once the status suggests it. */
-  const follow = async (program: "convoy" | "kubectl", verb: string): Promise<void> => {
-    const line = await untilStatus(new RegExp(`^  ${program} (${verb} .*)`, "m"));
+  const follow = async (program: "convoy" | "kubectl", verb: string, fix = ""): Promise<void> => {
+    const line = (await untilStatus(new RegExp(`^  ${program} (${verb} .*)`, "m"))).replace("FIX", fix);
     await (program === "convoy" ? convoy(line) : cluster.kubectl(line));
   };
   /** Waits until the application reads its version and the rows that the migrations have written. */
@@ -164,8 +164,7 @@ export async function testDatabaseIncidents(t: Deno.TestContext, { cluster }: { 
   });
 
   await t.step("a bad database setting is rolled back while the database is down", async () => {
-    await push(3, { buffers: "16XB" });
-    await follow("convoy", "unpin");
+    await follow("convoy", "unpin", await push(3, { buffers: "16XB" }));
     await follow("convoy", "rollback");
     await follow("kubectl", "delete pod");
     await untilStatus(RETURNED);
@@ -174,8 +173,7 @@ export async function testDatabaseIncidents(t: Deno.TestContext, { cluster }: { 
 
   await t.step("the fix reaches a production that was suspended meanwhile", async () => {
     await convoy(`suspend shop-${CLUSTERS[1]} --wait`);
-    await push(4);
-    await follow("convoy", "unpin");
+    await follow("convoy", "unpin", await push(4));
     await expectServed(CLUSTERS[0]!, "4: 1 2 3 4");
     await convoy(`resume shop-${CLUSTERS[1]}`);
     await expectServed(CLUSTERS[1]!, "4: 1 4");

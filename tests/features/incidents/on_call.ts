@@ -8,6 +8,8 @@ export type Files = Record<string, string | undefined>;
 
 export const APPROVAL = { approval: "Required" };
 export const SOAK_SECONDS = 40;
+export const ROLLBACK = "rollback releaseset/web --step prod --wait";
+export const UNPIN = "unpin releaseset/web";
 
 /** `fleet.read("web")` returns the version, which is also the tag of the image. */
 export function version(tag: string, folder = "web"): Files {
@@ -111,4 +113,13 @@ export function testIncident(
     await apply({ soak: `${SOAK_SECONDS}s`, ...setup.staging }, setup.prod);
     await run(team, fleet);
   });
+}
+
+/** Deploys the versions 1 and 2 with the Release `web` on c1. */
+export async function deployTwoVersions(fleet: SimulatedFleet): Promise<OnCall> {
+  const team = new OnCall(fleet);
+  await fleet.applyRelease("web", "c1", inGit("web"));
+  await team.run("wait web");
+  await team.run(`wait web --revision ${await team.push(version("2"))}`);
+  return team;
 }

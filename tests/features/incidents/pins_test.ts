@@ -1,11 +1,18 @@
 /** A cluster goes back only through a rollback, and what was rolled back or reverted stays away. */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
-import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { APPROVAL, colleague, type Files, OnCall, testIncident, version } from "./on_call.ts";
-
-const ROLLBACK = "rollback releaseset/web --step prod --wait";
-const UNPIN = "unpin releaseset/web";
+import { inGit, testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import {
+  APPROVAL,
+  colleague,
+  deployTwoVersions,
+  type Files,
+  OnCall,
+  ROLLBACK,
+  testIncident,
+  UNPIN,
+  version,
+} from "./on_call.ts";
 
 for (const [end, onChange] of [["unpin", "Queue"], ["expiry", "Restart"]]) {
   testIncident(`a superseded hotfix stays after its ${end}, and is what a rollback returns to`, {
@@ -39,17 +46,6 @@ testIncident("the revert of a hotfix goes through the gates", { prod: APPROVAL }
   await team.expect("1 1");
 });
 
-for (const [title, between] of Object.entries({ nothing: undefined, "a colleague's commit": colleague("2") })) {
-  testIncident(`production waits for the fix if the pin ends early, with ${title} in between`, {}, async (team) => {
-    await team.ship({ ...version("2"), ...colleague("1") });
-    await team.run(ROLLBACK);
-    if (between) await team.stage(between);
-    await team.push(version("3"));
-    await team.run(UNPIN);
-    assert.equal(await team.watchProd(60), "1 3");
-  });
-}
-
 testIncident(
   "neither an expiry, a sync nor a colleague brings back what was rolled back, but an approval does",
   {},
@@ -68,15 +64,6 @@ testIncident(
     await fleet.expect({ extra: "2 2" });
   },
 );
-
-testIncident("a fix that has passed staging is deployed while a later commit fails there", {}, async (team) => {
-  await team.ship(version("2"));
-  await team.run(ROLLBACK);
-  await team.stage(version("3"));
-  await team.push(version("broken"));
-  await team.run(UNPIN);
-  assert.match(await team.watchProd(8), /3$/);
-});
 
 testIncident("a change that was rolled back and reverted is deployed when it is merged again", {}, async (team) => {
   await team.ship(version("2"));
@@ -125,29 +112,11 @@ testIncident(
   },
 );
 
-testIncident("a colleague's edit is no fix for an image that was rolled back with it", {}, async (team) => {
-  await team.ship({ ...version("2"), ...colleague("1") });
-  await team.run(ROLLBACK);
-  await team.stage(colleague("2"));
-  await team.run(UNPIN);
-  assert.equal(await team.watchProd(15), "1");
-  await team.push(version("3"));
-  await team.expect("3 3");
-});
-
 testIncident("a queued change that a later commit only edits is deployed", {}, async (team, fleet) => {
   await team.push(colleague("1"));
   await team.push(colleague("2"));
   await fleet.expect({ extra: "2 1" });
 });
-
-async function deployTwoVersions(fleet: SimulatedFleet): Promise<OnCall> {
-  const team = new OnCall(fleet);
-  await fleet.applyRelease("web", "c1", inGit("web"));
-  await team.run("wait web");
-  await team.run(`wait web --revision ${await team.push(version("2"))}`);
-  return team;
-}
 
 const RANDOM_CHART = {
   "web/templates/lookup.yaml": '{{ $_ := lookup "v1" "ConfigMap" "default" "salt" }}',
@@ -166,7 +135,7 @@ for (const [kind, files] of Object.entries({ manifests: {}, "a random chart": RA
       const team = await deployTwoVersions(fleet);
       await team.run("rollback web --wait");
       await team.run("sync web");
-      assert.match(await fleet.output("unpin web --wait"), /rolled back[^]*convoy sync web/);
+      assert.match(await fleet.output("unpin web --wait"), /rolled back[^]*convoy unpin web --revision/);
       const commit = await team.push({ "other/notes.txt": "unrelated" });
       for (const command of ["restart web", "sync web", "sync web --no-fetch", "pause web", "unpause web"]) {
         await team.run(command);
@@ -175,7 +144,9 @@ for (const [kind, files] of Object.entries({ manifests: {}, "a random chart": RA
       const overview = await fleet.output("status");
       assert.equal(overview.match(/was rolled back/g)?.length, 1, overview);
       assert.doesNotMatch(overview, new RegExp(`convoy sync|${commit.slice(0, 7)}`));
-      const [, suggested] = /rolled back[^]*convoy (sync web --revision \S+)/.exec(await fleet.output("status web"))!;
+      const [, suggested] = /rolled back[^]*^ +convoy (unpin web --revision \S+)/m.exec(
+        await fleet.output("status web"),
+      )!;
       if (end === "a fix") await team.run(`wait web --revision ${await team.push(version("3"))}`);
       else await team.run(`${end === "the suggested command" ? suggested : `sync web --revision ${commit}`} --wait`);
       await team.expect(end === "a fix" ? "3 -" : "2 -");
@@ -198,7 +169,6 @@ function settings(pool: string, theme: string): Files {
 }
 
 const BAD_CHANGES: Record<string, { bad: Files; other: Files; fix: Files }> = {
-  "an image": { bad: { ...version("2"), ...settings("b", "a") }, other: settings("c", "a"), fix: version("3") },
   "a line of a file": { bad: settings("b", "a"), other: settings("b", "b"), fix: settings("c", "b") },
   "a deletion": { bad: { "web/extra.yaml": undefined }, other: version("2"), fix: colleague("2") },
 };
@@ -217,7 +187,7 @@ for (const [change, { bad, other, fix }] of Object.entries(BAD_CHANGES)) {
     await team.run(`wait web --revision ${await team.push(bad)}`);
     await team.run("rollback web --wait");
     await team.push(other);
-    assert.match(await fleet.output("unpin web --wait"), /stay away[^]*error: .*was rolled back/);
+    assert.match(await fleet.output("unpin web --wait"), /not be deployed[^]*error: .*was rolled back/);
     await fleet.expect(before, 10);
     assert.match(JSON.stringify(await fleet.plan({ "web/new.yaml": versioned("new", "1") })), /was rolled back/);
     assert.doesNotMatch(JSON.stringify(await fleet.plan(fix)), /was rolled back/);
@@ -278,13 +248,13 @@ testFleet("the end of a Release's rollback fetches a fix that has just been push
   assert.equal(await fleet.read("web"), "3 -");
 });
 
-testFleet("a fix that keeps the rolled-back image is deployed by the suggested sync", version("1"), async (fleet) => {
+testFleet("a fix that keeps the rolled-back image is deployed by a sync that names it", version("1"), async (fleet) => {
   const team = await deployTwoVersions(fleet);
   await team.run("rollback web --wait");
   await team.run("unpin web");
-  await team.push(colleague("1"));
+  const fix = await team.push(colleague("1"));
   await fleet.expect({ web: "1 -" }, 10);
-  await team.run(`${/convoy (sync web --revision \S+)/.exec(await fleet.output("status web"))![1]} --wait`);
+  await team.run(`sync web --revision ${fix} --wait`);
   await fleet.expect({ web: "2 -", extra: "1 -" });
   await team.run(`wait web --revision ${await team.push(colleague("2"))}`);
 });

@@ -25,6 +25,7 @@ export async function runCommand(world: World, command: Command): Promise<string
       cluster.pin = { step: findStep(world, cluster), contents };
     }
   } else if (verb === "unpin") {
+    if (command.revision) { for (const cluster of listMembers(world, step)) cluster.rolledBack = []; }
     for (const cluster of world.clusters) if (!step || cluster.pin?.step === step) cluster.pin = undefined;
   } else if (verb === "sync") {
     for (const cluster of world.clusters) cluster.hasBadMetrics = false;

@@ -132,6 +132,17 @@ const differences = {
     return base && other ? base.symmetricDifference(other) : "Unknown";
   },
 };
+const rollbacks = {
+  compare(
+    _set: ReleaseSet,
+    { good, bad, candidate }: Record<string, Parameters<typeof differences.list>[0]>,
+  ): boolean | string {
+    const undone = differences.list(good!, bad!);
+    const changes = differences.list(good!, candidate!);
+    if (typeof undone === "string" || typeof changes === "string") return "Unknown";
+    return undone.size > 0 && undone.isSubsetOf(changes);
+  },
+};
 const repositories = { get: (): undefined => undefined };
 /** All states share the store, which names each revision's Render after its inputs. One configuration runs at a time. */
 const store = new RevisionStore({ clock, repositories } as unknown as SetDeps);
@@ -224,7 +235,7 @@ export async function reconcile(
   const set = { ...hub.set, spec: { ...inputs.resolved.set.spec, pins, approvals, suspend: world.isSetPaused } };
   const deps = createDeps(world, createCheckReader(world, onCheckFailure));
   const soakTimer = new ForkedTimer(hub.timer);
-  const cache = { store, writer, workloads, differences, soakTimer, inputs: { read: () => inputs } };
+  const cache = { store, writer, workloads, differences, rollbacks, soakTimer, inputs: { read: () => inputs } };
   const sync = set.metadata.annotations && { request: SYNC_REQUEST };
   const revisions = await store.load(set, new AbortController().signal);
   const pass = { set, cache, selected, sync, now, revisions } as unknown as Pass;
@@ -304,8 +315,9 @@ export function isHeldBySet({ hub }: World, { name }: ModelCluster): boolean {
 export function send({ hub, now }: World, command: Command): { revision?: string | undefined } | string {
   const { verb, step, ...fields } = command;
   const set = { ...hub.set, spec: { ...hub.set.spec } };
+  const fix = verb === "unpin" ? fields.revision?.replace("FIX", hub.report.revision) : undefined;
   const call = (handler: ActionHandler, method: string, body?: object): void => {
-    const query = new Map([["step", step?.toString() ?? null]]);
+    const query = new URLSearchParams({ ...step && { step: `${step}` }, ...fix && { revision: fix } });
     const modify = (change: (object: ReleaseSet) => void): void => change(set);
     handler.run({ name: "web", user: { name: "ann" }, method, query, body, now, modify } as unknown as ActionContext);
     voidPinnedApprovals(set as unknown as JsonObject, hub.set as unknown as JsonObject);

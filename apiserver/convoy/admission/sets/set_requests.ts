@@ -57,6 +57,9 @@ export function describeSetRequests(
   }
   const removed = listRemovedPins(set, old);
   if (removed.length > 0) add("Unpinned", `unpinned ${formatSteps(after, removed.map(({ step }) => step))}`);
+  for (const [revision, group] of Map.groupBy(listAdded(after["fixes"], before["fixes"]), ({ revision }) => revision)) {
+    add("FixNamed", `named revision ${revision} as the fix for ${formatSteps(after, group.map(({ step }) => step))}`);
+  }
   const skips = listAdded(getObject(after, "approvals")["skips"], getObject(before, "approvals")["skips"]);
   for (const { step, revision, check, reason } of skips) {
     const target = `${formatSteps(after, [step])} for revision ${revision}`;

@@ -168,8 +168,17 @@ export function canReachStep(set: SetState, id: string, step: number): boolean {
   const revision = getRevision(set, id);
   if (set.spec.strategy.onChange !== "Queue" || !revision || !isRetainedRevision(set, id)) return false;
   return steps.slice(Math.min(revision.passedSteps, step - 1), step).every((status) => {
+    if (isDiscardedFromStep(status, revision)) return false;
     if (id === status.failedRevision) return status.retrying === true;
     const last = status.trigger === "Pin" ? status.passedRevision : status.failedRevision ?? status.revision;
     return !isNewerRevision(set, last, id);
   });
+}
+
+/** Whether the end of a rollback has discarded the revision from the step. */
+export function isDiscardedFromStep(
+  status: Pick<StepStatus, "discardedBefore"> | undefined,
+  revision: SetRevisionStatus | undefined,
+): boolean {
+  return (revision?.sequence ?? Infinity) < (status?.discardedBefore ?? 0);
 }

@@ -17,6 +17,7 @@ import {
   getFinalStep,
   getRevision,
   hasSameContent,
+  isDiscardedFromStep,
   isNewerRevision,
 } from "./set_actions.ts";
 
@@ -53,6 +54,10 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   }
   if (request.skip && (getRevision(set, revision)?.passedSteps ?? 0) >= step && !findSkip(set.spec, step, revision)) {
     return `has no need to skip ${describeStep(set, step)}, which revision "${revision}" has passed`;
+  }
+  if (isDiscardedFromStep(listSteps(set)[step - 1], getRevision(set, revision))) {
+    return `has discarded revision "${revision}" from ${describeStep(set, step)} at the end of a rollback. ` +
+      "Approve a later one, or name this one as the fix with convoy unpin --revision";
   }
   if (canReachStep(set, revision, step)) return { step, revision };
   const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
@@ -93,7 +98,7 @@ export function countWaitingContents(set: SetState, step: number): number {
   const own = listSteps(set)[step - 1]?.revision;
   const waiting = listSetRevisions(set).filter(({ revision, passedSteps }) =>
     passedSteps >= step - 1 && isNewerRevision(set, revision, own) && !hasSameContent(set, step, revision, own)
-  );
+  ).filter((one) => !isDiscardedFromStep(listSteps(set)[step - 1], one));
   return new Set(waiting.map(({ revision, stepDigests }) => stepDigests?.[step] ?? revision)).size;
 }
 

@@ -4,6 +4,7 @@ import type { ReleaseSet } from "../../kinds/types.ts";
 import { isCurrent } from "../is_current.ts";
 import { listSteps } from "./promotion.ts";
 import { findClusterStep, formatStepFlags } from "./set_actions.ts";
+import { findRolledBackRevision } from "./set_fix.ts";
 import { planRollback } from "./set_rollback.ts";
 import { getRolloutCondition } from "./set_verdict.ts";
 
@@ -96,18 +97,27 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
   switch (status.reason) {
     case "WaitingForApproval":
       return [
+        // A step that requires an approval would still need it after the fix is named.
+        ...status.withheld && set.spec.strategy.steps?.[step - 1]?.approval !== "Required"
+          ? [run("unpin", formatStepFlags(set, step, nextRevision), "name it as the fix, if it needs no further one")]
+          : [],
         run(
           "approve",
           formatStepFlags(set, step, nextRevision),
-          status.withheld
-            ? "deploy the changes that were rolled back again, instead of pushing a fix"
-            : "deploy this revision",
+          status.withheld ? "deploy it, with the changes that were rolled back" : "deploy this revision",
         ),
         run("diff", "", "review what it changes"),
       ];
     case "Pinned": {
       const isWhole = set.spec.pins?.length === listSteps(set).length;
-      return [run("unpin", isWhole ? "" : flag, "promote new revisions again")];
+      const isRollback = listSteps(set).some((one) =>
+        (isWhole || one.step === step) && findRolledBackRevision(set, one.step)
+      );
+      return [
+        isRollback
+          ? run("unpin", `${isWhole ? "" : flag} --revision FIX`, "promote the fix and later revisions")
+          : run("unpin", isWhole ? "" : flag, "promote new revisions again"),
+      ];
     }
     case "RolledBack":
       return [run("history", flag, "show why it failed"), run("sync", "", "fetch a fix, or try the revision again")];

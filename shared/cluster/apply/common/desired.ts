@@ -101,4 +101,5 @@ function removeHubFields({ apiVersion, kind, metadata, spec }: Unstructured): vo
   // A commit could otherwise approve itself, and applying it again would undo a rollback.
   delete spec["approvals"];
   delete spec["pins"];
+  delete spec["fixes"];
 }

@@ -166,15 +166,18 @@ export const REQUESTS: Record<string, Action> = {
       }),
   }),
 
+  /** `unpin RELEASE [--wait] [fix]`. The word names the pending Render as the fix. */
   unpin: onRelease({
     weight: 4,
     suits: ({ requests }) => requests.pin !== undefined,
-    vary: maybeWait,
-    async run(world, release, flags) {
+    vary: (random) => [...maybeWait(random), ...random.chance(0.3) ? ["fix"] : []],
+    async run(world, release, words) {
       const { history = [], next } = world.readRelease(release)!.status ?? {};
+      const isNamed = words.includes("fix") && next !== undefined;
+      const flags = [...words.filter((word) => word !== "fix"), ...isNamed ? ["--revision", next.renderRef] : []];
       const undone = history.at(-1)?.trigger === "Rollback" && history.at(-2)!;
       await endHold(world, release, ["unpin", ...flags], () => release.setRequests({ pin: undefined }));
-      if (!undone || undone.action === "Rollback" || !next) return;
+      if (isNamed || !undone || undone.action === "Rollback" || !next) return;
       if (undone.renderRef !== next.renderRef && !next.rolledBack) return;
       if (release.approvedStep >= 0) return;
       if (

@@ -209,11 +209,13 @@ export const SETS: Record<string, Action> = {
     },
   }),
 
+  /** `unpinstep APP [fix]`. The word names the newest commit as the fix. */
   unpinstep: onSet({
     weight: 3,
     suits: (app, world) => Boolean(world.readSet(app)!.spec.pins?.length),
-    async run(world, app) {
-      const { code } = await runOnSet(world, app, "unpin");
+    vary: (random) => random.chance(0.4) ? ["fix"] : [],
+    async run(world, app, [fix]) {
+      const { code } = await runOnSet(world, app, "unpin", ...fix ? nameRevision(app, "0").flags : []);
       if (code === 0 && world.readSet(app)!.spec.pins?.length) {
         world.report({ rule: "command/unpin", message: `convoy unpin releaseset/${app.name} has left a pin` });
       }

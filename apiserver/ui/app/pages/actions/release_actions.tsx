@@ -14,7 +14,13 @@ import { findCondition } from "../common/conditions.tsx";
 import type { DiffRequest } from "../common/diff.tsx";
 import { abbreviateRevision, formatObject } from "../common/format.ts";
 import { describeRender } from "../common/renders.ts";
-import { activePin, describeRollbackGap, hasDrifted, needsSync } from "../../../../../shared/api/state/mod.ts";
+import {
+  activePin,
+  describeRollbackGap,
+  hasDrifted,
+  isRolledBack,
+  needsSync,
+} from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
 import { ExpirySelect, readExpiry } from "./expiry.tsx";
 import { withFreezeOverride } from "./freeze_override.tsx";
@@ -37,6 +43,7 @@ export function releaseActions(release: Release, entries: InventoryEntry[] | und
     syncPending(release) ?? sync(release),
     pause(release),
     active && (activePin(release, Date.now()) ? unpin(release, active) : pin(release, active)),
+    isRolledBack(release) && nameFix(release),
     target && rollBack(release, target),
     active && release.spec.desiredState === "Running" && restart(release, active, entries),
   ].filter((action) => !!action)
@@ -263,6 +270,23 @@ function unpin(release: Release, active: RenderRow): Action {
           diff: diffTo(release, renderRef),
         },
     query: () => ({ renderRef }),
+  };
+}
+
+/** Ends a rollback with a pending Render that still has what was rolled back. It also removes the pin. */
+function nameFix(release: Release): Action {
+  const next = release.status!.next!;
+  return {
+    id: "fix",
+    label: "Name as fix",
+    access: access(release, "delete", "pin"),
+    basis: [next.renderRef, release.spec.pin],
+    preview: () => ({
+      summary: `Ends the rollback, and follows the source again from ${describeRender(release, next)} on.`,
+      warning: warnings(release, "This revision still has the changes that were rolled back."),
+      diff: diffTo(release, next.renderRef),
+    }),
+    query: () => ({ revision: next.renderRef }),
   };
 }
 

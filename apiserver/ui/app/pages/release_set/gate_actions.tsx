@@ -4,6 +4,7 @@ import { listApprovedSteps } from "../../../../../shared/api/preview/mod.ts";
 import {
   canReachStep,
   describeRevision,
+  describeRollbackReturn,
   describeStep,
   findApproval,
   findSkip,
@@ -43,6 +44,7 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
   const covered = listApprovedSteps(set, step);
   const later = listShownSteps(set).filter((other) => other.step > step && covered.includes(other.step))
     .map((other) => formatStepName(set, other));
+  const returning = describeRollbackReturn(set, step, revision);
   const basis = [status.revision, ownClusters, clusterNames, later, set.status?.stepLayout];
   return {
     id: `approve/${step}/${revision}`,
@@ -58,8 +60,7 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
         `${ownClusters > 0 ? `: ${formatClusterNames(clusterNames, ownClusters)}` : ""}. ` +
         (later.length > 0 ? `These steps follow without another approval: ${later.join(", ")}. ` : "") +
         "The approval applies only to this revision:",
-      ...status.withheld?.revision === revision &&
-        { warning: "This revision still has the changes that were rolled back." },
+      warning: returning && `Warning: ${returning}.`,
       review: (onLoaded) => <Review key={JSON.stringify(basis)} step={step} revision={revision} onLoaded={onLoaded} />,
     }),
     body: ({ reason }) => ({ step, revision, reason }),

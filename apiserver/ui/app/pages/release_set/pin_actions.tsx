@@ -9,6 +9,7 @@ import {
   describeRollbackExceptions,
   describeRollbackGap,
   describeStep,
+  findRolledBackRevision,
   getRevision,
   isNewerRevision,
   listActivePins,
@@ -24,6 +25,8 @@ import { getAccess, type SetAction } from "./set_action.ts";
 import { formatClusterNames } from "./steps.ts";
 
 const PAUSED = "The ReleaseSet is paused. No cluster changes until you unpause it.";
+const FIX_SUMMARY = "The fix and later revisions are promoted through their approvals and checks. " +
+  "Older ones are discarded, with their approvals.";
 
 export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
   // Each environment follows its own pull request, so the API server rejects pins.
@@ -45,6 +48,7 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
     ...listShownSteps(set).flatMap((status) => [
       ...rollBackOnce(status.step),
       ...pins.some(({ step }) => step === status.step) ? [unpin(set, status.step)] : pin(set, status),
+      ...status.withheld?.reason === "RolledBack" ? [nameFix(set, status.step, status.withheld.revision)] : [],
       ...pinQueued(set, status),
       ...canRollBack ? listHistoryActions(set, status) : [],
     ]),
@@ -199,6 +203,10 @@ function warnAboutPin(set: ReleaseSet, steps: readonly StepStatus[], id: string)
 }
 
 function unpin(set: ReleaseSet, step: number | undefined): SetAction {
+  const undone = listShownSteps(set).filter((status) => status.step === (step ?? status.step))
+    .flatMap((status) => findRolledBackRevision(set, status.step) ?? []);
+  const fixes = (set.status?.revisions ?? []).map(({ revision }) => revision)
+    .filter((id) => undone.length > 0 && !undone.some((bad) => isNewerRevision(set, bad, id)));
   return {
     id: `pin/${step ?? "all"}`,
     location: step === undefined ? "header" : `step/${step}`,
@@ -207,11 +215,46 @@ function unpin(set: ReleaseSet, step: number | undefined): SetAction {
     access: getAccess(set, "delete", "pin"),
     basis: [set.spec.pins],
     hasReason: true,
-    preview: () => ({
-      summary: "Newer revisions are promoted again, through their approvals and checks. " +
-        "Until then, the clusters keep what they run. Changes that you rolled back return only with an approval.",
+    preview: ({ revision }) => ({
+      summary: revision ? FIX_SUMMARY : "Newer revisions are promoted again, through their approvals and checks. " +
+        "Until then, the clusters keep what they run. A revision that still has what you rolled back waits.",
       warning: set.spec.suspend ? PAUSED : "",
+      inputs: fixes.length > 0 && (
+        <label>
+          Revision with the fix
+          <select name="revision">
+            <option value="">None yet</option>
+            {fixes.map((id) => (
+              <option key={id} value={id}>
+                {undone.includes(id) ? "Rolled back: " : ""}
+                {describeRevision(set, id)}
+              </option>
+            ))}
+          </select>
+        </label>
+      ),
     }),
-    query: ({ reason }) => ({ ...step && { step: `${step}` }, ...reason && { reason } }),
+    query: ({ reason, revision }) => ({
+      ...step && { step: `${step}` },
+      ...revision && { revision },
+      ...reason && { reason },
+    }),
+  };
+}
+
+/** Ends a rollback whose pin has already ended. */
+function nameFix(set: ReleaseSet, step: number, revision: string): SetAction {
+  return {
+    id: `fix/${step}`,
+    location: `step/${step}`,
+    label: "Name as fix",
+    title: `Name the fix for ${describeStep(set, step)}`,
+    access: getAccess(set, "delete", "pin"),
+    basis: revision,
+    preview: () => ({
+      summary: `The fix is ${describeRevision(set, revision)}. ${FIX_SUMMARY}`,
+      warning: "This revision still has the changes that were rolled back.",
+    }),
+    query: () => ({ step: `${step}`, revision }),
   };
 }
