@@ -52,6 +52,7 @@ Deno.test("ReleaseSet writes on kube-apiserver preserve other managers' changes 
         live,
         now: Date.now(),
         backupMarks: {},
+        renders: new Map(),
         isRollback: false,
         ...step,
       },
