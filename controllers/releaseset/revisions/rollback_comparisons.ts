@@ -1,6 +1,6 @@
 /** Renders the revisions that a step compares after a rollback. The planner asks only until a fix is named or deployed. @module */
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
-import { repeatsRollback, type RollbackRenders } from "../../../shared/release/diff/rollback_changes.ts";
+import { repeatsRollback, type RollbackRenders } from "../../../shared/release/diff/mod.ts";
 import type { PreviewRenderer } from "../../../shared/release/render/preview_renderer.ts";
 import { releaseName } from "../../../shared/releaseset/names.ts";
 import type { RollbackComparison } from "../../../shared/releaseset/steps/mod.ts";

@@ -11,3 +11,4 @@ export * from "./consequences.ts";
 export * from "./report_diff.ts";
 export * from "./review.ts";
 export { compareSecrets, listChangedSecrets } from "./changed_secrets.ts";
+export { repeatsRollback, type RollbackRenders } from "./rollback_changes.ts";

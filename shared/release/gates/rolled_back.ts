@@ -3,7 +3,7 @@ import { activeRender, findOpenRollback } from "../../api/mod.ts";
 import { ignoreForbidden, type Unstructured } from "../../kube/client/mod.ts";
 import { tryGetRender } from "../../render/pipeline/mod.ts";
 import type { Uses } from "../context.ts";
-import { repeatsRollback } from "../diff/rollback_changes.ts";
+import { repeatsRollback } from "../diff/mod.ts";
 
 /** Whether the Render has to wait, because it has what was rolled back and no user has named a fix. */
 export async function hasRolledBackChanges(
