@@ -231,11 +231,19 @@ export async function reconcile(
   const selected = world.clusters.filter(({ isSelected }) => isSelected)
     .map((cluster) => memoize(clusterCache, cluster.name + cluster.isFrozen, () => buildCluster(cluster)));
   const inputs = readInputs(world, selected);
-  const { pins, approvals } = hub.set.spec;
-  const set = { ...hub.set, spec: { ...inputs.resolved.set.spec, pins, approvals, suspend: world.isSetPaused } };
+  const { pins, approvals, fixes } = hub.set.spec;
+  const set = { ...hub.set, spec: { ...inputs.resolved.set.spec, pins, approvals, fixes, suspend: world.isSetPaused } };
   const deps = createDeps(world, createCheckReader(world, onCheckFailure));
   const soakTimer = new ForkedTimer(hub.timer);
-  const cache = { store, writer, workloads, differences, rollbacks, soakTimer, inputs: { read: () => inputs } };
+  const cache = {
+    store,
+    writer,
+    workloads,
+    differences,
+    rollbacks,
+    soakTimer,
+    inputs: { read: () => Promise.resolve(inputs) },
+  };
   const sync = set.metadata.annotations && { request: SYNC_REQUEST };
   const revisions = await store.load(set, new AbortController().signal);
   const pass = { set, cache, selected, sync, now, revisions } as unknown as Pass;
@@ -384,11 +392,11 @@ export function listSuggestions({ hub, now }: World): { text: string; command: C
 
 /** Returns everything in the hub that a later decision can depend on. */
 export function describeHub({ hub, clusters }: World): unknown {
-  const { spec: { pins, approvals, suspend }, status } = hub.set;
+  const { spec: { pins, approvals, fixes, suspend }, status } = hub.set;
   const { history = [], revisions = [] } = status!;
   const ends = revisions.map(({ finishedAt }) => Date.parse(finishedAt ?? ""));
   return [
-    [pins, approvals, suspend, hub.set.metadata.annotations, hub.report.reason],
+    [pins, approvals, fixes, suspend, hub.set.metadata.annotations, hub.report.reason],
     { ...status, history: undefined, conditions: undefined, clusters: undefined },
     [...new Set(history.map(({ revision }) => revision).reverse())],
     listSteps(hub.set).map(({ step }) => history.findLast((entry) => entry.step === step)),
