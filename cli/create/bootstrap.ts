@@ -70,7 +70,7 @@ export async function buildRoot(root: Root, source: string, flags: BootstrapFlag
     source: parseReference(source),
   });
   // A root has no workloads.
-  const { restartOnConfigChange: _, ...render } = release.spec["render"] as JsonObject;
+  const { restartOnConfigChange: _restart, helm: _helm, ...render } = release.spec["render"] as JsonObject;
   if (flags.decryptionSecret) render["decryption"] = { secretRef: { name: flags.decryptionSecret } };
   if (Object.keys(render).length > 0) release.spec["render"] = render;
   else delete release.spec["render"];

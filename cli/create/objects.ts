@@ -91,7 +91,8 @@ export async function buildRelease(
     // Auto would ignore the values if the directory has no chart.
     ...(values && !chart && { type: "Helm" }),
     ...(targetNamespace && { targetNamespace }),
-    ...(values && { helm: { values } }),
+    // Each upgrade would otherwise replace the passwords of a chart, and restart their readers.
+    helm: { keepGenerated: true, ...(values && { values }) },
     restartOnConfigChange: true,
   };
   const spec = {

@@ -114,7 +114,11 @@ function describeRelease(
         source: parseReference(sourceName ?? options.source!),
       }) as unknown as Release,
     describeDifferences(existing, release) {
-      const fields = listDifferences(releaseSpec.parse(release.spec) as JsonValue, existing.spec as JsonValue, "spec");
+      // Version 0.4.0 created Releases without keepGenerated.
+      const [wanted, found] = [release, existing].map(({ spec }) =>
+        releaseSpec.parse({ ...spec, render: { ...spec.render, helm: { ...spec.render.helm, keepGenerated: true } } })
+      );
+      const fields = listDifferences(wanted as JsonValue, found as JsonValue, "spec");
       return fields.length > 0 ? `spec (${formatNames(fields, 5)})` : undefined;
     },
   };

@@ -29,6 +29,13 @@ Deno.test("create release", async (t) => {
     assert.match((await create(line)).out, /reused\nrelease "a" unchanged/);
   });
 
+  await t.step("sets keepGenerated without a warning, and accepts a Release that lacks it", async () => {
+    assert.deepEqual((await system.release("a")).status?.warnings ?? [], []);
+    const body = { spec: { render: { helm: null } } };
+    await system.client.patch(RELEASES, { namespace: NS, name: "a" }, { type: "merge", body });
+    assert.match((await create(`a ${git} --path a --target-namespace shop --create-namespace`)).out, /"a" unchanged/);
+  });
+
   await t.step("reuses only a source with the same files", async () => {
     await system.addRepository({ include: ["x"] }, "filtered");
     await system.addRepository({}, "mine");
@@ -146,7 +153,7 @@ Deno.test("create release", async (t) => {
     assert.deepEqual([(release!.value as unknown as Unstructured)["spec"], others], [{
       cluster: { namespace: "p", name: "prod" },
       source: { namespace: "p", git: { repository: "apps" } },
-      render: { restartOnConfigChange: true },
+      render: { helm: { keepGenerated: true }, restartOnConfigChange: true },
     }, []]);
   });
 });

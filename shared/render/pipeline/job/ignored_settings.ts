@@ -37,6 +37,8 @@ export function findIgnoredSettings(settings: Settings, collected: CollectedFile
       // The output of any renderer can have Helm's test hooks.
       if (field === "runTests") continue;
       if (isForAnyType && (field === "upgradeCRDs" || field === "keepGenerated")) continue;
+      // `convoy create` sets both without seeing the files.
+      if (field === "keepGenerated" && settings.restartOnConfigChange) continue;
       // Generated values are also preserved for the charts of a kustomization.
       if (field === "keepGenerated" && built?.files.some(isChartFile)) continue;
       if (field === "includeCRDs" ? value === false : isSet(value)) report(`helm.${field}`, wrongType, correctPath);
