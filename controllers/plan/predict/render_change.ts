@@ -166,12 +166,14 @@ async function renderBase(renderer: SideRenderer, job: RenderJob, placeholders: 
   const real = await renderer.render(realJob, "Real");
   const { rollout } = real;
   // With a revision, the lookups are repeated, as in any rollout.
-  const repeat = async () => (await renderer.render(realJob, "Real", { rollout })).objects;
+  const repeat = async () => (await renderer.render(realJob, "Real", { rollout, digestBase: real })).objects;
   const renderFixed = () =>
-    renderer.render(job, "Fixed", { rollout }).catch((error) => {
-      placeholders.breaksBase = true;
-      throw error;
-    });
+    renderer.render(job, "Fixed", { rollout, digestBase: { objects: real.objects, isStandIn: true } }).catch(
+      (error) => {
+        placeholders.breaksBase = true;
+        throw error;
+      },
+    );
   const resolved = hasSecrets || !isKnownPure(job) ? await renderFixed() : real;
   const current = renderer.reader.hasRead && resolved !== real ? await repeat() : real.objects;
   const isRepeatable = async () => equalJson(await repeat(), real.objects);
@@ -300,7 +302,8 @@ async function resolveMerged(
   };
   const active = activeRender(release.status);
   const deployed = active && await loadStoredObjects(active.renderRef, release, ctx.client);
-  const options = { release: standIn?.release ?? release, load, deployed };
+  const digestBase = base?.resolved;
+  const options = { release: standIn?.release ?? release, load, deployed, digestBase };
   const { objects, rollout, action, notes, digests } = await renderer.render(
     job,
     keepsValues ? "Fixed" : "Fresh",
@@ -309,9 +312,9 @@ async function resolveMerged(
   if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action, notes };
   // A stored Render may have real generated values.
   const mayBeRandom = renderer.hasGenerated || stored.has(objects);
-  const shown = mayBeRandom ? (await renderer.render(job, "Fixed", { rollout })).objects : objects;
+  const shown = mayBeRandom ? (await renderer.render(job, "Fixed", { rollout, digestBase })).objects : objects;
   const fresh = keepsValues && base?.real === base?.shown
-    ? (await renderer.render(job, "Fresh", { rollout })).objects
+    ? (await renderer.render(job, "Fresh", { rollout, digestBase })).objects
     : objects;
   return { shown, fresh, next: objects, action, notes, digests };
 }

@@ -15,6 +15,7 @@ import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from ".
 import type { ApplyResult } from "../caches/apply_cache.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { AcceptedOutcome } from "./apply_events.ts";
+import type { OperatorWait } from "./operator_secrets.ts";
 import { getItems } from "../../../shared/base/json_fields/mod.ts";
 
 export interface ApplyContext {
@@ -32,6 +33,7 @@ export interface ApplyContext {
   isNew?(item: ApplyItem): boolean;
   /** Returns the object from a watch cache, which can also save the read. */
   findCached?(item: ApplyItem): Unstructured | undefined;
+  findOperatorWait?(item: ApplyItem): Promise<OperatorWait | undefined>;
   /** Whether to leave the remaining items unsent. */
   shouldYield?(): boolean;
   /** Awaited before an object is deleted for recreation. */
@@ -70,7 +72,9 @@ export async function applyItem(
   }
   if (!item.resource) return describeUnserved(item);
   try {
-    const desired = desiredObject(item.object, release, item.resource);
+    const wait = await ctx.findOperatorWait?.(item);
+    if (wait && !wait.object) return { state: "waiting", detail: wait.detail };
+    const desired = desiredObject(wait?.object ?? item.object, release, item.resource);
     const outcome = await applyObject(target, item.resource, desired, release, {
       ...impersonation(release),
       signal,
@@ -92,7 +96,7 @@ export async function applyItem(
           detail: `waits for its predecessor to be deleted${describeFinalizers(outcome.live, ctx.mask)}`,
         };
       default:
-        return acceptOutcome(item, outcome, ctx);
+        return wait ? { state: "waiting", detail: wait.detail } : acceptOutcome(item, outcome, ctx);
     }
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;

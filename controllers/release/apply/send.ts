@@ -12,6 +12,7 @@ import { applyItems } from "./apply.ts";
 import { ApplyEvents } from "./apply_events.ts";
 import { isModified } from "./apply_item.ts";
 import { findExpiredJobs } from "../../../shared/release/changes/finished_jobs.ts";
+import { createOperatorWaits } from "./operator_secrets.ts";
 import { createHealthContext } from "./recheck_health.ts";
 import { type ReplicasContext, restoreReplicas, saveReplicas } from "./replicas.ts";
 import { skipUnchanged } from "./unchanged.ts";
@@ -54,6 +55,7 @@ export async function sendObjects(
       manifests: ctx.applyCache.hasMovingAutoscaler ? undefined : rendered.objects,
       mask: rendered.mask,
       isNew,
+      findOperatorWait: createOperatorWaits(ctx),
       shouldYield: () => accepted.length > 0 && ctx.clock.monotonic() >= deadline,
       findCached(item) {
         const watched = findWatched(target, item);

@@ -14,7 +14,14 @@ import {
 } from "../../../shared/release/desired/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
-import { RenderError } from "../../../shared/render/pipeline/mod.ts";
+import { readDigest } from "../../../shared/cluster/apply/mod.ts";
+import {
+  keepLiveDigests,
+  type RenderContent,
+  RenderError,
+  requireRead,
+  TargetReader,
+} from "../../../shared/render/pipeline/mod.ts";
 
 /** Returns the value for `status.remediation.inputs`. @param inputs those of the candidate that failed */
 export function inputsDigest({ metadata }: Release, inputs: string): string {
@@ -60,15 +67,27 @@ export function withoutMovedObjects({ release, peers }: Uses<"release" | "peers"
   return items.filter((item) => !claimed.has(item.id));
 }
 
-/** Returns the objects of a stored Render, with the live values of the Secret keys that its chart reads from the cluster. */
-export async function keepLiveSecrets(
-  { release, client }: Uses<"release" | "client">,
+/**
+ * Returns the objects of a stored Render, with the live values of the Secret keys that its chart reads from the cluster,
+ * and the live digests of the workloads whose configuration stays the same.
+ */
+export async function keepLiveValues(
+  { release, status, client, renderer }: Uses<"release" | "status" | "client" | "renderer">,
   rendered: Rendered,
   { target }: ConnectedCluster,
 ): Promise<readonly Unstructured[] | Blocked> {
-  const render = await withClusterValues(client, release, rendered.renderRef, rendered);
+  const read = createValueReader(client, release, target);
+  const complete = async (renderRef: string, content: RenderContent): Promise<readonly Unstructured[]> =>
+    await withLiveSecrets(await withClusterValues(client, release, renderRef, content), read);
   try {
-    return await withLiveSecrets(render, createValueReader(client, release, target));
+    const objects = await complete(rendered.renderRef, rendered);
+    const replacedRef = status.history?.findLast(({ renderRef }) => renderRef !== rendered.renderRef)?.renderRef;
+    const replaced = replacedRef && await renderer.loadContent(release, replacedRef);
+    if (!replaced || ![...objects, ...replaced.objects].some((object) => readDigest(object))) return objects;
+    const reader = new TargetReader(release, () => Promise.resolve(target));
+    const readLive = async (object: Unstructured): Promise<Unstructured | undefined> =>
+      requireRead(await reader.readLive(object), `read ${object.kind} "${object.metadata.name}"`);
+    return await keepLiveDigests(objects, await complete(replacedRef, replaced), release, readLive);
   } catch (error) {
     if (!(error instanceof RenderError)) throw error;
     return new Blocked("RenderFailed", error.message, POLL_MS);

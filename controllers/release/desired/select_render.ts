@@ -43,7 +43,7 @@ import {
 } from "../../../shared/release/desired/mod.ts";
 import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
 import { ParentPending } from "./parent.ts";
-import { checkRolledBack, keepLiveSecrets, withoutMovedObjects } from "./rollback.ts";
+import { checkRolledBack, keepLiveValues, withoutMovedObjects } from "./rollback.ts";
 import type { Uses } from "../context.ts";
 import { awaitsSetRollback, decideRolloutKind } from "../../../shared/release/diff/mod.ts";
 
@@ -156,7 +156,7 @@ async function prepare(
   });
   const isStored = origin.isPinned || kind.action === "Rollback" || getSelectedRender(release) === rendered.renderRef;
   const objects = checkRolledBack(ctx, { renderRef: rendered.renderRef }) ??
-    (isStored ? await keepLiveSecrets(ctx, rendered, cluster) : rendered.objects);
+    (isStored ? await keepLiveValues(ctx, rendered, cluster) : rendered.objects);
   const overridden = objects instanceof Blocked ? objects : applyOverridesOrBlock(objects, release, wallTime);
   if (overridden instanceof Blocked) return overridden;
   const items = await resolveItems(

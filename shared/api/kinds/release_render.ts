@@ -248,7 +248,7 @@ export const render = withRules(
       "Moves every namespaced object to targetNamespace, even if its manifest specifies another namespace.",
     ),
     restartOnConfigChange: z.boolean().optional().describe(
-      "Restarts a workload when data that it reads from a ConfigMap or Secret of the same Render changes.",
+      "Restarts a workload when a rollout changes data that it reads from a ConfigMap or Secret.",
     ),
     commonLabels: z.record(z.string(), labelValue()).meta({ maxProperties: 100 }).optional().describe(
       "Labels added to every object.",

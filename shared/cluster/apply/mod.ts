@@ -27,6 +27,7 @@ export {
   toJsonPointer,
   wasLabeledManually,
 } from "./ownership/attribution.ts";
+export { DIGEST_ANNOTATION, hasAlias, readDigest, withAlias, withDigest } from "./preserve/config_digest.ts";
 export { resolveIgnoreRules } from "./preserve/policy.ts";
 export { dependsOnAutoscalers, isAutoscaler, isScaleTarget, scalesToZero } from "./preserve/autoscaled.ts";
 export { desiredObject, getDefaultNamespace, resolveObjectNamespace } from "./common/desired.ts";

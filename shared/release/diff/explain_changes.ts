@@ -17,7 +17,15 @@ import { findKeepMarker, isContainerKind, isStorage } from "../../cluster/deleti
 import { changedFields, type ObjectNote } from "../../cluster/diff/mod.ts";
 import { diffPaths, type IgnoreRules } from "../../cluster/drift/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { getGroupVersionKind, isHook, isPrerequisite, readConfigs } from "../../render/pipeline/mod.ts";
+import {
+  type ConfigRead,
+  findRead,
+  getGroupVersionKind,
+  isHook,
+  isPrerequisite,
+  listChangedReads,
+  readConfigs,
+} from "../../render/pipeline/mod.ts";
 import { entryId } from "../../status/inventory/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 
@@ -58,26 +66,42 @@ export function explainChanges(
   ];
 }
 
-/** Names the workloads whose configuration changes without a restart. */
+const UNREAD_CONFIG: Partial<Record<ConfigRead["effect"], string>> = {
+  WrittenLater: "the rollout writes them after the workload, so move them to its wave or an earlier one",
+  OtherOperator: "Convoy cannot tell when their operator has written them, so run convoy restart afterward",
+  OtherKind: "Convoy cannot restart this kind, so delete its Pods after the rollout",
+};
+
+/**
+ * Names the workloads whose Pods may not get the configuration that a rollout changes.
+ * @param isRestarted whether a workload restarts although its Pod template is the same in both Renders
+ */
 export function explainUnreadConfig(
   deployed: readonly Unstructured[],
   objects: readonly Unstructured[],
-  { spec }: Release,
+  release: Release,
+  isRestarted?: (workload: Unstructured) => boolean,
 ): ObjectNote[] {
-  const { targetNamespace = "default" } = spec.render;
-  const earlier = readConfigs(deployed, targetNamespace);
-  return [...readConfigs(objects, targetNamespace)].flatMap(([id, { workload, config }]) => {
+  const { restartOnConfigChange } = release.spec.render;
+  const fix = restartOnConfigChange ? "run convoy restart afterward" : "set spec.render.restartOnConfigChange";
+  const earlier = readConfigs(deployed, release);
+  return [...readConfigs(objects, release)].flatMap(([id, reader]) => {
+    const { workload } = reader;
     const old = earlier.get(id);
-    const isRestarted = !equalJson(getField(old?.workload, "spec", "template"), getField(workload, "spec", "template"));
-    if (!old || isRestarted || getField(workload, "spec", "replicas") === 0) return [];
-    const changed = Object.keys(config).filter((name) =>
-      name in old.config && !equalJson(config[name], old.config[name])
+    if (!old || isHook(workload) || getField(workload, "spec", "replicas") === 0) return [];
+    const restarts = isRestarted?.(workload) ||
+      !equalJson(getField(old.workload, "spec", "template"), getField(workload, "spec", "template"));
+    // New Pods can start before data that is written later, or by an operator for which the rollout does not wait.
+    const isEarly = ({ effect, writer }: ConfigRead): boolean =>
+      effect === "Restart" ? writer !== "Convoy" && !restartOnConfigChange : effect !== "OtherKind";
+    const unread = listChangedReads(old, reader)
+      .filter((read) => findRead(old, read) && !read.isReloaded && (!restarts || isEarly(read)));
+    const messages = [...Map.groupBy(unread, ({ effect }) => effect)].map(([effect, reads]) =>
+      `${restarts ? "may restart too early" : "is not restarted"}, so its Pods may keep the old values of ${
+        formatNames(reads.map(({ reference }) => reference.replace("/", " ")))
+      }; ${UNREAD_CONFIG[effect] ?? `to restart it, ${fix}`}`
     );
-    const message = `is not restarted, so its Pods may keep the old values of ${
-      formatNames(changed.map((name) => name.replace("/", " ")))
-    }; ` +
-      "to restart it, set spec.render.restartOnConfigChange";
-    return changed.length > 0 ? toNotes(workload, [message]) : [];
+    return toNotes(workload, messages);
   });
 }
 

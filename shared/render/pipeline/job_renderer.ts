@@ -60,6 +60,8 @@ export interface ResolveContext {
   deployed?: readonly Unstructured[] | undefined;
   /** Returns the installation's key for `render.restartOnConfigChange`. Only a server has it. */
   getDigestKey?: (() => Promise<string>) | undefined;
+  /** The objects whose configuration digests are kept, instead of the active Render's. */
+  digestBase?: { objects: readonly Unstructured[]; isStandIn?: boolean } | undefined;
   /** Whether the job and the engines have placeholders instead of Secret data. */
   hasPlaceholders?: boolean;
   /** Loads a stored Render. Returns undefined if it no longer exists. */
@@ -166,14 +168,24 @@ export class JobRenderer {
   }
 
   async #addDigests(rendered: RenderedRelease): Promise<RenderedRelease> {
-    const { job: { settings, namespace }, context: { release, getDigestKey, hasPlaceholders } } = this;
+    const { job: { settings }, context: { release, reader, getDigestKey, hasPlaceholders, digestBase } } = this;
     if (!settings.restartOnConfigChange) return rendered;
     // Neither another tenant nor the author of a plan may obtain the digest of a guessed value.
     const isHidden = !hasPlaceholders && (rendersSecrets(release) || rendered.looksUpSecrets);
     const getKey = getDigestKey && (async () => `${await getDigestKey()} ${keyOf(release)} ${isHidden}`);
-    const { objects: active = [], secretInputs, lookedUpSecrets } = this.active ?? {};
-    const deployed = hasPlaceholders && (secretInputs || lookedUpSecrets) ? [] : active;
-    const objects = await addConfigDigests(rendered.objects, { namespace, getKey, deployed });
+    const isWithheld = hasPlaceholders && (this.active?.secretInputs || this.active?.lookedUpSecrets);
+    const readLive: EarlierObject = async (object) => {
+      const result = await reader.readLive(object);
+      return result.state === "Found" ? result.object as unknown as Unstructured : undefined;
+    };
+    const objects = await addConfigDigests(rendered.objects, {
+      release,
+      getKey,
+      deployed: (digestBase ?? (isWithheld ? undefined : this.active))?.objects ?? [],
+      isStandIn: digestBase?.isStandIn,
+      dependsOnTarget: rendered.dependsOnTarget,
+      readLive: hasPlaceholders ? undefined : readLive,
+    });
     return { ...rendered, objects };
   }
 

@@ -101,5 +101,7 @@ export { isChartFile } from "./kustomize/kustomize_charts.ts";
 export { secretData } from "./secrets/secret_data.ts";
 export { removeEscapes } from "./common/set_value.ts";
 export { definesObject, type Definition, hasTemplates, listDefinitions } from "./files/manifest_files.ts";
-export { readConfigs } from "./manifests/config_digests.ts";
+export { findWaveAnnotation, getWave } from "./annotations/waves.ts";
+export { keepLiveDigests } from "./manifests/config_digests.ts";
+export { type ConfigRead, findRead, listChangedReads, readConfigs } from "./manifests/config_readers.ts";
 export { decodeSecret, estimateClusterValues, keepClusterValues, type ValueReader } from "./secrets/cluster_values.ts";

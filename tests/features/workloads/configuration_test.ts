@@ -67,7 +67,7 @@ for (const hasSecret of [false, true]) {
       const first = await readDigests(fleet);
       const listRestarted = async () =>
         Object.entries(await readDigests(fleet)).flatMap(([name, digest]) => digest === first[name] ? [] : name);
-      assert.deepEqual(await planEffects(fleet, version("2")), ["Restart web"]);
+      assert.deepEqual(await planEffects(fleet, version("2")), ["Restart reloaded", "Restart web"]);
       if (hasSecret) {
         assert.deepEqual(await planEffects(fleet, password("hunter2")), await planEffects(fleet, password("wrong")));
         assert.ok(!JSON.stringify(await fleet.plan(password("hunter2"))).includes(first.db!));
@@ -77,7 +77,7 @@ for (const hasSecret of [false, true]) {
       await fleet.commit(version("2"));
       for (const name of PROCESSES) fleet.convoy.startProcess(name);
       await fleet.expect({ web: "2 -" }, 5);
-      assert.deepEqual(await listRestarted(), ["web"]);
+      assert.deepEqual(await listRestarted(), ["reloaded", "web"]);
       await fleet.apply(SECRETS, "vars", { stringData: { PASSWORD: "rotated" } });
       await fleet.commit(version("1"));
       await fleet.expect({ web: "1 -" }, 5);
@@ -89,7 +89,7 @@ for (const hasSecret of [false, true]) {
         await fleet.commit(version(id));
         await fleet.expect({ web: `${id} -` }, 5);
       }
-      assert.deepEqual(await listRestarted(), hasSecret ? ["db", "web"] : ["web"]);
+      assert.deepEqual(await listRestarted(), [...hasSecret ? ["db"] : [], "reloaded", "web"]);
     },
   );
 }
@@ -106,7 +106,7 @@ testFleet("the first Secret input restarts only the workload that gets its value
   const { db: changed, ...same } = await readDigests(fleet);
   assert.notEqual(changed, db);
   assert.deepEqual(same, others);
-  assert.deepEqual(await planEffects(fleet, version("2")), ["Restart web"]);
+  assert.deepEqual(await planEffects(fleet, version("2")), ["Restart reloaded", "Restart web"]);
 });
 
 testFleet("a password that is also the name of a plain image does not hide that image", {

@@ -129,8 +129,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
       type === "Restart" && object ? `${object.kind}/${object.name}` : []
     ),
   );
-  const unread = base && deployed ? explainUnreadConfig(base.shown, merged.shown, release) : [];
-  notes.push(...unread.filter(({ kind, name }) => !restarted.has(`${kind}/${name}`)));
+  const isRestarted = ({ kind, metadata }: Unstructured): boolean => restarted.has(`${kind}/${metadata.name}`);
+  if (base && deployed) notes.push(...explainUnreadConfig(base.shown, merged.shown, release, isRestarted));
   for (const note of notes) findings.add("Note", note, note.message);
 }
 

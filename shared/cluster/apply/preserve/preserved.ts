@@ -11,12 +11,17 @@ import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts"
 import { parseElement } from "../../../kube/ssa/mod.ts";
 import { resolveElement, unionFields } from "../common/manager.ts";
 import { isScaled, MUTATED_REPLICAS_ANNOTATION } from "../overrides/overrides.ts";
+import { ALIAS_ANNOTATION, DIGEST_ANNOTATION, hasAlias } from "./config_digest.ts";
 
 /** A path of fieldsV1 elements. */
 type FieldPath = readonly string[];
 
 const fields = (...names: string[]): FieldPath => names.map((name) => `f:${name}`);
 const RESTARTED_AT = fields("spec", "template", "metadata", "annotations", "kubectl.kubernetes.io/restartedAt");
+const ALIASED_DIGEST = [
+  fields("spec", "template", "metadata", "annotations", DIGEST_ANNOTATION),
+  fields("metadata", "annotations", ALIAS_ANNOTATION),
+];
 /** The ConfigMap keys that OpenShift fills in, by the annotation or label that requests them. */
 const OPENSHIFT_BUNDLES = {
   "service.beta.openshift.io/inject-cabundle": "service-ca.crt",
@@ -35,6 +40,7 @@ export function preservedPaths(
   return [
     ...unset.filter((path) => valueAt(live, path) !== undefined),
     ...filled,
+    ...hasAlias(live, desired) ? ALIASED_DIGEST : [],
     ...injectedPaths(desired, live, isManaged),
   ].map(toPattern);
 }

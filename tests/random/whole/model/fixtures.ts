@@ -97,13 +97,17 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
     setting: app.has("configmap") || app.has("sibling") ? input("setting") : "v0",
   };
   const labels = { app: app.name };
+  const volumes = ["config", "unwritten"].map((name) => ({
+    name,
+    configMap: { name: `${prefix}-${name}`, optional: name === "unwritten" },
+  }));
   const template = buildPod(
     app,
     "web",
     own,
     DEFECT_TAGS[defect ?? ""] ?? own,
     labels,
-    app.has("reloads") ? { volumes: [{ name: "config", configMap: { name: `${prefix}-config` } }] } : {},
+    app.has("reloads") ? { volumes } : {},
   );
   const replicas = !app.has("scaled") && { replicas: 1 };
   const found = `{{ lookup \`v1\` \`Namespace\` \`\` \`${own}\` | empty | not }}`;
@@ -111,6 +115,11 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
     object("v1", "ConfigMap", "config", { data }, app.lookups.has(own) ? { annotations: { found } } : {}),
     object("apps/v1", "Deployment", "web", { spec: { ...replicas, selector: { matchLabels: labels }, template } }),
   ];
+  if (app.has("reloads")) {
+    // It changes without the configuration, and must restart nothing.
+    const annotations = { "argocd.argoproj.io/hook": "Skip" };
+    manifests.push(object("v1", "ConfigMap", "unwritten", { data: { extra: `${hasExtra}` } }, { annotations }));
+  }
   if (hasExtra) {
     const annotations = {
       "convoy.kumodo.io/wave": "1",

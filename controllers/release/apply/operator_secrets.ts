@@ -1,0 +1,77 @@
+/** Delays the restart of a workload until an operator has written the Secret that the rollout changes. @module */
+import { getField, getItems } from "../../../shared/base/json_fields/mod.ts";
+import { getLive, isOwnEntry, readDigest, withDigest } from "../../../shared/cluster/apply/mod.ts";
+import { assess } from "../../../shared/cluster/health/mod.ts";
+import { unconfined } from "../../../shared/cluster/target/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isHealthyOrSuspended, toObjectKey } from "../../../shared/release/common/mod.ts";
+import { type ApplyItem, findResource } from "../../../shared/release/desired/mod.ts";
+import { type ConfigRead, getGroupVersionKind, isHook, readConfigs } from "../../../shared/render/pipeline/mod.ts";
+import { entryId, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
+import type { Uses } from "../context.ts";
+import { createHealthContext } from "./recheck_health.ts";
+
+/** The time that an operator gets if its status does not name a generation. */
+const GRACE_MS = 15_000;
+/** After this time, the workload's other changes are applied, so that a broken operator does not block them. */
+const PATIENCE_MS = 60_000;
+
+type Context = Uses<"release" | "rendered" | "target" | "signal" | "clock" | "healthRules" | "applyCache">;
+
+export interface OperatorWait {
+  detail: string;
+  /** What to apply in the meantime. It has the live digests of the pending Secrets. */
+  object: Unstructured | undefined;
+}
+
+/** Returns a function that finds what a workload waits for. A new workload never waits, because its Pods do. */
+export function createOperatorWaits(ctx: Context): (item: ApplyItem) => Promise<OperatorWait | undefined> {
+  const { release, rendered, target, signal } = ctx;
+  let readers: ReturnType<typeof readConfigs> | undefined;
+  return async (item) => {
+    if (!release.spec.render.restartOnConfigChange || !item.resource) return undefined;
+    readers ??= readConfigs(rendered.objects, release);
+    const reads = readers.get(`${item.namespace}/${item.kind}/${item.name}`)?.reads
+      .filter(({ writer, effect }) => writer === "KnownOperator" && effect === "Restart") ?? [];
+    const live = reads.length > 0 && await getLive(target, item.resource, toObjectKey(item), signal);
+    if (!live) return undefined;
+    let wait: OperatorWait | undefined;
+    for (const read of reads) {
+      const digest = readDigest(live, read.annotation);
+      if (digest === readDigest(item.object, read.annotation)) continue;
+      const key = { ...getGroupVersionKind(read.object), namespace: item.namespace, name: read.object.metadata.name };
+      const age = await findPendingAge(ctx, read, key);
+      if (age === undefined) continue;
+      const rest = wait ? wait.object : item.object;
+      wait = {
+        detail: `waits for ${formatObjectRef(key)} to update ${read.reference.replace("/", " ")}`,
+        object: rest && age >= PATIENCE_MS ? withDigest(rest, digest, read.annotation) : undefined,
+      };
+    }
+    return wait;
+  };
+}
+
+/** Returns the ms since Convoy has changed the operator's object, or undefined if the operator has acted on that. */
+async function findPendingAge(
+  ctx: Context,
+  { object }: ConfigRead,
+  key: Pick<ApplyItem, "group" | "version" | "kind" | "namespace" | "name">,
+): Promise<number | undefined> {
+  const { target, signal, applyCache } = ctx;
+  if (!isHook(object) && !applyCache.isAccepted(entryId(key))) {
+    return applyCache.results.has(entryId(key)) ? Infinity : 0;
+  }
+  const resource = await findResource(target, getGroupVersionKind(object));
+  const live = resource && await getLive(target, resource, toObjectKey(key), signal);
+  if (!live) return undefined;
+  const now = unconfined(target).serverTime?.() ?? ctx.clock.now();
+  const age = now - Date.parse(live.metadata.managedFields?.find(isOwnEntry)?.time ?? live.metadata.creationTimestamp!);
+  // External Secrets reports `GENERATION-HASH`.
+  const observed = [live.status, ...getItems(live, "status", "conditions")]
+    .flatMap((one) => getField(one, "observedGeneration") ?? getField(one, "syncedResourceVersion") ?? []);
+  const hasActed = observed.length > 0
+    ? observed.some((one) => parseInt(`${one}`) === live.metadata.generation)
+    : age >= GRACE_MS;
+  return hasActed && isHealthyOrSuspended(assess(live, createHealthContext(ctx)).state) ? undefined : age;
+}
