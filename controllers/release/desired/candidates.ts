@@ -72,9 +72,10 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (inputs instanceof Blocked) return inputs;
   const { revision, digest } = source.artifact;
   const reads = await describeReads(ctx, source);
+  const submodules = source.submodules?.absent;
   return {
     inputs: renderInputs(release, source, inputs),
-    source: { ...getRevisions(source), digest, ...reads && { reads } },
+    source: { ...getRevisions(source), digest, ...reads && { reads }, ...submodules && { submodules } },
     async load(cluster) {
       const options = {
         inputs,

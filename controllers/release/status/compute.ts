@@ -191,7 +191,9 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   status.applyingGeneration = completed ? undefined : release.metadata.generation;
   if (!completed) return;
   status.renderRef = completed.renderRef;
-  status.source = completed.source;
+  // A stored Render says nothing about the submodules of the revision that follows it.
+  const submodules = completed.source?.digest === undefined ? status.source?.submodules : undefined;
+  status.source = completed.source && { ...completed.source, ...submodules && { submodules } };
   status.appliedGeneration = release.metadata.generation;
 }
 

@@ -64,7 +64,10 @@ export function recordStart(
   else if (changesUnfinishedRollout(builder)) continueRollout(builder, causes.shift());
   status.history = appendOperations(status.history, causes, now);
   // The Release stops following its source now, even if the rollback is never applied completely.
-  if (plan.rollout && status.history!.at(-1)!.trigger === "Rollback") status.source &&= pickRevisions(status.source);
+  if (plan.rollout && status.history!.at(-1)!.trigger === "Rollback" && status.source) {
+    const { submodules } = status.source;
+    status.source = { ...pickRevisions(status.source), ...submodules && { submodules } };
+  }
   recordAppliedVersion(builder, rendered, desired.objects);
   if (plan.scope !== "Drifted") delete status.appliedGeneration;
   if (plan.scope === "All") {

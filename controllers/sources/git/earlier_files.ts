@@ -26,7 +26,8 @@ export async function tryStoreEarlierFiles(
   if (batch.length < 2 || batch.length > MAX_BATCH) return undefined;
   const changes = batch.slice(0, -1).flatMap(({ id, files }) => files.map((file) => ({ commit: id, ...file })));
   const changesSubmodule = changes.some(({ path, modes }) => path === GITMODULES || modes.includes(SUBMODULE));
-  if (changes.length > MAX_FILES || (spec.recurseSubmodules && changesSubmodule)) return undefined;
+  const changesSkipped = changes.some(({ modes: [before, after] }) => (before === SUBMODULE) !== (after === SUBMODULE));
+  if (changes.length > MAX_FILES || (spec.recurseSubmodules ? changesSubmodule : changesSkipped)) return undefined;
   const git = { ...repository, signal: AbortSignal.any([repository.signal, AbortSignal.timeout(TIMEOUT_MS)]) };
   const existed = ({ modes: [mode] }: ChangedFile): boolean => Number(mode) > 0 && mode !== SUBMODULE;
   const replaced = changes.filter(existed);

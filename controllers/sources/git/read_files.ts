@@ -1,6 +1,12 @@
 /** Converts a fetched commit to artifact entries, applying the path filter and expanding submodules. @module */
 import type { GitRepositorySpec, Secret } from "../../../shared/api/mod.ts";
-import { isLfsPointer, type NewEntry, readOversizedBytes } from "../../../shared/render/artifact/mod.ts";
+import {
+  encodeSkippedSubmodules,
+  isLfsPointer,
+  type NewEntry,
+  readOversizedBytes,
+  SKIPPED_SUBMODULES,
+} from "../../../shared/render/artifact/mod.ts";
 import type { Address } from "./address.ts";
 import { SourceFailure } from "../common/mod.ts";
 import type { PathFilter } from "../../../shared/base/globs/mod.ts";
@@ -55,13 +61,24 @@ export async function readCommitChanges(
   const { removed, written } = await diffTrees(from, to, remote.git);
   const affectsSubmodule = ({ mode, path }: TreeEntry): boolean => mode === SUBMODULE || path === GITMODULES;
   if (options.spec.recurseSubmodules && [...removed, ...written].some(affectsSubmodule)) return undefined;
-  const isIncluded = ({ mode, path }: TreeEntry): boolean => mode !== SUBMODULE && options.include(path);
+  const listGitlinks = (entries: readonly TreeEntry[]): string => listSkipped(entries, options).join("\0");
+  if (listGitlinks(removed) !== listGitlinks(written)) return undefined;
+  const isIncluded = ({ mode, path }: TreeEntry): boolean => isFile({ mode, path }, options);
   const needed = written.filter(isIncluded);
   if (usesPartialClone(options) && needed.length > 0) await remote.fetchFiles(needed.map(({ oid }) => oid));
   return {
     removed: removed.filter(isIncluded).map(({ path }) => path),
     written: readContent(remote, needed, "", options),
   };
+}
+
+function isFile({ mode, path }: Pick<TreeEntry, "mode" | "path">, { include }: ReadOptions): boolean {
+  return mode !== SUBMODULE && path !== SKIPPED_SUBMODULES && include(path);
+}
+
+/** Returns the paths of the submodules that only `spec.recurseSubmodules` keeps out of the artifact. */
+function listSkipped(entries: readonly TreeEntry[], { include }: ReadOptions): string[] {
+  return entries.filter(({ mode, path }) => mode === SUBMODULE && include.mayMatchUnder(path)).map(({ path }) => path);
 }
 
 async function* readContent(
@@ -86,8 +103,7 @@ async function* readCommit(
 ): AsyncGenerator<NewEntry> {
   const recurse = options.spec.recurseSubmodules === true;
   let entries = await listTree(commit, remote.git);
-  const isIncluded = ({ mode, path }: { mode: string; path: string }) =>
-    mode !== SUBMODULE && options.include(prefix + path);
+  const isIncluded = ({ mode, path }: { mode: string; path: string }) => isFile({ mode, path: prefix + path }, options);
   if (usesPartialClone(options)) {
     const needed = entries.filter((e) => isIncluded(e) || (recurse && e.path === GITMODULES && e.mode !== SUBMODULE));
     await remote.fetchFiles(needed.map((e) => e.oid));
@@ -95,7 +111,11 @@ async function* readCommit(
     entries = await listTree(commit, remote.git);
   }
   yield* readContent(remote, entries.filter(isIncluded), prefix, options);
-  if (!recurse) return;
+  if (!recurse) {
+    const skipped = listSkipped(entries, options);
+    if (skipped.length > 0) yield encodeSkippedSubmodules(skipped);
+    return;
+  }
   const included = entries.filter((e) => e.mode !== SUBMODULE || options.include.mayMatchUnder(prefix + e.path));
   for (const submodule of await listSubmodules(commit, included, remote.address, remote.git)) {
     const path = prefix + submodule.path;

@@ -112,6 +112,9 @@ export const releaseStatus = z.object({
     valuesRevision,
     images: imageRevisions,
     digest: z.string().optional().describe("Digest of the source files. Omitted while the Release is pinned."),
+    submodules: atomicList(z.string()).optional().describe(
+      "The Git submodules that are not fetched, among the paths that the render reads.",
+    ),
     reads: z.object({
       paths: atomicList(z.string()).optional().describe(
         "The files and directories that the render reads in a Git source.",

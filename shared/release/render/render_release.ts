@@ -26,7 +26,22 @@ import {
 } from "../../render/pipeline/mod.ts";
 import { Blocked } from "../common/mod.ts";
 import { addCharts, resolveDependencies } from "./charts.ts";
-import { addContentDigest, type ArtifactContext, currentArtifact, type FoundSource, type Source } from "./source.ts";
+import {
+  addContentDigest,
+  type ArtifactContext,
+  currentArtifact,
+  type FoundSource,
+  type Source,
+  sourceFailed,
+} from "./source.ts";
+import {
+  checkAddedSubmodules,
+  describeSubmodules,
+  findSubmodules,
+  selectUsed,
+  withSubmoduleHint,
+} from "./submodules.ts";
+import { equalJson } from "../../base/json/mod.ts";
 import { requireGrant } from "../../cluster/target/mod.ts";
 import { getSourceObject } from "../../hub/source_use/mod.ts";
 
@@ -53,7 +68,10 @@ export async function loadSource(
   if (found instanceof Blocked) return found;
   const source = await addContentDigest(found, release, artifacts);
   if (source instanceof Blocked) return source;
-  return await resolveDependencies(source, release, {
+  const submodules = await findSubmodules(artifacts, found, release)
+    .catch((error) => error instanceof ArtifactError ? sourceFailed(error) : Promise.reject(error));
+  if (submodules instanceof Blocked) return submodules;
+  return await resolveDependencies({ ...source, ...submodules && { submodules } }, release, {
     missingDependencies,
     grant: requireGrant(ctx, release),
     getSourceObject() {
@@ -64,12 +82,25 @@ export async function loadSource(
 }
 
 /** Returns the Render that the Release deploys from the source. @throws RenderError */
-export function renderRelease(release: Release, source: Source, options: RenderOptions): Promise<ResolvedRender> {
-  return resolveRender(options.job, { ...options, release, artifactDigest: source.artifact.digest });
+export async function renderRelease(release: Release, source: Source, options: RenderOptions): Promise<ResolvedRender> {
+  const { job } = options;
+  const context = { ...options, release, artifactDigest: source.artifact.digest };
+  const hasNewNotes = !equalJson(source.submodules?.absent, release.status?.source?.submodules);
+  const resolved = await resolveRender(job, { ...context, hasNewNotes }).catch((error) => {
+    throw selectUsed(job, source.submodules?.skipped).length > 0 ? withSubmoduleHint(error, source) : error;
+  });
+  await checkAddedSubmodules(job, source, resolved.objects, context);
+  return resolved;
 }
 
 /** Reads the files of the source that the render needs. @throws ArtifactError, RenderError */
-export async function prepareJob(
+export async function prepareJob(...input: Parameters<typeof readJob>): Promise<RenderJob> {
+  const [, , source] = input;
+  const job = await readJob(...input).catch((error) => Promise.reject(withSubmoduleHint(error, source)));
+  return { ...job, notes: [...describeSubmodules(selectUsed(job, source.submodules?.skipped)), ...job.notes] };
+}
+
+async function readJob(
   artifacts: ArtifactStore,
   release: Release,
   source: Source,

@@ -87,7 +87,8 @@ interface CachedRender {
  */
 export function renderInputs(release: Release, source: Source, inputs: RenderInputs): string {
   const { valuesContent = "", images = [] } = source;
-  const digest = sha256(canonicalJson([inputs, valuesContent, ignoresOverlay(release), ...images]));
+  const skipped = source.submodules?.skipped ?? [];
+  const digest = sha256(canonicalJson([inputs, valuesContent, ignoresOverlay(release), ...images, ...skipped]));
   return canonicalJson([release.metadata.uid, source.content, source.path, release.spec.render, digest]);
 }
 

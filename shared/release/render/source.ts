@@ -67,6 +67,17 @@ export interface Source extends FoundSource {
   charts?: readonly AddedChart[];
   /** The remote bases, files and charts of the kustomizations. */
   remotes?: readonly FetchedRemote[];
+  submodules?: Submodules;
+}
+
+/** The paths of the Git submodules whose files the artifact lacks. */
+export interface Submodules {
+  /** The value of `status.source.submodules`. It also has those that the GitRepository excludes. */
+  absent: string[];
+  /** Those that `spec.recurseSubmodules` would fetch. */
+  skipped: string[];
+  /** The skipped ones that were not absent in the applied revision. */
+  added: string[];
 }
 
 /** Finds sources by name in the namespace of the Release's source. */

@@ -10,6 +10,7 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { compareBytes, resolvePath, type Tree, type TreeEntry } from "./tree.ts";
+import { SKIPPED_SUBMODULES } from "./skipped_submodules.ts";
 import { limitEntries } from "../../base/runtime/mod.ts";
 
 type ReadBlob = (sha256: string) => Promise<Uint8Array>;
@@ -66,7 +67,7 @@ export class PathDigests {
     };
     add(path, extraPaths);
     const addEntry = async (entry: TreeEntry) => {
-      if (entries.has(entry.path)) return;
+      if (entries.has(entry.path) || entry.path === SKIPPED_SUBMODULES) return;
       entries.set(entry.path, entry);
       if (entry.link !== undefined) queue.push(entry.path);
       if (entry.link !== undefined || !REFERENCING_FILE.test(entry.path)) return;

@@ -37,8 +37,13 @@ import {
 } from "./job_renderer.ts";
 import { readChartVersion } from "./versions/chart_version.ts";
 
+interface Context extends ResolveContext {
+  /** Whether the warnings may have changed, even if the job's digest has not. */
+  hasNewNotes?: boolean;
+}
+
 /** Returns the active Render if it is up to date, and otherwise a new one. @throws RenderError */
-export async function resolveRender(job: RenderJob, context: ResolveContext): Promise<ResolvedRender> {
+export async function resolveRender(job: RenderJob, context: Context): Promise<ResolvedRender> {
   if (context.rollout !== undefined) {
     const load = () => Promise.resolve(undefined);
     return await new Resolver(job, { ...context, load }, undefined).resolveChanged(context.rollout);
@@ -62,7 +67,7 @@ class Resolver {
   #isRenamed = false;
   #repeatsLookups = false;
 
-  constructor(readonly job: RenderJob, readonly context: ResolveContext, readonly active: ActiveRender | undefined) {
+  constructor(readonly job: RenderJob, readonly context: Context, readonly active: ActiveRender | undefined) {
     this.#status = context.release.status ?? {};
     this.#state = installState(this.#status, context.isClusterReplaced);
     this.#renderer = new JobRenderer(job, context, active, () => this.#selectEarlierSource());
@@ -156,7 +161,7 @@ class Resolver {
   /** Renders only for the warnings, unless the stored ones are known to be those of the active Render. */
   async #findNotes({ rollout }: ActiveRender): Promise<ResolvedRender["notes"]> {
     const { conditions = [], next, warnings = [] } = this.#status;
-    const isBehind = next !== undefined ||
+    const isBehind = this.context.hasNewNotes || next !== undefined ||
       conditions.some(({ type, status }) => type === "Applied" && status !== "True");
     // Earlier versions stored no warnings.
     if (!isBehind && (warnings.length > 0 || this.job.notes.length === 0)) return undefined;

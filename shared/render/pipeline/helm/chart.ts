@@ -1,6 +1,6 @@
 /** Collects a chart's files and parses Helm's output. @module */
 import { Buffer } from "node:buffer";
-import { defaultLimits, resolvePath } from "../../artifact/mod.ts";
+import { defaultLimits, resolvePath, SKIPPED_SUBMODULES } from "../../artifact/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { ParseBudget } from "../../../base/yaml/mod.ts";
 import { formatNumber } from "../../../base/format/mod.ts";
@@ -46,6 +46,7 @@ export async function collectChart(
     throw createFileError(root || ".", `${problem}; remove some of them`);
   };
   add(root, "");
+  chart.delete(SKIPPED_SUBMODULES);
   const { declared, has } = await readDependencies(files, root);
   for (const dependency of declared) {
     const name = scalarToString(dependency.name);

@@ -1,0 +1,49 @@
+/** Checks that the list of skipped submodules changes nothing for a Release that was deployed without it. */
+import assert from "node:assert/strict";
+import type { Release } from "../../api/mod.ts";
+import {
+  type ArtifactRef,
+  DiskArtifactStore,
+  encodeSkippedSubmodules,
+  type NewEntry,
+} from "../../render/artifact/mod.ts";
+import { listArtifact, prepareRender } from "../../render/pipeline/mod.ts";
+import { findSubmodules } from "./submodules.ts";
+
+const FILES = {
+  ".gitmodules": '[submodule "old"]\n\tpath = templates/old\n\turl = ../old.git\n',
+  "Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0",
+  "templates/a.yaml": "",
+};
+
+Deno.test("an artifact of version 0.4.0 renders like its successor, and its submodules do not count as added", async () => {
+  const dir = await Deno.makeTempDir();
+  using _ = { [Symbol.dispose]: () => Deno.removeSync(dir, { recursive: true }) };
+  const store = new DiskArtifactStore(dir);
+  const put = async (...skipped: string[]): Promise<ArtifactRef> => {
+    async function* list(): AsyncIterable<NewEntry> {
+      for (const [path, text] of Object.entries(FILES)) {
+        yield { path, executable: false, data: new TextEncoder().encode(text) };
+      }
+      if (skipped.length > 0) yield encodeSkippedSubmodules(skipped);
+    }
+    return { digest: await store.putEntries(list()), revision: "", lastUpdateTime: "" };
+  };
+  const old = await put();
+  const current = await put("templates/new", "templates/old");
+  const identify = async (artifact: ArtifactRef): Promise<string[]> => [
+    await store.pathDigest(artifact, "."),
+    (await prepareRender(await listArtifact(store, artifact), ".", {}, { releaseName: "web" })).digest,
+  ];
+  assert.deepEqual(await identify(current), await identify(old));
+  assert.deepEqual(await store.changedPaths(old, current), []);
+
+  const find = (artifact: ArtifactRef, source: object) => {
+    const release = { metadata: {}, spec: { source: { git: {} }, render: {} }, status: { source } };
+    return findSubmodules(store, { artifact, path: "." }, release as unknown as Release);
+  };
+  const { absent: submodules } = (await find(old, {}))!;
+  for (const source of [{ submodules }, { digest: old.digest }]) {
+    assert.deepEqual((await find(current, source))?.added, ["templates/new"]);
+  }
+});
