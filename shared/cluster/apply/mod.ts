@@ -39,6 +39,7 @@ export { APPLY_MANAGER, isOwnEntry, ownFields, wasApplied } from "./common/manag
 export * from "./namespace.ts";
 export { checkOwnership, formatOwner } from "./ownership/owner.ts";
 export { OWNER_ANNOTATION, OWNER_LABEL } from "../target/mod.ts";
+export { changesExistingClaims, listClaimTemplates, RESIZE_CLAIMS } from "./write/claim_templates.ts";
 export { immutableFields, mayRecreate, toDryRunReplacement } from "./write/recreate.ts";
 export { getLive, objectKey, sendApply } from "./write/requests.ts";
 export { findDeletionBlockers, releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";

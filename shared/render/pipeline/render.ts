@@ -25,7 +25,7 @@ import { replaceImages } from "./images/replace_images.ts";
 import type { ChartJob, RenderJob } from "./job/job.ts";
 import { shortenJsonnetError } from "./jsonnet/jsonnet.ts";
 import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./helm/keep_generated.ts";
-import { isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
+import { findMisplacedObjects, isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
 import { findUnmatchedPatches } from "./job/unmatched_patches.ts";
 import { finishObjects, type RenderResult } from "./manifests/manifests.ts";
 import { RENDERED_OBJECTS, SOURCE_DIR } from "./kustomize/overlay.ts";
@@ -212,7 +212,11 @@ async function postRender(
   };
 }
 
-async function build({ folder, settings }: RenderJob, job: KustomizeJob, tools: RenderTools): Promise<RenderedObjects> {
+async function build(
+  { folder, settings, namespace }: RenderJob,
+  job: KustomizeJob,
+  tools: RenderTools,
+): Promise<RenderedObjects> {
   const objects: LocatedObject[] = [];
   const problems: RenderProblem[] = [];
   const { files, notes, ...charts } = await inflateCharts(job.files, settings, tools);
@@ -227,6 +231,7 @@ async function build({ folder, settings }: RenderJob, job: KustomizeJob, tools: 
   for (const object of built) addDocument(object, { file: folder, line: 0 }, objects, problems);
   if (problems.length > 0) throw new RenderError(problems);
   notes.push(...warnings.map((message) => createProblem(folder, 0, message)));
+  if (!settings.overrideNamespace) notes.push(...findMisplacedObjects(job.files, files, objects, namespace));
   const probe = async (files: EngineFile[]) =>
     (await unlessRejected(EngineError, tools.engines.kustomize({ files, path: job.path }, tools.limits)))?.objects;
   notes.push(

@@ -1,6 +1,9 @@
 /** Decides what follows when a chart's lookups have new results. @module */
 import { equalJson } from "../../base/json/mod.ts";
 import { findSkipMarker, withSkipMarker } from "../../cluster/apply/mod.ts";
+import { GeneratedTexts } from "./helm/generated_text.ts";
+import { hasFields } from "../../cluster/drift/mod.ts";
+import { createProblem } from "./common/error.ts";
 import { findKeepMarker } from "../../cluster/deletion/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
@@ -12,7 +15,7 @@ import type { RenderJob } from "./job/job.ts";
 import { applyOrder } from "./manifests/order.ts";
 import { ignoreRenderError, type RenderedRelease, renderJob } from "./render.ts";
 import { isSecret } from "../../masking/mod.ts";
-import { withLiveValues } from "./secrets/secret_data.ts";
+import { secretData, withLiveValues } from "./secrets/secret_data.ts";
 import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
 
 /** Whether the lookups change the objects. Those that the chart has created itself do not count as new results. */
@@ -28,6 +31,33 @@ export function hasNewLookups(rendered: RenderedRelease | undefined, deployed: r
   return !equalJson(selectOthers(rendered.objects), selectOthers(deployed));
 }
 
+/** Whether a chart with lookups has other content for a deployed object that was deleted on the cluster. */
+export async function replacesMissingObject(
+  rendered: RenderedRelease | undefined,
+  deployed: readonly Unstructured[],
+  reader: TargetReader,
+): Promise<boolean> {
+  if (!rendered?.outputs[0]?.lookups.length) return false;
+  const findDeployed = createCounterpartFinder(deployed);
+  for (const object of selectManagedObjects(rendered.objects)) {
+    if (hasContent(findDeployed(object) ?? object, object, rendered)) continue;
+    if ((await reader.readLive(object)).state === "NotFound") return true;
+  }
+  return false;
+}
+
+/** Ignores generated values, and the metadata, because its labels change with each version of a chart. */
+function hasContent(existing: Unstructured, manifest: Unstructured, { outputs }: RenderedRelease): boolean {
+  const generated = new GeneratedTexts(outputs.flatMap((output) => output.generated));
+  const isGenerated = (text: string): boolean => generated.split(text).length > 1;
+  const { apiVersion: _version, metadata: _metadata, status: _status, ...content } = manifest;
+  if (!isSecret(manifest)) return hasFields(existing, content, isGenerated);
+  const data = secretData(existing);
+  return secretData(manifest).entries().every(([key, value]) =>
+    (data.get(key) ?? "") === (value ?? "") || data.has(key) && isGenerated(`${value}`)
+  );
+}
+
 interface Installation {
   /** Only their identities may affect the result. */
   deployed: readonly Unstructured[];
@@ -38,7 +68,10 @@ interface Installation {
   readLive: EarlierObject;
 }
 
-/** Adds the deployed objects that the chart renders only while they, or others of its objects, are missing. */
+/**
+ * Adds the deployed objects that the chart renders only while they, or others of its objects, are missing. They are not
+ * updated, so each one that the chart would now create differently causes a warning.
+ */
 export async function keepCreatedObjects(
   job: RenderJob,
   rendered: RenderedRelease,
@@ -64,15 +97,27 @@ export async function keepCreatedObjects(
   // A chart that fails without the objects still needs them, although it has no manifests for them.
   const findKept = createCounterpartFinder(ifMissing?.objects ?? dropped.map(toIdentity));
   const objects = [...rendered.objects];
+  const notes = [...rendered.notes];
   for (const kept of lost.flatMap((object) => findKept(object) ?? [])) {
-    const secret = isSecret(kept) && findStored(kept);
-    objects.push(
-      secret
-        ? withLiveValues(secret, await readLive(secret))
-        : withSkipMarker(kept, ifMissing ? "IfNotPresent" : "Ignore"),
-    );
+    const before = findStored(kept);
+    const live = before && (isSecret(kept) ? await readLive(before) : await tryReadLive(reader, before));
+    if (!before || !isSecret(kept)) objects.push(withSkipMarker(kept, ifMissing ? "IfNotPresent" : "Ignore"));
+    else objects.push(live || !ifMissing ? withLiveValues(before, live) : kept);
+    if (!live || !ifMissing || hasContent(live, kept, ifMissing)) continue;
+    // A stored Secret follows the cluster, so it shows whether the difference is only a rotation.
+    if (isSecret(kept) && hasContent(before, kept, ifMissing)) continue;
+    const message = `${kept.kind} "${kept.metadata.name}" was not updated, because the chart creates it only if a ` +
+      "lookup finds nothing: to apply the chart's content, delete the object and run convoy sync";
+    notes.push(createProblem("", 0, message));
   }
-  return { ...rendered, objects, looksUpSecrets: rendered.looksUpSecrets || ifMissing?.looksUpSecrets === true };
+  const looksUpSecrets = rendered.looksUpSecrets || ifMissing?.looksUpSecrets === true;
+  return { ...rendered, objects, notes, looksUpSecrets };
+}
+
+/** A warning must not fail the render. */
+async function tryReadLive(reader: TargetReader, manifest: Unstructured): Promise<Unstructured | undefined> {
+  const result = await reader.readLive(manifest);
+  return result.state === "Found" ? result.object as unknown as Unstructured : undefined;
 }
 
 function hideFromLookups(engines: Engines, hidden: readonly Unstructured[]): Engines {

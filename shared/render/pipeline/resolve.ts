@@ -9,12 +9,12 @@
  */
 import { activeRender, findReplacement, getRestoreState, type ReleaseStatus, type RenderRow } from "../../api/mod.ts";
 import { unlessRejected } from "../../base/errors/mod.ts";
-import { wasApplied } from "../../cluster/apply/mod.ts";
+import { changesExistingClaims, listClaimTemplates, RESIZE_CLAIMS, wasApplied } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { findClusterValues } from "./find_cluster_values.ts";
-import { hasNewLookups } from "./repeated_lookups.ts";
+import { hasNewLookups, replacesMissingObject } from "./repeated_lookups.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
-import { describeProblem, RenderError } from "./common/error.ts";
+import { createProblem, describeProblem, RenderError } from "./common/error.ts";
 import { type InstallState, installState, newestRender, nextRevision } from "./helm/install_state.ts";
 import type { ChartJob, RenderJob } from "./job/job.ts";
 import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
@@ -161,12 +161,25 @@ class Resolver {
   /** Renders only for the warnings, unless the stored ones are known to be those of the active Render. */
   async #findNotes({ rollout }: ActiveRender): Promise<ResolvedRender["notes"]> {
     const { conditions = [], next, warnings = [] } = this.#status;
-    const isBehind = this.context.hasNewNotes || next !== undefined ||
+    const isBehind = this.context.hasNewNotes || this.#repeatsLookups || next !== undefined ||
       conditions.some(({ type, status }) => type === "Applied" && status !== "True");
     // Earlier versions stored no warnings.
     if (!isBehind && (warnings.length > 0 || this.job.notes.length === 0)) return undefined;
-    const rendered = await unlessRejected(RenderError, this.#renderer.render(rollout));
+    const rendered = await unlessRejected(RenderError, this.#renderWithNotes(rollout));
     return rendered?.notes.map(describeProblem);
+  }
+
+  /** Adds a warning for each change of a claim template since the last complete apply. */
+  async #renderWithNotes(rollout: number): Promise<RenderedRelease> {
+    const rendered = await this.#renderer.render(rollout);
+    const sets = rendered.objects.filter((object) => listClaimTemplates(object).size > 0);
+    const { renderRef } = this.#status;
+    if (sets.length === 0 || !renderRef) return rendered;
+    const findApplied = createCounterpartFinder((await this.context.load(renderRef))?.objects ?? []);
+    const notes = sets.filter((set) => changesExistingClaims(findApplied(set) ?? set, set)).map(({ metadata }) =>
+      createProblem("", 0, `StatefulSet "${metadata.name}" has other volumeClaimTemplates, but ${RESIZE_CLAIMS}`)
+    );
+    return { ...rendered, notes: [...rendered.notes, ...notes] };
   }
 
   /** Finds the Render that was rolled back if the job is the same, so that new generated values do not pass for a fix. */
@@ -208,7 +221,8 @@ class Resolver {
     if (!this.context.isSynced || this.job.type !== "Helm" || row.inputs?.pure) return false;
     this.#repeatsLookups = true;
     this.#renderer.clear();
-    return hasNewLookups(await this.#renderer.tryRender(rollout), objects);
+    const rendered = await this.#renderer.tryRender(rollout);
+    return hasNewLookups(rendered, objects) || await replacesMissingObject(rendered, objects, this.context.reader);
   }
 
   /** Compares different inputs without regard to lookups and generated values. */
@@ -231,7 +245,7 @@ class Resolver {
   }
 
   async resolveChanged(rollout: number): Promise<ResolvedRender> {
-    const rendered = await this.#renderer.render(rollout);
+    const rendered = await this.#renderWithNotes(rollout);
     const objects = applyOrder(rendered.objects);
     const { job, context: { deployed = this.active?.objects ?? [] } } = this;
     if (job.type === "Manifests" && job.skipped.length > 0) {

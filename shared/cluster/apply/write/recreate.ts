@@ -20,6 +20,7 @@ import type { Target } from "../../target/mod.ts";
 import { APPLY_MANAGER, wasApplied } from "../common/manager.ts";
 import { checkOwnership } from "../ownership/owner.ts";
 import { SafeStatusError } from "../common/errors.ts";
+import { changesExistingClaims, RESIZE_CLAIMS } from "./claim_templates.ts";
 import type { Impersonation } from "./requests.ts";
 import { unlessRejected } from "../../../base/errors/mod.ts";
 
@@ -110,7 +111,12 @@ export async function checkRecreation(
 ): Promise<{ guard: DeletionGuard; deleteOptions: DeleteOptions }> {
   const { target, desired, release } = recreation;
   const allowed = mayRecreate(desired, release);
-  if (allowed !== true) throw immutableFieldError(rejection, fields, allowed);
+  // For a StatefulSet, the API server names only `spec`.
+  const refuse = (hint: string): StatusError =>
+    changesExistingClaims(live, desired)
+      ? immutableFieldError(rejection, ["spec.volumeClaimTemplates"], `${hint}. In any case, ${RESIZE_CLAIMS}`)
+      : immutableFieldError(rejection, fields, hint);
+  if (allowed !== true) throw refuse(allowed);
   const guard = new DeletionGuard({
     ...requestOptions(recreation),
     target,
@@ -120,7 +126,7 @@ export async function checkRecreation(
   });
   const deleteOptions = { manifest: desired, requested: isRequested(desired, release), uninterruptible: true };
   const denial = await guard.check(live, deleteOptions);
-  if (denial) throw immutableFieldError(rejection, fields, `recreation is blocked: ${denial.reason}`);
+  if (denial) throw refuse(`recreation is blocked: ${denial.reason}`);
   try {
     await dryRunCreate(recreation, toDryRunReplacement(desired, live));
   } catch (error) {

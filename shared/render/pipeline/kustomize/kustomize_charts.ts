@@ -5,7 +5,12 @@ import { canonicalJson, isObject, type JsonObject, stringifyJson } from "../../.
 import { ParseBudget } from "../../../base/yaml/mod.ts";
 import { collectChart, hookEvents, isKnownHook, isTestHook, splitLikeHelm } from "../helm/chart.ts";
 import type { EngineFile, HelmJob, HelmOutput } from "../engine/contract.ts";
-import { createFileError } from "../common/error.ts";
+import { formatNames } from "../../../base/format/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
+import { parseApiVersion } from "../../../kube/client/mod.ts";
+import type { LocatedObject } from "../common/documents.ts";
+import { createFileError, createProblem, type RenderProblem } from "../common/error.ts";
+import { createScopeLookup } from "../manifests/scope.ts";
 import { mergeInlineValues } from "./inline_values.ts";
 import { parseText } from "./kustomization_file.ts";
 import { rejectLfsPointers } from "../common/lfs_pointers.ts";
@@ -154,6 +159,39 @@ export async function prepareChartFile(
   const hash = createHash("sha256").update(canonicalJson(inputs));
   for (const { path, data } of files) hash.update(`\0${path}\0${data.length}\0`).update(data);
   return { path, data: hash.digest(), chart: { entry, file, folder, job: { ...settings, files } } };
+}
+
+/**
+ * Returns a warning for each chart with objects that go to the target namespace instead of the chart's own.
+ * @param inflated the `inputs` with the objects of their charts
+ * @param built the output of Kustomize, in which a patch may have set a namespace
+ */
+export function findMisplacedObjects(
+  inputs: readonly EngineFile[],
+  inflated: readonly EngineFile[],
+  built: readonly LocatedObject[],
+  targetNamespace: string,
+): RenderProblem[] {
+  const objects = built.map(({ object }) => object);
+  const getScope = createScopeLookup(objects);
+  const unplaced = objects.filter(({ apiVersion, kind, metadata }) =>
+    !metadata.namespace && getScope(parseApiVersion(apiVersion).group, kind) === "Namespaced"
+  );
+  return inputs.filter(isChartFile).flatMap(({ path, chart: { entry: { name, namespace }, file } }) => {
+    if (unplaced.length === 0 || !namespace || namespace === targetNamespace) return [];
+    const text = new TextDecoder().decode(inflated.find((one) => one.path === path)!.data);
+    const own = parseText(path, text, new ParseBudget()).filter((one) => !getField(one, "metadata", "namespace"));
+    // A kustomization can add a prefix or a suffix to a name.
+    const misplaced = unplaced.filter(({ kind, metadata }) =>
+      own.some((one) =>
+        getField(one, "kind") === kind && metadata.name?.includes(`${getField(one, "metadata", "name")}`)
+      )
+    ).map(({ kind, metadata }) => `${kind} "${metadata.name}"`);
+    const message =
+      `the chart sets no namespace on ${formatNames(misplaced, 3)}, so Convoy uses "${targetNamespace}" ` +
+      `instead of "${namespace}": set render.targetNamespace: ${namespace}, which moves the objects`;
+    return misplaced.length > 0 ? createProblem(`${file}: chart ${name}`, 0, message) : [];
+  });
 }
 
 /** Returns the documents that `helm template` prints. They stay text, because Kustomize has its own YAML rules. */
