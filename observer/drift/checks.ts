@@ -9,7 +9,7 @@ import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
 import { createValueReader, runsStoredRender, withClusterValues } from "../../shared/release/desired/mod.ts";
 import { getRender, keepClusterValues, RenderError, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { entryId, isObserved, type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
-import { APPLY_WAIT_MS, type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
+import { APPLY_WAIT_MS, type ClusterView, findManifest, isCheckable, type ObserverDeps } from "../live/mod.ts";
 import type { CachedCheck, DriftCache, DriftResult, StoredDrift } from "./cache.ts";
 import { type CheckInput, checkObject } from "./check.ts";
 import type { EntryDrift } from "./condition.ts";
@@ -77,9 +77,9 @@ export class DriftChecks {
     const spreadMs = Math.min(this.#deps.options.driftSweepMs, 20_000, 2_000 + 20 * this.#deps.releases.size);
     cache.trustStoredUntil ??= clock.monotonic() + sweepOffset(key) * spreadMs;
     const needed = managed.filter((entry) => this.#needsCheck(entry, ctx));
-    const due = needed.filter((entry) => isApplied(ctx.release, entry));
+    const due = needed.filter((entry) => isCheckable(ctx.release, entry));
     const waiting = new Set(
-      needed.filter((entry) => !isApplied(ctx.release, entry) && mayHaveChanged(entry, ctx, clock.monotonic())),
+      needed.filter((entry) => !isCheckable(ctx.release, entry) && mayHaveChanged(entry, ctx, clock.monotonic())),
     );
     for (const entry of managed) if (!waiting.has(entry)) cache.waiting.delete(entryId(entry));
     const deadline = clock.monotonic() + RECONCILE_BUDGET_MS;

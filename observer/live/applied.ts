@@ -1,6 +1,6 @@
 /** Determines from a Release's status which inventory entries have been applied. @module */
 import { activeRender, appliedRender, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
-import { isCurrent, selectMode } from "../../shared/api/state/mod.ts";
+import { isAppliedDespiteRefusal, isCurrent, selectMode } from "../../shared/api/state/mod.ts";
 import {
   entryId,
   isObserved,
@@ -35,6 +35,12 @@ export function isApplied(release: Release, entry: ManagedEntry): boolean {
   if (status.renderRef === entry.renderRef && isComplete) return true;
   const wave = status.waves?.find((w) => w.wave === (entry.wave ?? 0));
   return wave !== undefined && wave.objects > 0 && wave.applied >= wave.objects;
+}
+
+/** Reports whether the entry can be checked for drift. Unlike its health, that does not depend on the rest of its wave. */
+export function isCheckable(release: Release, entry: ManagedEntry): boolean {
+  return isApplied(release, entry) ||
+    isStarted(release, entry) && isAppliedDespiteRefusal(release.status, entryId(entry), entry.wave);
 }
 
 /** Reports whether the controller has started to apply the entry's Render with the current spec. */
@@ -103,7 +109,7 @@ export function checkApplyProgress(releases: Informer<Release>, release: Release
 function summarizeApply(release: Release): string {
   const { observedGeneration, appliedGeneration, renderRef, waves, conditions } = release.status ?? {};
   const { status, reason } = findCondition(conditions, "Applied") ?? {};
-  const applied = waves?.map(({ wave, applied, objects }) => [wave, applied >= objects]);
+  const applied = waves?.map(({ wave, applied, objects, unapplied }) => [wave, applied >= objects, unapplied]);
   return JSON.stringify([
     currentRender(release),
     renderRef,

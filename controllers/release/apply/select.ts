@@ -7,6 +7,7 @@ import {
   managedEntries,
   type ManagedEntry,
 } from "../../../shared/status/inventory/mod.ts";
+import { isAppliedDespiteRefusal } from "../../../shared/api/state/mod.ts";
 import { recentCorrections } from "../../../shared/status/release/mod.ts";
 import { type ApplyCache, awaitsDependency } from "../caches/apply_cache.ts";
 import { correctsDrift } from "../caches/drift_cache.ts";
@@ -37,17 +38,33 @@ export function selectObjects(ctx: SelectContext, { plan, items, rendered: { ren
     } else if (plan.scope === "Drifted") restoreResults(cache, entries, items);
     else if (status.applyingGeneration === release.metadata.generation) {
       const applied = new Set(status.waves?.filter((wave) => wave.applied === wave.objects).map(({ wave }) => wave));
-      restoreResults(cache, entries, items.filter((item) => applied.has(item.wave)));
+      restoreResults(
+        cache,
+        entries,
+        items.filter(({ id, wave }) => applied.has(wave) || isAppliedDespiteRefusal(status, id, wave)),
+      );
     }
   }
   cache.retain(new Set(items.map((item) => item.id)));
   cache.settled = undefined;
   cache.epoch = ctx.target.epoch;
-  if (plan.scope === "Drifted" && correctsDrift(release)) selectDrifted(ctx, entries);
+  const correctable = new Set(listCorrectable(ctx, { plan, items }).map(({ id }) => id));
+  if (correctable.size > 0) selectDrifted(ctx, entries.filter((entry) => correctable.has(entryId(entry))));
   const isRetryDue = ctx.peers.waits.takeRetry(keyOf(release)) || now >= cache.retry.dueAt;
   if (isRetryDue) cache.dropFailures();
   if (!isRolloutSucceeded(status)) selectDeleted(ctx, entries);
   return isRetryDue;
+}
+
+/** Returns the objects whose drift is corrected: all after a complete apply, and the applied ones beside a refused one. */
+export function listCorrectable(
+  { release, status }: Uses<"release" | "status">,
+  { plan: { scope }, items }: Pick<DesiredState, "plan" | "items">,
+): readonly ApplyItem[] {
+  if (!correctsDrift(release)) return [];
+  if (scope === "Drifted") return items;
+  const isContinued = scope === "Remaining" && status.applyingGeneration === release.metadata.generation;
+  return isContinued ? items.filter(({ id, wave }) => isAppliedDespiteRefusal(status, id, wave)) : [];
 }
 
 /** Rebuilds the results of objects that an earlier process applied. */

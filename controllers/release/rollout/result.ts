@@ -14,8 +14,8 @@ import {
   isRolloutSucceeded,
   rolloutStatus,
 } from "../../../shared/release/common/mod.ts";
-import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
-import type { Rejection } from "../apply/apply.ts";
+import { type AppliedReason, appliedStatus, MAX_UNAPPLIED } from "../../../shared/api/state/mod.ts";
+import { isRejected, type Rejection } from "../apply/apply.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
 import { findRolloutBystanders } from "./bystanders.ts";
@@ -101,6 +101,10 @@ export function toRolloutResult(
   const { applied, entries } = result;
   const hasStarted = (wave: number) => entries.some((entry) => entry.wave === wave && results.has(entryId(entry)));
   const waves = computeWaves(entries, status.waves ?? [], now, hasStarted);
+  for (const wave of result.completed ? [] : waves) {
+    const unapplied = entries.filter((entry) => entry.wave === wave.wave && !entry.applied).map(entryId);
+    if (unapplied.some((id) => isRejected(results.get(id)))) wave.unapplied = unapplied.slice(0, MAX_UNAPPLIED);
+  }
   // Timeouts start again after an outage of the health loop, and after a child's promotion, which has its own timeouts.
   const promotedAt = managedEntries(ctx.inventory()).filter(({ stale }) => !stale).reduce(
     (latest, entry) => Math.max(latest, entry.isPromoting ? now : Date.parse(entry.promotedAt ?? "") || 0),

@@ -11,7 +11,7 @@ import { checkMovingAutoscalers } from "../apply/autoscalers.ts";
 import { correctDrift } from "../apply/correct.ts";
 import { installCrds } from "../apply/crds.ts";
 import { createNamespace } from "../apply/namespace.ts";
-import { selectObjects } from "../apply/select.ts";
+import { listCorrectable, selectObjects } from "../apply/select.ts";
 import { selectUnchanged } from "../apply/unchanged.ts";
 import { listUnapplied, toResults } from "../apply/withheld.ts";
 import { GROUP } from "../../../shared/api/mod.ts";
@@ -78,7 +78,8 @@ export async function reconcileRollout(
   const acceptedBefore = countAccepted();
   // Drift is corrected before the planner runs. The planner stops at a wave with a rejected object, which would keep
   // the objects of later waves from being corrected.
-  const correction = corrects ? await correctDrift(ctx, items) : undefined;
+  const correctable = listCorrectable(ctx, desired);
+  const correction = corrects || correctable.length > 0 ? await correctDrift(ctx, correctable) : undefined;
   const execution = await executePlan(withHooks, items, stale, withheld);
   const { next, hooks, pruned } = execution;
   const summary = summarizeApply(allowed, cache.results, revision, describeWait(next), findRolloutCommit(ctx));
@@ -128,7 +129,7 @@ export async function reconcileRollout(
     rejected,
     rejections: summary.rejections,
     isTransient: isTransient && withheld.objects.size === 0,
-    requeueAfter: isSettled ? untilDue : earliestRequeue(requeueAfter ?? POLL_MS, corrects ? untilDue : undefined),
+    requeueAfter: isSettled ? untilDue : earliestRequeue(requeueAfter ?? POLL_MS, correction && untilDue),
   });
   result.hooksPending = hooks.all.some(({ phase, state }) =>
     ["PreApply", "Sync"].includes(phase) && state !== "succeeded"

@@ -235,6 +235,9 @@ export const releaseStatus = z.object({
       objects: count("in the wave"),
       applied: count("in the wave that are applied"),
       healthy: count("in the wave that are healthy"),
+      unapplied: atomicList(z.string()).optional().describe(
+        "If an object of the wave was refused, up to 100 that are not applied, as group|kind|namespace|name.",
+      ),
       startedAt: time().optional().describe("Time when the wave started."),
       finishedAt: time().optional().describe("Time when all objects of the wave were applied and healthy."),
     }),

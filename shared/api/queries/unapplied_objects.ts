@@ -27,3 +27,10 @@ export function hasAppliedObject(status: ReleaseStatus | undefined, id: string, 
 export function hasRefusedManifests(status: ReleaseStatus | undefined): boolean {
   return status?.unapplied?.some(({ reason }) => reason === "NotGranted") ?? false;
 }
+
+/** Whether the rollout has stopped at a refused object, and has applied this one nevertheless. */
+export function isAppliedDespiteRefusal(status: ReleaseStatus | undefined, id: string, wave = 0): boolean {
+  if (!status?.waves?.some(({ unapplied }) => unapplied)) return false;
+  const { applied = 0, objects, unapplied = [] } = status.waves.find((one) => one.wave === wave) ?? {};
+  return applied + unapplied.length === objects && !unapplied.includes(id);
+}
