@@ -3,10 +3,11 @@ import type { NotificationMessage } from "../../shared/api/mod.ts";
 import { parseRootCause } from "../../shared/api/state/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import { neutralize, truncate } from "./text.ts";
+import { isDeletion } from "./transitions.ts";
 
 type Group = NotificationMessage["groups"][number];
 
-/** Slack allows 3,000 characters in a section. Teams allows 28 kB in a message, which has up to ten groups. */
+/** Slack allows 3,000 characters in a section. Teams allows 28 kB in a message, which has up to 14 groups. */
 const MAX_GROUP_BYTES = 1_800;
 const MAX_LINKS = 5;
 /** Discord allows 2,000 characters, including a title and a link. */
@@ -102,7 +103,7 @@ function listLinks({ event, releases }: Group): { title: string; url: string }[]
 
 function formatTitle({ event, recovered, count, releases }: Group): string {
   return `${formatCount(count, releases.every(({ releaseSet }) => releaseSet) ? "step" : "Release")} ${
-    TITLES[event][Number(recovered)]
+    isDeletion({ recovered }, releases[0]) ? `deleted while ${event.toLowerCase()}` : TITLES[event][Number(recovered)]
   }`;
 }
 

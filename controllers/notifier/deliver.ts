@@ -26,7 +26,7 @@ import { NotificationFailure } from "./failure.ts";
 import { WritePacer } from "./pacing.ts";
 import { sendPost } from "./pull_request_posts.ts";
 import type { PostUpdate } from "./pull_request_state.ts";
-import { buildCommitStatus, buildMessageRequests, findUiLink, type OutgoingRequest } from "./requests.ts";
+import { buildCommitStatus, buildMessageRequest, findUiLink, type OutgoingRequest } from "./requests.ts";
 
 const TIMEOUT_MS = 15_000;
 /** Responses that refer to the content, so that sending it again cannot help. */
@@ -52,6 +52,8 @@ export function createDeliveryContext(
 /** Has at most one of `message`, `update` and `pullRequest`. With none, only the Secret and the host are checked. */
 export interface Delivery {
   message?: NotificationMessage | undefined;
+  /** What stays in `status.pending` once `message` is accepted or rejected. */
+  rest?: NotificationMessage | undefined;
   update?: CommitUpdate | undefined;
   /** The branch of the commit in `update`. */
   branch?: string | undefined;
@@ -73,13 +75,18 @@ export async function deliver(
   try {
     const destination = readDestination(notification, secret, hosts);
     if (commitStatus) return await sendToGitHost(ctx, notification, { apiURL: destination.url.href, secret }, delivery);
-    for (
-      const request of delivery.message
-        ? buildMessageRequests(notification, destination, delivery.message, ctx.clock.now())
-        : []
-    ) {
-      await sendMessage(ctx, notification, destination, request);
-    }
+    const { message } = delivery;
+    if (!message) return delivery;
+    const send = (): Promise<void> =>
+      sendMessage(
+        ctx,
+        notification,
+        destination,
+        buildMessageRequest(notification, destination, message, ctx.clock.now()),
+      );
+    // Many tenants can post to one URL, each with its own key.
+    const account = sha256(JSON.stringify([namespace, secret?.data]));
+    await (notification.spec.webhook?.perRelease ? ctx.pacer.run(account, send) : send());
     return delivery;
   } catch (error) {
     if (!(error instanceof SourceFailure)) throw error;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { createHmac } from "node:crypto";
 import { markRestored } from "../../apiserver/backup/objects.ts";
-import { NAMESPACES, NOTIFICATIONS, RESTORED } from "../../shared/api/mod.ts";
+import { NAMESPACES, NOTIFICATIONS, RELEASES, RESTORED } from "../../shared/api/mod.ts";
 import { inParallel, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { parseYaml } from "../../shared/base/yaml/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
@@ -263,4 +263,60 @@ Deno.test("the manual's own bodies keep text as text, and take headers and field
   assert.equal(JSON.parse(requests[0]!.text).payload.summary, `a: ${message}`);
   assert.equal(requests[0]!.headers.get("authorization"), "Bearer dummy");
   await eventually(() => h.events.some((text) => /DeliveryRejected: .*spec.webhook.body.a: /.test(text)));
+});
+
+const PER_RELEASE = {
+  webhook: {
+    perRelease: true,
+    body: { text: "${{ item.recovered ? 'resolve' : 'trigger' }} ${{ item.name }}", title: "${{ vars.title }}" },
+  },
+};
+
+Deno.test("requests for single Releases are paced, and a retry or a rejection concerns only one", async () => {
+  await using h = await NotifierHarness.start();
+  await h.addNotification("hook", PER_RELEASE);
+  const times: number[] = [];
+  let isLimited = true;
+  h.receiver.respond = ({ body: { text } }) => {
+    times.push(h.clock.monotonic());
+    if (text === "trigger c" && isLimited) return new Response("", { status: 429, headers: { "retry-after": "600" } });
+    return new Response("", { status: text === "trigger d" ? 400 : 200 });
+  };
+  await h.stopNotifier();
+  for (const name of "abcde") await h.setRelease(name, FAILED);
+  h.startNotifier();
+  await h.until(async () => (await h.read("hook")).status?.retry);
+  await h.stopNotifier();
+  isLimited = false;
+  h.startNotifier();
+  await h.until(async () => !(await h.read("hook")).status?.pending);
+  assert.equal(h.receiver.requests.map(({ body }) => body.text.at(-1)).join(""), "abccde");
+  const ids = h.receiver.requests.map(({ headers }) => headers.get("webhook-id"));
+  assert.deepEqual([new Set(ids).size, ids[2]], [5, ids[3]]);
+  assert.ok(times.every((time, i) => i === 0 || time - times[i - 1]! >= 1_000), times.join());
+  assert.equal((await h.read("hook")).status!.conditions![0]!.reason, "DeliveryRejected");
+});
+
+Deno.test("a deletion ends the reported problems of a Release, unless another takes its name", async () => {
+  await using h = await NotifierHarness.start();
+  await h.addNotification("hook", PER_RELEASE);
+  const receive = async (count: number) => {
+    await h.until(async () => h.receiver.requests.length >= count && !(await h.read("hook")).status?.pending);
+    await h.settle();
+    return h.receiver.requests.splice(0).map(({ body }) => `${body.text}: ${body.title}`);
+  };
+  await h.setRelease("healthy");
+  for (const name of ["broken", "fixed", "gone"]) await h.setRelease(name, FAILED);
+  assert.equal((await receive(3)).length, 3);
+  await h.stopNotifier();
+  for (const name of ["healthy", "broken", "fixed", "gone"]) {
+    await h.system.client.delete(RELEASES, { namespace: "default", name });
+  }
+  await h.setRelease("broken", FAILED);
+  await h.setRelease("fixed");
+  h.startNotifier();
+  assert.deepEqual(await receive(2), [
+    "resolve fixed: 1 Release recovered from a failure",
+    "resolve gone: 1 Release deleted while failed",
+  ]);
 });

@@ -16,26 +16,37 @@ type Retry = NonNullable<NotificationStatus["retry"]>;
 
 export interface Outcome extends Delivery {
   generation: number;
+  /** Whether the request follows another one of the same message. */
+  isContinued?: boolean;
   failure?: NotificationFailure;
 }
 
 export function recordOutcome(status: NotificationStatus, outcome: Outcome, now: number): void {
-  const { message, update, pullRequest, generation, failure } = outcome;
+  const { message, rest, update, pullRequest, generation, failure } = outcome;
   if (pullRequest) recordPost(status, pullRequest, failure, now);
   // Only a rate limit or a problem with the Secret concerns more than one pull request.
   const isIsolated = pullRequest && failure?.reason.startsWith("Delivery") && failure.retryAfterMs === 0;
   const problem = isIsolated ? undefined : failure;
   // The result for an earlier spec says nothing about the current destination.
-  if (generation === status.observedGeneration) setReady(status, problem ?? findPostFailure(status), now);
-  else if (problem) return;
+  if (generation !== status.observedGeneration) {
+    if (problem) return;
+  } else if (problem || !continuesRejected(status, outcome)) setReady(status, problem ?? findPostFailure(status), now);
   if (problem && problem.reason !== "DeliveryRejected") {
     status.retry = scheduleRetry(status.retry, problem, now, problem.retryAfterMs);
     return;
   }
   delete status.retry;
-  if (message && message.id === status.pending?.id) delete status.pending;
+  if (message && message.id === status.pending?.id) {
+    if (rest) status.pending = rest;
+    else delete status.pending;
+  }
   if (update) recordCommit(status, update);
   if (!failure && (message || update || pullRequest)) status.lastDeliveryTime = rfc3339(now);
+}
+
+/** Whether an earlier request of the same message was rejected, which stays visible until the next message. */
+function continuesRejected({ conditions }: NotificationStatus, { isContinued }: Outcome): boolean {
+  return isContinued === true && findCondition(conditions, "Ready")?.reason === "DeliveryRejected";
 }
 
 function recordPost(

@@ -1,4 +1,4 @@
-/** Keeps writes within the rate limits of Git hosts, and decides which post goes first. @module */
+/** Keeps writes within the rate limits of Git hosts and chats, and decides which post goes first. @module */
 import { VERDICT_SIGNALS } from "../../shared/api/plan/mod.ts";
 import { type Clock, sleep } from "../../shared/base/runtime/mod.ts";
 import { isInPipeline, type PostUpdate } from "./pull_request_state.ts";

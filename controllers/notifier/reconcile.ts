@@ -29,6 +29,7 @@ import { MissingSetTracker } from "./missing_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
 import { rankPost } from "./pacing.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
+import { splitMessage } from "./requests.ts";
 import { isSelected } from "./selection.ts";
 import { addDetails, findStepTransitions } from "./step_transitions.ts";
 import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.ts";
@@ -64,6 +65,8 @@ interface CacheEntry {
   /** When `status.retry.notBefore` is due on the monotonic clock. */
   retry?: { notBefore: string; dueAt: number } | undefined;
   isSending?: boolean;
+  /** The ID of what the last request has left of its message. */
+  restId?: string | undefined;
   /** The result of a delivery, until the status records it. */
   outcome?: Outcome | undefined;
 }
@@ -165,7 +168,7 @@ export class NotificationReconciler {
     const backoff = entry.retry ? entry.retry.dueAt - elapsed : 0;
     return backoff > 0
       ? { after: Math.min(backoff, after ?? Infinity) }
-      : { delivery: { message, update, branch, pullRequest } };
+      : { delivery: { ...splitMessage(notification, message), update, branch, pullRequest } };
   }
 
   /** Returns the commit status that is due, and the times in ms after which another may be. */
@@ -200,8 +203,10 @@ export class NotificationReconciler {
       const text = `${formatCount(selected.length, "Release")} are selected, but the limit is ${MAX_RELEASES}`;
       throw new NotificationFailure("TooManyReleases", `${text}: narrow spec.releases`);
     }
-    const baseline = { reported: status.reported ?? "", since: Date.parse(status.since!) };
+    const exists = (name: string): boolean => view.releases.get(`${namespace}/${name}`) !== undefined;
+    const baseline = { reported: status.reported ?? "", since: Date.parse(status.since!), exists };
     const { transitions, reported, failing } = findTransitions(selected, spec.events, baseline, heartbeats);
+
     const steps = findStepTransitions(view, notification, failing);
     transitions.push(...steps.transitions);
     const elapsed = this.ctx.clock.monotonic();
@@ -254,7 +259,9 @@ export class NotificationReconciler {
       return { ...delivery, failure };
     };
     const sending = deliver(this.#deliveryContext, notification, delivery).catch(fail).then((result) => {
-      entry.outcome = { ...result, generation: notification.metadata.generation! };
+      const isContinued = delivery.message !== undefined && delivery.message.id === entry.restId;
+      entry.outcome = { ...result, generation: notification.metadata.generation!, isContinued };
+      entry.restId = delivery.rest?.id;
       if (delivery.message || delivery.update || delivery.pullRequest) {
         deliveries.inc({ type: notification.spec.type, result: entry.outcome.failure?.reason ?? "Delivered" });
       }

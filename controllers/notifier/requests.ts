@@ -19,41 +19,48 @@ export interface OutgoingRequest {
 export const MAX_DESCRIPTION = 140;
 const MAX_CONTEXT = 255;
 
+/** Returns the content of the next request. With `spec.webhook.perRelease`, the other Releases remain as a message of their own. */
+export function splitMessage(
+  { spec }: Notification,
+  message: NotificationMessage | undefined,
+): { message?: NotificationMessage | undefined; rest?: NotificationMessage } {
+  const [group, ...others] = message?.groups ?? [];
+  if (!message || !group || !spec.webhook?.perRelease) return { message };
+  const releases = group.releases.slice(1);
+  const groups = releases.length > 0 ? [{ ...group, count: group.count - 1, releases }, ...others] : others;
+  return {
+    message: { ...message, groups: [{ ...group, count: 1, releases: group.releases.slice(0, 1) }] },
+    ...groups.length > 0 && { rest: { ...message, id: crypto.randomUUID(), groups } },
+  };
+}
+
 /** @throws NotificationFailure if an expression of the body fails */
-export function buildMessageRequests(
+export function buildMessageRequest(
   notification: Notification,
   destination: Destination,
   message: NotificationMessage,
   now: number,
-): OutgoingRequest[] {
+): OutgoingRequest {
   const { metadata: { namespace = "", name }, spec } = notification;
   const { url, signingKey } = destination;
-  if (spec.type === "Slack") return [{ url, body: JSON.stringify(buildSlackPayload(namespace, message)) }];
-  if (spec.type === "Teams") return [{ url, body: JSON.stringify(buildTeamsPayload(namespace, message)) }];
-  const parts = spec.webhook?.perRelease
-    ? message.groups.flatMap((group) => group.releases.map((one) => [{ ...group, count: 1, releases: [one] }]))
-    : [message.groups];
+  if (spec.type === "Slack") return { url, body: JSON.stringify(buildSlackPayload(namespace, message)) };
+  if (spec.type === "Teams") return { url, body: JSON.stringify(buildTeamsPayload(namespace, message)) };
   // The default body and the signature follow the Standard Webhooks specification.
-  return parts.map((groups, index) => {
-    const id = index > 0 ? `${message.id}-${index}` : message.id;
-    const timestamp = String(Math.floor(now / 1000));
-    const data = { namespace, notification: name, groups };
-    const body = spec.webhook
-      ? stringifyJson({
-        ...expandBody(spec.webhook.body as JsonObject, { ...data, time: message.time }),
-        ...destination.fields,
-      })
-      : JSON.stringify({ type: "releases.changed", timestamp: message.time, data });
-    const signature = signingKey &&
-      createHmac("sha256", signingKey).update(`${id}.${timestamp}.${body}`).digest("base64");
-    const headers = {
-      ...destination.headers,
-      "webhook-id": id,
-      "webhook-timestamp": timestamp,
-      ...signature && { "webhook-signature": `v1,${signature}` },
-    };
-    return { url, headers, body };
-  });
+  const { id, groups, time } = message;
+  const timestamp = String(Math.floor(now / 1000));
+  const data = { namespace, notification: name, groups };
+  const body = spec.webhook
+    ? stringifyJson({ ...expandBody(spec.webhook.body as JsonObject, { ...data, time }), ...destination.fields })
+    : JSON.stringify({ type: "releases.changed", timestamp: time, data });
+  const signature = signingKey &&
+    createHmac("sha256", signingKey).update(`${id}.${timestamp}.${body}`).digest("base64");
+  const headers = {
+    ...destination.headers,
+    "webhook-id": id,
+    "webhook-timestamp": timestamp,
+    ...signature && { "webhook-signature": `v1,${signature}` },
+  };
+  return { url, headers, body };
 }
 
 /** Expressions cannot read the Secret, so their errors cannot quote it. */

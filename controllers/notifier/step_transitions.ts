@@ -29,7 +29,7 @@ import { listCommits, type RelationView } from "../../shared/relations/mod.ts";
 import { isSelected } from "./selection.ts";
 import { maySelectSet } from "./set_outline.ts";
 import { formatUiLink, truncate } from "./text.ts";
-import type { Subject, Transition } from "./transitions.ts";
+import { DELETED, isDeletion, type Subject, type Transition } from "./transitions.ts";
 
 const MAX_COMMITS = 5;
 const MAX_COMMIT_BYTES = 150;
@@ -56,9 +56,11 @@ export function findStepTransitions(
   const stored = new Map(status!.reportedSteps?.split(" ").map((entry) => [entry.split(":")[0], entry]));
   const transitions: Transition[] = [];
   const entries: string[] = [];
+  const existing = new Set<string>();
   for (const set of view.listNeighbors(metadata.namespace!).sets) {
     for (const step of listSteps(set)) {
       const id = `${set.metadata.uid!.slice(-12)}/${step.step}`;
+      existing.add(id);
       if (!stored.has(id) && !findFailedRevision(step) && step.state !== "WaitingForApproval") continue;
       const members = view.listMembers(set).filter((one) => findReleaseStep(set, one) === step.step);
       const selected = members.filter((one) => isSelected(notification, one));
@@ -77,9 +79,35 @@ export function findStepTransitions(
         ...found.map((one) => ({ ...one, subject: describeSubject(set, step, selected, one.recovered) })),
       );
       if (state.failure || state.approval) {
-        entries.push([id, state.failure, Number(state.isCovered), state.approval].join(":"));
+        const { name, cluster } = describeSubject(set, step, selected, false);
+        const names = state.failure && !state.isCovered ? [set.metadata.name, name, cluster] : [];
+        entries.push([id, state.failure, Number(state.isCovered), state.approval, ...names].join(":"));
       }
     }
+  }
+  for (const entry of events.includes("Failed") ? stored.values() : []) {
+    const [id = "", , , , releaseSet, name = "", cluster = ""] = entry.split(":");
+    const step = Number(id.split("/")[1]);
+    if (!releaseSet || existing.has(id)) continue;
+    const set = view.sets.get(`${metadata.namespace}/${releaseSet}`);
+    // Only current steps show that one is gone, and a successor's failure keeps the alert of that name open.
+    if (set && (!hasCurrentSteps(set) || listSteps(set).length === 0)) {
+      entries.push(entry);
+      continue;
+    }
+    const isTaken = failing.values().some((release) => release.metadata.name === name) ||
+      transitions.some((one) => one.event === "Failed" && one.subject.name === name);
+    if (isTaken) continue;
+    const subject = {
+      name,
+      cluster,
+      revision: "",
+      reason: DELETED,
+      message: `Step ${step} was deleted`,
+      releaseSet,
+      step,
+    };
+    transitions.push({ event: "Failed", recovered: true, subject });
   }
   return { transitions, reported: entries.sort().join(" ") };
 }
@@ -163,6 +191,7 @@ export async function addDetails(
   uiUrl: string | undefined,
 ): Promise<void> {
   const { name, releaseSet, step = 0 } = subject;
+  if (isDeletion({ recovered }, subject)) return;
   const failed = event === "Failed" && !releaseSet ? view.releases.get(`${namespace}/${name}`) : undefined;
   const commit = failed && !recovered && nameCommit(view, failed, subject.revision);
   if (commit) subject.commits = [truncate(commit, MAX_COMMIT_BYTES)];

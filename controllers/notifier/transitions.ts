@@ -10,8 +10,12 @@ import { isFailedResult } from "../../shared/api/history/mod.ts";
 import { type Problem, readSignals, type Staleness } from "../../shared/relations/mod.ts";
 import { truncate } from "./text.ts";
 
-/** At 21 bytes for each Release, `status.reported` stays below 420 kB. */
+/** At 21 bytes for each Release, `status.reported` stays below 420 kB without the names. */
 export const MAX_RELEASES = 20_000;
+/** Limits the names of the Releases with an open problem, which are needed after a deletion. */
+const MAX_NAME_BYTES = 200_000;
+/** The reason of a recovery that is only the end of its Release or step. */
+export const DELETED = "Deleted";
 const MAX_DETAIL_BYTES = 400;
 /** The order is stored: an index is a bit in `status.reported`. */
 const PROBLEMS: readonly Problem[] = ["Failed", "Degraded", "Unreachable", "Drifted"];
@@ -37,6 +41,8 @@ interface Baseline {
   reported: string;
   /** In ms. Earlier transitions of a Release without a reported state are old news. */
   since: number;
+  /** Whether the namespace has a Release of this name, even one that is not selected. */
+  exists(name: string): boolean;
 }
 
 /**
@@ -46,18 +52,21 @@ interface Baseline {
 export function findTransitions(
   releases: readonly Release[],
   events: readonly NotificationEvent[],
-  { reported, since }: Baseline,
+  { reported, since, exists }: Baseline,
   heartbeats: Staleness,
 ): { transitions: Transition[]; reported: string; failing: Set<Release> } {
   const failing = new Set<Release>();
-  const stored = new Map(reported.split(" ").map((entry) => [entry.slice(0, 12), entry]));
-  const transitions: Transition[] = [];
+  const stored = new Map(reported.split(" ").filter(Boolean).map((entry) => [entry.slice(0, 12), parseEntry(entry)]));
+  const open = new Map(stored.values().filter(({ name }) => name).map((entry) => [entry.name, entry]));
+  const transitions = [...open.values()].filter(({ name }) => !exists(name)).flatMap((entry) =>
+    endProblems(entry, events)
+  );
+  let nameBytes = 0;
   const entries = releases.map((release) => {
     const id = release.metadata.uid!.slice(-12);
-    const entry = stored.get(id);
-    const state = entry
-      ? { problems: parseInt(entry[12]!, 16), rollout: parseInt(entry.slice(13), 36) }
-      : readStateAt(release, since);
+    const state = stored.get(id) ?? readStateAt(release, since);
+    // The receiver knows a Release by its name, so a recreated one has to end the problems of its predecessor.
+    state.problems |= open.get(release.metadata.name)?.problems ?? 0;
     const before = state.problems;
     const own = advance(state, release, events, heartbeats).filter(({ event }) => events.includes(event));
     transitions.push(...own);
@@ -65,9 +74,28 @@ export function findTransitions(
       problem !== "Drifted" && events.includes(problem) &&
       ((before & 1 << i) !== 0 || own.some(({ event }) => event === problem));
     if (PROBLEMS.some(isReported)) failing.add(release);
-    return id + state.problems.toString(16) + state.rollout.toString(36);
+    const isOpen = listOpenProblems(state, events).length > 0 && nameBytes < MAX_NAME_BYTES;
+    const names = isOpen ? `:${release.metadata.name}:${release.spec.cluster.name}` : "";
+    nameBytes += names.length;
+    return id + state.problems.toString(16) + state.rollout.toString(36) + names;
   });
   return { transitions, reported: entries.sort().join(" "), failing };
+}
+
+function parseEntry(entry: string): ReportedState & Pick<Subject, "name" | "cluster"> {
+  const [state, name = "", cluster = ""] = entry.split(":") as [string, string?, string?];
+  return { problems: parseInt(state[12]!, 16), rollout: parseInt(state.slice(13), 36), name, cluster };
+}
+
+function listOpenProblems({ problems }: ReportedState, events: readonly NotificationEvent[]): Problem[] {
+  return PROBLEMS.filter((problem, i) => (problems & 1 << i) !== 0 && events.includes(problem));
+}
+
+/** Returns a recovery for each open problem of a deleted Release. */
+function endProblems(entry: ReturnType<typeof parseEntry>, events: readonly NotificationEvent[]): Transition[] {
+  const { name, cluster } = entry;
+  const subject = { name, cluster, revision: "", reason: DELETED, message: "The Release was deleted" };
+  return listOpenProblems(entry, events).map((event) => ({ event, recovered: true, subject }));
 }
 
 /** Reconstructs the state of a Release at an earlier time from its timestamps. */
@@ -137,8 +165,9 @@ function advance(
 /** Groups transitions for one message, problems first. @param max the number of Releases that a group lists */
 export function groupTransitions(transitions: readonly Transition[], max: number): NotificationMessage["groups"] {
   const order: readonly NotificationEvent[] = [...PROBLEMS, "ApprovalNeeded", "Succeeded"];
-  const rank = ({ event, recovered }: Transition): number =>
-    order.indexOf(event) + (recovered || event === "Succeeded" ? order.length : 0);
+  const rank = (one: Transition): number =>
+    order.indexOf(one.event) +
+    order.length * (isDeletion(one, one.subject) ? 2 : Number(one.recovered || one.event === "Succeeded"));
   return [...Map.groupBy(transitions, rank)].sort(([a], [b]) => a - b).map(([, members]) => ({
     event: members[0]!.event,
     recovered: members[0]!.recovered,
@@ -150,6 +179,10 @@ export function groupTransitions(transitions: readonly Transition[], max: number
         message: truncate(one.message, MAX_DETAIL_BYTES),
       })),
   }));
+}
+
+export function isDeletion({ recovered }: Pick<Transition, "recovered">, subject: Subject | undefined): boolean {
+  return recovered && subject?.reason === DELETED;
 }
 
 function describeRelease(

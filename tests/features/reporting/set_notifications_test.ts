@@ -1,6 +1,6 @@
 /** What people are told about the steps of a ReleaseSet. */
 import assert from "node:assert/strict";
-import { NOTIFICATIONS, SECRETS } from "../../../shared/api/mod.ts";
+import { NOTIFICATIONS, RELEASE_SETS, SECRETS } from "../../../shared/api/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { APPROVAL, BREAK_PAY, folder, pipeline, testShop } from "../teams/shop.ts";
@@ -96,4 +96,9 @@ testFleet("a failed check on a healthy canary is reported, and so is its recover
   await fleet.commit({ "web/a.yaml": versioned("web", "2") });
   assertOne(await read(), /1 step recovered/);
   await fleet.expect({ web: "2 2" });
+  passes = false;
+  await fleet.commit({ "web/a.yaml": versioned("web", "3") });
+  assertOne(await read(), /1 step failed/);
+  await fleet.convoy.client.delete(RELEASE_SETS, { namespace: "default", name: "web" });
+  assertOne(await read(), /1 step deleted while failed.*web: Step 1 was deleted/);
 });
