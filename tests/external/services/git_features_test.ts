@@ -118,7 +118,8 @@ test("nested submodules are fetched and respect include and exclude", async (env
   const spec = { url: `${url}/repo.git`, exclude: [".gitmodules"] };
   env.api.put(spec);
   await env.reconcile();
-  assert.deepEqual(Object.keys(await env.files()), ["a.yaml"], "submodules require recurseSubmodules");
+  const skipped = [".convoy-skipped-submodules", "a.yaml"];
+  assert.deepEqual(Object.keys(await env.files()), skipped, "submodules require recurseSubmodules");
   env.api.put({ ...spec, recurseSubmodules: true });
   await env.reconcile();
   assert.match(env.api.ready.message, /^Submodule "gone": .*no repository/);
