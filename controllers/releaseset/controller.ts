@@ -4,6 +4,7 @@ import {
   type GitRepository,
   listSourceUses,
   ORIGINAL_REPOSITORY_ANNOTATION,
+  pendingSetFetch,
   type Release,
   RELEASE_SETS,
   type ReleaseSet,
@@ -107,6 +108,9 @@ function addEventHandlers(
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
   const enqueueReaders = (old: GitRepository | undefined, repository: GitRepository): void => {
     const isOnlyCommit = old !== undefined && hasSameDetails(old, repository);
+    if (!equalJson(old?.status?.handledSyncRequests, repository.status?.handledSyncRequests)) {
+      enqueueAll(listInNamespace(sets, repository.metadata.namespace ?? "").filter(pendingSetFetch));
+    }
     if (isOnlyCommit && hasSameCommit(old, repository)) return;
     if (repository.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
       // Each set has its own snapshots. One that names the snapshot of another set notices a change at its next poll.
@@ -166,9 +170,9 @@ function hasSameCommit({ status: a }: GitRepository, { status: b }: GitRepositor
   return a?.artifact?.digest === b?.artifact?.digest && equalJson(a?.conditions, b?.conditions);
 }
 
-/** Compares everything else that a set reads of a GitRepository. */
+/** Compares everything else that a set without a sync request reads of a GitRepository. */
 function hasSameDetails(a: GitRepository, b: GitRepository): boolean {
-  const fields = ["dependencies", "pullRequests", "handledSyncRequests"] as const;
+  const fields = ["dependencies", "pullRequests"] as const;
   return a.metadata.generation === b.metadata.generation &&
     fields.every((field) => equalJson(a.status?.[field], b.status?.[field]));
 }

@@ -11,6 +11,7 @@ import {
   HELM_REGISTRIES,
   OCI_REGISTRIES,
   type OCIRegistry,
+  ORIGINAL_REPOSITORY_ANNOTATION,
   type Secret,
   SECRETS,
 } from "../../../shared/api/mod.ts";
@@ -88,6 +89,29 @@ function test(name: string, run: (fixture: Fixture) => Promise<void>): void {
 /** Waits until the receiver's watch has observed the GitRepository with this URL. */
 const waitUntilIndexed = (fixture: Fixture, url: string) =>
   eventually(async () => (await fixture.call({ body: JSON.stringify({ url }) })).startsWith("202"));
+
+test("a push wakes a ReleaseSet's copy of a repository only until that has its commit", async (fixture) => {
+  const url = "https://git.example.com/team/copied.git";
+  for (const [name, status] of [["fetched", "True"], ["missing", "False"]]) {
+    await fixture.add(name, { url, ref: { commit: "a".repeat(40) } });
+    const key = { namespace: "default", name };
+    const metadata = { annotations: { [ORIGINAL_REPOSITORY_ANNOTATION]: "apps" } };
+    await fixture.admin.patch(GIT_REPOSITORIES, key, { type: "merge", body: { metadata } });
+    const conditions = [{
+      type: "Ready",
+      status,
+      reason: "Any",
+      message: "",
+      lastTransitionTime: "2026-01-01T00:00:00Z",
+    }];
+    await fixture.admin.patch(GIT_REPOSITORIES, key, { type: "merge", body: { status: { conditions } } }, {
+      subresource: "status",
+    });
+  }
+  await fixture.add("apps", { url });
+  assert.match(await fixture.call({ body: JSON.stringify({ url }) }), /^202/);
+  assert.deepEqual(await fixture.fetchRequests(), ["apps", "missing"]);
+});
 
 test("a push from each provider requests a fetch only for GitRepositories with a matching URL and ref", async (fixture) => {
   const calls = {

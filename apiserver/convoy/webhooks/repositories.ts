@@ -1,7 +1,8 @@
 /** Tracks the URL and ref of every GitRepository that is not suspended, to match them against pushes. @module */
-import type { GitRepositorySpec } from "../../../shared/api/mod.ts";
+import { type GitRepository, type GitRepositorySpec, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
 import { isObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { matchesRepository, type Push } from "./push.ts";
 import { SourceIndex } from "./source_index.ts";
 
@@ -26,12 +27,16 @@ export class RepositoryIndex extends SourceIndex<Entry> {
 }
 
 function parseEntry(value: string): Entry | undefined {
-  const object = parseJson(value);
-  const { metadata, spec } = object as unknown as { metadata: Entry; spec: GitRepositorySpec };
+  const { metadata: { namespace = "", name, annotations }, spec, status } = parseJson(
+    value,
+  ) as unknown as GitRepository;
+  // There are copies for each ReleaseSet, and no push changes their commit.
+  const isCopy = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] !== undefined;
+  if (isCopy && findCondition(status?.conditions, "Ready")?.status === "True") return undefined;
   const address = typeof spec.url === "string" && !spec.suspend ? normalizeGitUrl(spec.url) : undefined;
   const ref = isObject(spec.ref) ? spec.ref as Entry["ref"] : {};
   if (address === undefined) return undefined;
-  return { namespace: metadata.namespace, name: metadata.name, address, ref, listsPullRequests: !!spec.pullRequests };
+  return { namespace, name, address, ref, listsPullRequests: !!spec.pullRequests };
 }
 
 /** Any branch can be the head of a pull request. */
