@@ -242,7 +242,16 @@ export class Changes {
     // It may read other files at this commit, which only its own records show.
     if (this.#isAboutToRead(application, age)) return true;
     return this.#hasAttempt(application, age) &&
-      !branch.listFetch(age).some((one) => this.#isExplained(application, one));
+      !this.#listCarried(application, age).some((one) => this.#isExplained(application, one));
+  }
+
+  /** Lists the commit's fetch, and the commits since the attempt before it, which a pin or a wait may have delayed. */
+  #listCarried(application: Application, age: number): number[] {
+    const fetched = this.branch.listFetch(age);
+    const oldest = Math.max(age, ...fetched);
+    const previous = Math.min(...[...this.#starts.get(application)!].filter((start) => start > oldest));
+    const delayed = previous === Infinity ? 0 : previous - oldest - 1;
+    return [...fetched, ...Array.from({ length: delayed }, (_, index) => oldest + 1 + index)];
   }
 
   /** Whether the commit, or the fetch that has brought it, has given the application other objects or an error. */
