@@ -56,7 +56,7 @@ export class RollbackComparisons {
         const key = `${this.setKey}/${name} rollback ${content.digest}`;
         this.#polled.add(key);
         const result = this.renderer.poll(key, key, () => createInstallRequest(set, name, { item, content }));
-        if (!result || "error" in result) gaps.add(result ? "Unknown" : "Loading");
+        if (!result || "error" in result) gaps.add(!result || result.isPending ? "Loading" : "Unknown");
         else Object.assign(renders, { [side]: result, release: renders.release ?? result.release });
       }
       if (renders.release) releases.push(renders);

@@ -28,7 +28,8 @@ export interface PreviewRequest {
   followsSource: boolean;
 }
 
-export type PreviewError = { error: string };
+/** `isPending` means that a source has yet to be fetched. */
+export type PreviewError = { error: string; isPending?: boolean };
 /** `release` is the Release as its set would write it. */
 type PreviewResult = Rendered & { release: Release; warning: string | undefined } | PreviewError;
 
@@ -121,14 +122,14 @@ export class PreviewRenderer {
       if (inputs instanceof Blocked) return inputs;
       return await this.#renderer.render(release, source, { inputs, target, signal });
     });
-    if (rendered instanceof Blocked) return { error: rendered.message };
+    if (rendered instanceof Blocked) return { error: rendered.message, isPending: rendered.reason === "Progressing" };
     return { ...rendered, release, warning: describeUnfixedInputs(release, request.followsSource) };
   }
 }
 
 /** Describes a pending artifact or a rejected request. @throws any other error */
 function describeError(error: unknown): PreviewError {
-  if (error instanceof ArtifactPendingError) return { error: error.message };
+  if (error instanceof ArtifactPendingError) return { error: error.message, isPending: true };
   if (!(error instanceof StatusError)) throw error;
   // The message of a rejected request may quote Secret data.
   const quota = error.status.details?.causes?.find(({ reason }) => reason === QUOTA_CAUSE);
