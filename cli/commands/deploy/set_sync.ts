@@ -23,6 +23,7 @@ import {
   parseStepRevision,
   readReleaseState,
 } from "../../../shared/api/state/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { checkStatus, describeRollout, formatSet, RevisionTracker } from "../../../shared/relations/mod.ts";
 import { sendAction, sendPatch, toWaitOptions } from "../common/change.ts";
@@ -33,7 +34,7 @@ import { withConnection } from "../../common/connect.ts";
 import { formatError } from "../../common/format_error.ts";
 import { parseFormat } from "../../common/output.ts";
 import { runTargetAction, type WaitContext } from "../../common/target_action.ts";
-import type { Selection } from "../../common/targets.ts";
+import type { Selection, Target } from "../../common/targets.ts";
 import { requireUnpaused, waitForFetch } from "../../wait/fetch.ts";
 import { poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
 import { findOwningSet, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
@@ -71,11 +72,7 @@ export async function syncRepositories(selection: Selection, options: SetOptions
     runTargetAction<GitRepository>(api, selection, {
       format,
       io,
-      async request(target) {
-        const request = `${new Date(io.clock.now()).toISOString()} ${crypto.randomUUID().slice(0, 8)}`;
-        const annotations = { [SYNC_REQUESTED_AT]: request, [FETCH_REQUESTED_AT]: request };
-        return requireUnpaused(await sendPatch<GitRepository>(api.client, target, { annotations }, options));
-      },
+      request: (target) => requestFetch(api.client, target, io.clock, options),
       wait: !options.wait
         ? undefined
         : (requested, context) =>
@@ -85,6 +82,18 @@ export async function syncRepositories(selection: Selection, options: SetOptions
           ? `${title} fetched\nrevision: ${status?.artifact?.revision}`
           : `${title} ${options.dryRun ? "would be fetched (dry run)" : "will be fetched"}`,
     }));
+}
+
+/** @throws Error if the GitRepository is paused */
+export async function requestFetch(
+  client: KubeClient,
+  target: Target,
+  clock: Clock,
+  options: Pick<SetOptions, "dryRun" | "reason"> = {},
+): Promise<GitRepository> {
+  const request = `${new Date(clock.now()).toISOString()} ${crypto.randomUUID().slice(0, 8)}`;
+  const annotations = { [SYNC_REQUESTED_AT]: request, [FETCH_REQUESTED_AT]: request };
+  return requireUnpaused(await sendPatch<GitRepository>(client, target, { annotations }, options));
 }
 
 /**

@@ -79,7 +79,8 @@ function formatCells(row: HistoryRow): string[] {
     row.finishedAt,
     row.result,
     shortenRevisions(
-      [revision, valuesRevision && `values ${valuesRevision}`, describeImages(images)].filter(Boolean).join(", "),
+      [revision, valuesRevision && `values ${valuesRevision}`, describeImages(images) || row.versions?.[0]]
+        .filter(Boolean).join(", "),
     ),
     row.trigger,
     row.by,

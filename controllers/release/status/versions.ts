@@ -11,7 +11,7 @@ import {
   rendersSecrets,
 } from "../../../shared/api/mod.ts";
 import { listImages } from "../../../shared/api/preview/mod.ts";
-import { parseChart } from "../../../shared/api/state/mod.ts";
+import { parseChart, shortenImage } from "../../../shared/api/state/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { redactImages, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -24,6 +24,7 @@ import type { Outcome } from "./outcome.ts";
 
 /** Limits the size of a version. */
 const MAX_IMAGES = 20;
+const MAX_HISTORY_IMAGES = 3;
 
 /**
  * Records the version that an apply sends. It is the running one only if no rollout has to verify it.
@@ -40,6 +41,11 @@ export function recordAppliedVersion(
   status.versions = isVerified(status, release)
     ? { running: version }
     : { ...running && { running }, rollout: version };
+  const entry = status.history?.at(-1);
+  if (!release.spec.source.chart || !version.images || entry?.result !== "Progressing" || entry.versions) return;
+  const isOld = (image: string): number => Number(running?.images?.includes(image) ?? false);
+  const images = version.images.toSorted((a, b) => isOld(a) - isOld(b)).map(shortenImage);
+  status.history = status.history!.with(-1, { ...entry, versions: [...new Set(images)].slice(0, MAX_HISTORY_IMAGES) });
 }
 
 /** Moves `status.versions.rollout` to `status.versions.running` when the rollout succeeds. Stopping the Release reverses that. */

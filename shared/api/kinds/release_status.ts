@@ -266,6 +266,9 @@ export const releaseStatus = z.object({
         "For a parent, up to 20 objects that could not be applied, as group|kind|namespace|name.",
       ),
       renderRef: z.string().describe("Name of the Render that was rolled out."),
+      versions: atomicList(z.string()).optional().describe(
+        "For a chart from a registry, whose revision does not identify its values, up to three images. New ones come first.",
+      ),
       action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(
         "Determines which Helm hooks run. Install means that no Render was fully applied before, or that the chart has moved. Rollback means that a pin or spec.remediation selected an earlier Render.",
       ),

@@ -63,7 +63,14 @@ export async function previewReleaseReturn(api: ApiConnection, release: Release,
   const commits = toCommitRows(
     await fetchCommitRange(api.client, release, activeRender(status)!.revision, row.revision, io.printError),
   );
-  if (commits.length > 0) io.printError(formatRows(commits));
+  const [running = [], target = []] = [from, row.renderRef].map((name) =>
+    status.history?.findLast(({ renderRef, versions }) => renderRef === name && versions)?.versions
+  );
+  const changed = [[running, target], [target, running]].map(([own, other]) =>
+    own!.filter((image) => !other!.includes(image)).join(", ")
+  );
+  const rows = [...changed.every(Boolean) ? [["Versions:", changed.join(" -> ")]] : [], ...commits];
+  if (rows.length > 0) io.printError(formatRows(rows));
   await warnAboutSecrets(api, metadata, {
     resource: "releases",
     name: metadata.name,

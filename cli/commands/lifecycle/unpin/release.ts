@@ -7,6 +7,7 @@ import {
   matchesRevision,
   type Release,
   RELEASE_SET,
+  RELEASES,
   removeImageName,
   shortenRevisions,
   SYNC_REQUESTED_AT,
@@ -20,6 +21,7 @@ import { sendAction } from "../../common/change.ts";
 import { type CommandIo, releasePath } from "../../common/shared.ts";
 import type { PinOptions } from "../set_pin.ts";
 import { askForFix, OPTIONAL_WAIT_MS, warnOnFailure } from "./ask_for_fix.ts";
+import { fetchManifest, readParent } from "./fetch_manifest.ts";
 
 type Limit = Pick<PollOptions, "clock" | "timeoutMs">;
 
@@ -37,6 +39,7 @@ export async function unpinRelease(
   // A plain unpin needs no permission to read the Release.
   const before = await (revision ? reading : ignoreForbidden(reading));
   const rollback = before && findOpenRollback(before);
+  if (rollback && !revision && !dryRun) await warnOnFailure(fetchManifest(client, before, brief), io.printError);
   let fix: string | undefined;
   if (revision) fix = await findFix(client, before!, revision, dryRun ? undefined : limit, io);
   else if (rollback && io.confirm && !dryRun) {
@@ -75,14 +78,20 @@ async function findFix(
   const { name, labels } = stored.metadata;
   const failure = `Cannot unpin Release "${name}" with the fix "${fix}"`;
   let release = stored;
-  if (!await hasRendered(client, release, fix, io)) {
+  // The chart version that was rolled back does not say which values it has.
+  const isAmbiguous = limit && stored.spec.source.chart &&
+    matchesRevision(findOpenRollback(stored)?.replaced.revision, fix);
+  if (isAmbiguous || !await hasRendered(client, release, fix, io)) {
     if (!limit) throw new Error(`${failure}: the Release has not rendered it, and a dry run fetches nothing`);
     if (labels?.[RELEASE_SET] && stored.spec.pin) {
       throw new Error(
         `${failure}: its ReleaseSet does not update it while it is pinned. Unpin it without --revision first`,
       );
     }
-    io.printError(`fetching, because Release "${name}" has not seen ${fix}`);
+    io.printError(`fetching, because Release "${name}" may not have seen ${fix}`);
+    const fetching = fetchManifest(client, release, limit);
+    const needsManifest = hasNoRepository(stored) && (isAmbiguous || isHash(fix));
+    await (needsManifest ? fetching : warnOnFailure(fetching, io.printError));
     await fetchSource(client, release, limit);
     release = await poll<Release>(async (signal) => {
       const current = await rereadRelease(client, stored, signal);
@@ -101,7 +110,11 @@ async function findFix(
   if (isHash(fix) && (await fetchCommitRange(client, release, undone, fix, io.printError))?.isUndone) {
     throw new Error(`${failure}: it is older than ${shortenRevisions(undone!)}, which was rolled back`);
   }
-  return release.status?.next?.renderRef ?? fix;
+  const renderRef = release.status?.next?.renderRef;
+  if (replaced && replaced.renderRef === renderRef) {
+    io.printError(`warning: with ${fix}, Release "${name}" deploys exactly what was rolled back`);
+  }
+  return renderRef ?? fix;
 }
 
 /** Whether the Render that the Release deploys without its pin has the revision, or a later commit. */
@@ -112,9 +125,23 @@ async function hasRendered(client: KubeClient, release: Release, revision: strin
   if (newest?.renderRef === revision || names.some((name) => matchesRevision(name, revision))) return true;
   const standIn = await resolveCommit(client, release, revision);
   if (!standIn) return false;
+  if (hasNoRepository(release)) return await hasManifestOf(client, release, revision);
   // Without a pending Render, the source has what the Release runs, as it does after a revert.
   if (!next || standIn.rendered === next.revision) return true;
   return (await fetchCommitRange(client, release, standIn.revision, next.revision, io.printError))?.isUndone === false;
+}
+
+/** A commit then reaches the Release only through its manifest. */
+function hasNoRepository({ spec: { source, render } }: Release): boolean {
+  return !source.git && !render.helm?.valuesRepository;
+}
+
+/** Whether the parent has applied the commit, and the Release has rendered its current spec since. */
+async function hasManifestOf(client: KubeClient, release: Release, commit: string): Promise<boolean> {
+  const parent = await readParent(client, release);
+  if (!parent || !(await resolveCommit(client, parent, commit))?.isApplied) return false;
+  const { metadata } = await client.get<Release>(RELEASES, release.metadata);
+  return release.status?.observedGeneration === metadata.generation;
 }
 
 /** Fetches the source with a sync that approves no new Render. */

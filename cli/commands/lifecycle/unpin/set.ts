@@ -22,6 +22,7 @@ import { runSetRequest, type SetRequestContext, warnIfPaused } from "../../commo
 import type { CommandIo } from "../../common/shared.ts";
 import { fetchRevision, type PinOptions } from "../set_pin.ts";
 import { askForFix, OPTIONAL_WAIT_MS, warnOnFailure } from "./ask_for_fix.ts";
+import { fetchManifest } from "./fetch_manifest.ts";
 
 export function unpinSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
   if (options.overrideFreeze !== undefined) {
@@ -34,6 +35,10 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
     const rolledBack = listSteps(stored).map((one) => one.step)
       .filter((one) => one === (step ?? one) && findRolledBackRevision(stored, one));
     let before = stored;
+    if (rolledBack.length > 0 && !options.dryRun && !getRevision(stored, options.revision)) {
+      const limit = { clock: context.api.clock, timeoutMs: Math.min(context.timeoutMs, OPTIONAL_WAIT_MS) };
+      await warnOnFailure(fetchManifest(client, stored, limit), report);
+    }
     let fix = options.revision && await fetchRevision(stored, options.revision, options, context, true);
     if (!fix && rolledBack.length > 0 && !options.dryRun) {
       before = await warnOnFailure(fetchAndCompare(stored, rolledBack, context), report) ?? stored;

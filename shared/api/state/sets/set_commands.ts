@@ -98,9 +98,11 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
     case "WaitingForApproval":
       return [
         // A step that requires an approval would still need it after the fix is named.
-        ...status.withheld && set.spec.strategy.steps?.[step - 1]?.approval !== "Required"
-          ? [run("unpin", formatStepFlags(set, step, nextRevision), "name it as the fix, if it needs no further one")]
-          : [],
+        ...!status.withheld
+          ? []
+          : set.spec.strategy.steps?.[step - 1]?.approval === "Required"
+          ? [run("diff", "", "review what would return, and push a fix")]
+          : [run("unpin", formatStepFlags(set, step, nextRevision), "name it as the fix, if it needs no further one")],
         run(
           "approve",
           formatStepFlags(set, step, nextRevision),
