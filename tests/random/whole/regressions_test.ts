@@ -178,7 +178,8 @@ const SCRIPTS = {
   "a rollback runs the migration on a cluster whose first installation has failed":
     "app a kustomize unverified hook tagged depends annex previews traced set approval three upto soak gated queue rollback half zoned retain settling child; sleep 70; tag a; tag a; sleep 3; network hub slow 1; sleep 1; open 2; sleep 1; kill observer 45; sleep 1; host missing 45; sleep 8; host missing 45; sleep 1; backup; sleep 1; commit a:image a:option polled; sync a-c1 --wait; sleep 1; network c1 404 45; sleep 1; retire a-c1 --wait; tag a polled; sleep 18; waitroot",
   "only the second step waits for its window": "app a stepwindow; sleep 75; commit a:own; sleep 30",
-  "Pods restart with their configuration, as planned": "app a reloads; sleep 18; plan a:lib; sleep 18",
+  "Pods restart with their configuration, as planned":
+    "app a reloads; sleep 18; plan a:lib; sleep 18; plan a:extra; sleep 18",
   "the digest of a configuration survives a restore":
     "app a reloads; sleep 18; backup; restore; sleep 40; commit a:extra; sleep 18",
 };
