@@ -1,7 +1,7 @@
 /** Entry point of the `convoy` program. Run `deno run -A mod.ts --help` to list its commands. @module */
 import process from "node:process";
 import { createConfirm } from "./cli/common/confirm.ts";
-import { VERSION } from "./cli/common/version.ts";
+import { VERSION } from "./shared/base/version/mod.ts";
 import { loadCommands } from "./cli/load_commands.ts";
 import { runCommands } from "./cli/run_commands.ts";
 import { tuneAllocator } from "./shared/base/allocator/mod.ts";

@@ -20,7 +20,7 @@ import {
   unionAuthenticator,
   withImpersonation,
 } from "./serving/mod.ts";
-import { findUnservedResources, loadEncryptionFile } from "./storage/mod.ts";
+import { findUnservedResources, loadEncryptionFile, recordVersion } from "./storage/mod.ts";
 import { openAdmission, openRecorder } from "./convoy/admission/mod.ts";
 import { openRestoreGate, serveBackups } from "./backup/mod.ts";
 import { expireEvents } from "./maintenance/expire_events.ts";
@@ -50,6 +50,7 @@ import { openAggregation } from "./aggregated/mod.ts";
 import { connectToHost } from "./startup/host.ts";
 import { createLocalCluster } from "./startup/local_cluster.ts";
 import { startSharedUi } from "./startup/shared_ui.ts";
+import { refuseNewerStore } from "./startup/newer_store.ts";
 import { switchMode } from "./startup/switch_mode.ts";
 import { rewriteStale } from "./maintenance/rewrite_stale.ts";
 import { isUiPath, withUi } from "./ui/mod.ts";
@@ -121,6 +122,8 @@ async function start(
   const storage = options.wrapStorage?.(opened) ?? opened;
   await awaitStorage(storage, { logger, signal: options.signal });
   await credentials.start(encryption === credentials.secret ? storage : undefined);
+  await refuseNewerStore(storage);
+  await recordVersion(storage);
   const oidc = options.tokens?.oidc;
   const tokens = await openTokens({
     ...options.tokens,

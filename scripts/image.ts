@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Option } from "commander";
-import { VERSION } from "../cli/common/version.ts";
+import { VERSION } from "../shared/base/version/mod.ts";
 import { DIST } from "./build/bundle.ts";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { writeArchive } from "./image/archive.ts";

@@ -16,16 +16,18 @@ import {
 } from "../../shared/api/mod.ts";
 import { equalJson, isObject, stringifyJson } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
+import { VERSION_KEY } from "../storage/mod.ts";
 
 const SERVER_MANAGERS = ["convoy-apiserver", "clusterrole-aggregation-controller"];
 const SOURCE_KINDS = ["GitRepository", "HelmRegistry", "OCIRegistry"];
 /** All annotations of an object must fit in 256 KiB. */
 const MAX_RECORDED_MUTATIONS_BYTES = 64 * 1024;
 
-/** Whether running processes authenticate with this object, so that an existing one must be preserved. */
-export function isProcessCredential(key: string): boolean {
-  return /^\/core\/(secrets\/[^/]+\/convoy-(artifacts|inspect)|serviceaccounts\/[^/]+\/convoy-(controller-manager|observer))$/
-    .test(key);
+/** Whether this is a credential or the version of running processes, so that an existing one must be preserved. */
+export function isUsedByProcesses(key: string): boolean {
+  return key === VERSION_KEY ||
+    /^\/core\/(secrets\/[^/]+\/convoy-(artifacts|inspect)|serviceaccounts\/[^/]+\/convoy-(controller-manager|observer))$/
+      .test(key);
 }
 
 /** Whether an API server created the object and no user has changed it. */

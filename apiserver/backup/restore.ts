@@ -9,12 +9,14 @@ import { failure, type Unstructured } from "../../shared/kube/client/mod.ts";
 import {
   listStoragePages,
   NAMESPACE_BINDINGS,
+  readLaterVersion,
   type Storage,
   StorageConflict,
   StorageUnreadable,
+  VERSION_KEY,
 } from "../storage/mod.ts";
 import { RESTORE_KEY, type RestoreMarker } from "./gate.ts";
-import { haveSameContent, isBootstrapObject, isProcessCredential, markRestored, suspendIfChanged } from "./objects.ts";
+import { haveSameContent, isBootstrapObject, isUsedByProcesses, markRestored, suspendIfChanged } from "./objects.ts";
 import {
   type BackupRecord,
   backupRecord,
@@ -96,6 +98,12 @@ async function checkRecord(
   const { storage, codec } = store;
   const { key } = record;
   const object = decodeObject(store, record);
+  const later = key === VERSION_KEY && readLaterVersion(stringifyJson(object));
+  if (later) {
+    throw rejection(
+      `the backup is from Convoy ${later}. Restore it with that version or a later one, or use an earlier backup`,
+    );
+  }
   storage.checkSize?.(key, stringifyJson(object));
   if ((record.decrypted || getKeyName(record)) && !plaintext && !getKeyName(encodeRecord(key, "", codec))) {
     throw rejection(`${key} was encrypted, and this store would not encrypt it. Enable encryption, or add --plaintext`);
@@ -108,7 +116,7 @@ async function checkRecord(
     );
   }
   const current = await storage.get(key);
-  if (!current || mayReplace || isProcessCredential(key)) return;
+  if (!current || mayReplace || isUsedByProcesses(key)) return;
   const existing = parseObject(current.value);
   if (!isBootstrapObject(existing) && !haveSameContent(existing, object)) throw notEmpty(key);
 }
@@ -139,7 +147,7 @@ async function writeRecord(
   { aggregated }: RestoreRequest,
 ): Promise<void> {
   if (record.key.startsWith(PLAN_PREFIX)) return;
-  if (isProcessCredential(record.key) && await store.storage.get(record.key)) return;
+  if (isUsedByProcesses(record.key) && await store.storage.get(record.key)) return;
   const object = decodeObject(store, record);
   const currentSet = object.kind === "ReleaseSet" && await store.storage.get(record.key);
   if (currentSet) suspendIfChanged(object, parseObject(currentSet.value));

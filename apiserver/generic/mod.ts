@@ -20,6 +20,8 @@ export {
   type NameRule,
   qualifiedNameErrors,
 } from "./validation/names.ts";
+export { pruneUnknownFields } from "./schema/prune.ts";
+export { validateBySchema } from "./validation/schema.ts";
 export { inProcessTransport } from "./transport_inprocess.ts";
 export { KeyQueue } from "./gc/key_queue.ts";
 export { editStored } from "./gc/store_edit.ts";

@@ -26,4 +26,5 @@ export { SqliteStorage } from "./sqlite/store.ts";
 export { syncFolder } from "./sqlite/wal.ts";
 export { type EncodedValue, ENCRYPTED, lacksKeys, plainCodec, type ValueCodec } from "./value_codec.ts";
 export { follow, type Follower } from "./follow.ts";
-export { AGGREGATED_KEY, NAMESPACE_BINDINGS } from "./reserved_keys.ts";
+export { AGGREGATED_KEY, NAMESPACE_BINDINGS, VERSION_KEY } from "./reserved_keys.ts";
+export { readLaterVersion, recordVersion } from "./last_version.ts";

@@ -1,7 +1,7 @@
 /** Describes the third-party code in the bundle. @module */
 import { readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { VERSION } from "../../cli/common/version.ts";
+import { VERSION } from "../../shared/base/version/mod.ts";
 import { ROOT } from "../repository.ts";
 
 interface NpmPackage {

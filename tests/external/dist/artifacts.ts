@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { VERSION } from "../../../cli/common/version.ts";
+import { VERSION } from "../../../shared/base/version/mod.ts";
 import { run } from "../../../scripts/build/run.ts";
 import { ROOT } from "../../../scripts/repository.ts";
 import { eventually } from "../../support/base/eventually.ts";

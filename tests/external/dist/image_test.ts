@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { VERSION } from "../../../cli/common/version.ts";
+import { VERSION } from "../../../shared/base/version/mod.ts";
 import { run, withTempDir } from "../../../scripts/build/run.ts";
 import { ROOT } from "../../../scripts/repository.ts";
 import { GIT_REPOSITORIES, type GitRepository, SECRETS } from "../../../shared/api/mod.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { V8_FLAGS } from "../../../cli/common/self.ts";
-import { VERSION } from "../../../cli/common/version.ts";
+import { VERSION } from "../../../shared/base/version/mod.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { run, withTempDir } from "../../../scripts/build/run.ts";
 import { ROOT } from "../../../scripts/repository.ts";

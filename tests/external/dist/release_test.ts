@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { VERSION } from "../../../cli/common/version.ts";
+import { VERSION } from "../../../shared/base/version/mod.ts";
 import { run, withTempDir } from "../../../scripts/build/run.ts";
 import { ROOT } from "../../../scripts/repository.ts";
 import { condaBin, hasMicromamba } from "../../support/programs/conda.ts";

@@ -1,7 +1,7 @@
 /** Checks what the chart renders. These tests need Helm but no cluster. @module */
 import assert from "node:assert/strict";
 import { CLUSTER_ROLES } from "../../../apiserver/auth/rbac/bootstrap.ts";
-import { VERSION } from "../../../cli/common/version.ts";
+import { VERSION } from "../../../shared/base/version/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { findProgram, kubernetesProgram, run } from "../../support/node/run.ts";
 import { hasMicromamba } from "../../support/programs/conda.ts";
