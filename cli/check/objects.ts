@@ -99,5 +99,6 @@ function checkObject(check: string, { metadata, spec, status }: Checked, type: s
   const warning = status?.conditions?.find((c) =>
     ["CredentialsExpiring", "InClusterUnapproved"].includes(c.type) && c.status === "True"
   );
+  if (warning && type === "Ready") return report("warning", `${warning.reason}: ${warning.message}`, CREDENTIALS_FIX);
   return warning && explain("warning", warning);
 }

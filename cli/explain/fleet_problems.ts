@@ -409,6 +409,8 @@ function inspectSource(source: HelmRegistry): Finding[] {
   const failed = [...source.status?.artifacts ?? [], ...source.status?.dependencies ?? []].find((a) => a.reason);
   if (failed) return [{ state: "Failing", reason: failed.reason!, message: `${failed.name}: ${failed.message}` }];
   const listed = findCondition(source.status?.conditions, PULL_REQUESTS_LISTED);
-  if (!listed || listed.reason === "Succeeded") return [];
-  return [{ state: listed.status === "False" ? "Failing" : "Waiting", reason: listed.reason, message: listed.message }];
+  const expiring = requireFalse(source, "CredentialsExpiring");
+  if (!listed || listed.reason === "Succeeded") return expiring;
+  const { status, reason, message } = listed;
+  return [{ state: status === "False" ? "Failing" : "Waiting", reason, message }, ...expiring];
 }

@@ -59,6 +59,8 @@ export interface GitHostOptions {
   /** A request that it denies throws HostDeniedError. */
   hosts?: SessionOptions["hosts"];
   cache?: ResponseCache;
+  /** Whether Convoy replaces the token before it expires, as for a GitHub App. */
+  renewsToken?: boolean;
   /** Runs each write when it is its turn. */
   pace?: ((write: () => Promise<HttpResponse>) => Promise<HttpResponse>) | undefined;
   clock: Clock;
@@ -71,6 +73,7 @@ export class GitHostClient {
   /** The path of the repository. */
   readonly root: string;
   readonly #cache: ResponseCache;
+  #expiryHeader: string | null = null;
 
   constructor(private readonly options: GitHostOptions) {
     const { type, repository, cache } = options;
@@ -99,6 +102,19 @@ export class GitHostClient {
 
   async listFirstPage<T>(path: string, item: z.ZodType<T>): Promise<T[]> {
     return (await this.#getPage(`${path}?per_page=${PAGE_SIZE}`, z.array(item))).value;
+  }
+
+  /** Returns when the token expires, in ms since the epoch. GitHub says so in each response, and Gitea's tokens never do. */
+  async getTokenExpiry(): Promise<number | undefined> {
+    if (this.options.renewsToken) return undefined;
+    let time = this.#expiryHeader;
+    if (this.type === "GitLab") {
+      const response = await this.send("GET", "personal_access_tokens/self");
+      // Only an access token may make this request.
+      if (response.status >= 400 && response.status <= 404) return undefined;
+      time = this.parse(response, z.object({ expires_at: z.string().nullable() })).expires_at;
+    }
+    return Date.parse(time ?? "") || undefined;
   }
 
   /** Returns a response of any status. */
@@ -137,6 +153,7 @@ export class GitHostClient {
       );
     });
     this.#cache.notBefore = clock.monotonic() + getRequestedDelay(response, clock.now());
+    this.#expiryHeader = response.headers.get("github-authentication-token-expiration");
     return response;
   }
 

@@ -26,7 +26,12 @@ export async function withGitHost<T>(
     }
     // Gitea accepts both passwords and tokens in basic authentication. For the others, the password must be a token.
     if (login?.password && options.type !== "Gitea") login = { bearerToken: login.password };
-    return use(new GitHostClient({ ...options, authorization: formatAuthorization(login), tls: readTls(values) }));
+    const access = {
+      authorization: formatAuthorization(login),
+      tls: readTls(values),
+      renewsToken: resolved !== secret,
+    };
+    return use(new GitHostClient({ ...options, ...access }));
   }
   if (new SecretValues(secret).get("token")) return await signIn(secret);
   return await apps.withLogin(secret, options.apiURL, options.signal, signIn);

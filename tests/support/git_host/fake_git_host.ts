@@ -36,6 +36,8 @@ export class FakeGitHost {
   readonly requests: string[] = [];
   /** The accepted token. Undefined accepts any request. One that starts with `ghs_` belongs to a GitHub App. */
   token: string | undefined;
+  /** Midnight UTC on GitLab, which reports only the date. */
+  tokenExpiresAt: number | undefined;
   maxPageSize = 100;
   /** The number of requests that are left until `resetAt`. */
   quota = { remaining: 1e6, resetAt: 0 };
@@ -115,6 +117,10 @@ export class FakeGitHost {
     const prefix = isGitHub ? "x-ratelimit" : "ratelimit";
     response.headers.set(`${prefix}-remaining`, String(this.quota.remaining));
     response.headers.set(`${prefix}-reset`, String(Math.ceil(this.quota.resetAt / 1000)));
+    if (isGitHub && this.tokenExpiresAt) {
+      const time = new Date(this.tokenExpiresAt).toISOString().replace("T", " ").replace(/\..*/, " UTC");
+      response.headers.set("github-authentication-token-expiration", time);
+    }
     if (response.status === 429) {
       response.headers.set("retry-after", String(Math.ceil((this.quota.resetAt - this.now()) / 1000)));
     }
@@ -127,6 +133,11 @@ export class FakeGitHost {
       return this.token?.startsWith("ghs_")
         ? fail(403, "Resource not accessible by integration")
         : Response.json({ id: TOKEN_USER });
+    }
+    if (url.pathname.endsWith("/v4/personal_access_tokens/self")) {
+      return Response.json({
+        expires_at: this.tokenExpiresAt ? new Date(this.tokenExpiresAt).toISOString().slice(0, 10) : null,
+      });
     }
     if (/^(\/api)?\/graphql$/.test(url.pathname)) {
       return Response.json({ data: { viewer: { databaseId: TOKEN_USER } } });

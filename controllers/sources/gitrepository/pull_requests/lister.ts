@@ -9,6 +9,7 @@ import {
   PULL_REQUESTS_LISTED,
   type PullRequestRef,
   type PullRequestsStatus,
+  type Secret,
   type SourceStatus,
 } from "../../../../shared/api/mod.ts";
 import { isCurrent } from "../../../../shared/api/state/mod.ts";
@@ -38,10 +39,12 @@ import {
   withTimeLimit,
 } from "../../common/mod.ts";
 import { type Listing, listPullRequests } from "./listing.ts";
+import { describeExpiry, readTokenExpiry, type TokenExpiry } from "./token_expiry.ts";
 import { formatCount } from "../../../../shared/base/format/mod.ts";
 
 /** A status that the API server rejects for its size would also block new commits. */
 const MAX_LISTING_BYTES = 256 * 1024;
+const EXPIRING = "CredentialsExpiring";
 
 interface ListerInputs {
   get(key: string): GitRepository | undefined;
@@ -59,6 +62,9 @@ interface Poll {
   failures: number;
   listing?: PullRequestsStatus;
   condition?: ListingCondition;
+  /** Unset until the host has accepted a token. */
+  token?: TokenExpiry | undefined;
+  expiring?: ListingCondition | undefined;
   commitTimes: LRUCache<string, number>;
 }
 
@@ -102,20 +108,27 @@ export class PullRequestLister {
     if (status === "False" && message !== before.condition?.message) {
       events.event(repository, "Warning", "FetchFailed", message);
     }
-    if (!equalJson([poll.listing, poll.condition], [before.listing, before.condition])) this.inputs.requestWrite(key);
+    poll.expiring = describeExpiry(poll.token, clock.now());
+    if (poll.expiring && poll.expiring.message !== findCondition(repository.status?.conditions, EXPIRING)?.message) {
+      events.event(repository, "Warning", poll.expiring.reason, poll.expiring.message);
+    }
+    const listResults = ({ listing, condition, expiring }: Poll): unknown[] => [listing, condition, expiring];
+    if (!equalJson(listResults(poll), listResults(before))) this.inputs.requestWrite(key);
     return { after: Math.max(nextFetchDelay(durationMs(spec.interval), poll.failures), getRateLimitWait()) };
   }
 
   /** Returns `status` with the newest listing and its condition. Without a result, the stored ones stay. */
   amendStatus(repository: GitRepository, { pullRequests: _, ...status }: SourceStatus): SourceStatus {
     if (!isListed(repository)) {
-      const conditions = status.conditions?.filter(({ type }) => type !== PULL_REQUESTS_LISTED);
+      const conditions = status.conditions?.filter(({ type }) => type !== PULL_REQUESTS_LISTED && type !== EXPIRING);
       return { ...status, ...(conditions && { conditions }) };
     }
     const poll = this.#findPoll(repository);
     const pullRequests = poll?.listing ?? repository.status?.pullRequests;
-    if (poll?.condition) {
-      const condition = { type: PULL_REQUESTS_LISTED, ...poll.condition, observedGeneration: poll.generation };
+    if (poll?.token && !poll.expiring) status.conditions = status.conditions?.filter(({ type }) => type !== EXPIRING);
+    for (const [type, result] of [[PULL_REQUESTS_LISTED, poll?.condition], [EXPIRING, poll?.expiring]] as const) {
+      if (!result) continue;
+      const condition = { type, ...result, observedGeneration: poll!.generation };
       status.conditions = setCondition(status.conditions, condition, this.ctx.clock.now());
     }
     if (!pullRequests) return status;
@@ -144,8 +157,8 @@ export class PullRequestLister {
     const result = await this.#withClient(
       repository,
       { ...address, cache: poll.responses, signal },
-      (client) =>
-        listPullRequests({
+      async (client, secret) => {
+        const listing = await listPullRequests({
           client,
           spec: repository.spec.pullRequests!,
           branch,
@@ -155,7 +168,10 @@ export class PullRequestLister {
           deployed: new Set(deployed.map(({ number }) => number)),
           commitTimes: poll.commitTimes,
           now: this.ctx.clock.now(),
-        }),
+        });
+        poll.token = await readTokenExpiry(client, secret, poll.token);
+        return listing;
+      },
     );
     const { unread: _unread, mergeError: _mergeError, ...listing } = result;
     if (Buffer.byteLength(JSON.stringify(listing)) > MAX_LISTING_BYTES) {
@@ -178,7 +194,7 @@ export class PullRequestLister {
   async #withClient<T>(
     { spec, metadata: { namespace = "" } }: GitRepository,
     options: { apiURL: string; repository: string; cache: ResponseCache; signal: AbortSignal },
-    use: (client: GitHostClient) => Promise<T>,
+    use: (client: GitHostClient, secret: Secret | undefined) => Promise<T>,
   ): Promise<T> {
     const { client, clock } = this.ctx;
     const { type, secretRef = spec.secretRef } = spec.pullRequests!;
@@ -193,7 +209,8 @@ export class PullRequestLister {
       );
     }
     const login = { secret, apps: this.#githubApps, allowsAnonymous: isShared };
-    return await withGitHost({ ...options, ...login, hosts: getHostLimit(), type, clock }, use).catch((error) => {
+    const host = { ...options, ...login, hosts: getHostLimit(), type, clock };
+    return await withGitHost(host, (client) => use(client, secret)).catch((error) => {
       throw error instanceof HostDeniedError ? connectionFailure(error, new URL(options.apiURL).host) : error;
     });
   }

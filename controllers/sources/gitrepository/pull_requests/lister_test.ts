@@ -289,3 +289,26 @@ Deno.test("the address of the API follows from the Git URL", () => {
   }
   assert.equal(findDefaultAddress("Gitea", "file:///srv/apps"), undefined);
 });
+
+for (const type of ["GitHub", "GitLab"] as const) {
+  Deno.test(`${type}: a token is reported from a week before it expires until it is replaced`, async () => {
+    await using f = new Fixture(type);
+    f.host.tokenExpiresAt = Date.UTC(2026, 0, 10);
+    const readWarning = async () => {
+      await f.poll();
+      return f.repository.status!.conditions!.find(({ type }) => type === "CredentialsExpiring")?.message ?? "";
+    };
+    assert.equal(await readWarning(), "");
+    await f.clock.advance(49 * HOUR);
+    assert.match(await readWarning(), /^The token in Secret default\/git expires at 2026-01-10T00:00:00Z/);
+    assert.equal(f.host.requests.filter((request) => request.includes("tokens")).length, 0);
+    await f.clock.advance(7 * 24 * HOUR);
+    f.host.token = "renewed";
+    assert.match(await readWarning(), /expired at/);
+    f.restart();
+    assert.match(await readWarning(), /expired at/);
+    f.secret = { token: "renewed" };
+    f.host.tokenExpiresAt = undefined;
+    assert.equal(await readWarning(), "");
+  });
+}
