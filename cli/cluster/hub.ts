@@ -68,20 +68,19 @@ export function mergeOverrides({ secret }: HubState, flags: ConnectionOverrides)
   return overrides;
 }
 
-/** Returns the changes to the hub. @throws Error if they would move a Cluster's Releases to a different cluster */
+/** Describes the conflict if the name belongs to a different cluster. The status is newer than the Secret's annotation. */
+export function describeOtherCluster({ key, cluster, secret }: HubState, clusterId: string): string | undefined {
+  const knownId = cluster?.status?.clusterID ?? secret?.metadata.annotations?.[CLUSTER_ID];
+  if (!knownId || knownId === clusterId) return undefined;
+  const subject = cluster ? `Cluster ${keyOf(cluster)}` : `Secret ${keyOf({ metadata: secretMetadata(key) })}`;
+  return `${subject} points to a different cluster (ID ${knownId}, but the context has ID ${clusterId})`;
+}
+
+/** Returns the changes to the hub. */
 export function planHub(client: KubeClient, hub: HubState, registration: Registration, token: string): Change[] {
   const { key, cluster, secret } = hub;
   const { clusterId, entry, overrides, labels } = registration;
   const metadata = { ...secretMetadata(key), annotations: { [CLUSTER_ID]: clusterId } };
-  const otherId = [cluster?.status?.clusterID, secret?.metadata.annotations?.[CLUSTER_ID]]
-    .find((id) => id && id !== clusterId);
-  if (otherId) {
-    throw new Error(
-      `${cluster ? `Cluster ${keyOf(cluster)}` : `Secret ${keyOf({ metadata })}`} points to a different cluster ` +
-        `(ID ${otherId}, but the context has ID ${clusterId}); use another --name` +
-        (cluster ? "" : ", or delete the Secret if it is unused"),
-    );
-  }
   const kubeconfig = toYaml({
     apiVersion: "v1",
     kind: "Config",
@@ -106,16 +105,14 @@ export function planHub(client: KubeClient, hub: HubState, registration: Registr
 /** Waits for the Cluster controller to probe the target with the current Secret. Returns the Reachable condition. */
 export async function waitForProbe(
   client: KubeClient,
-  { key, cluster }: HubState,
+  { key }: HubState,
   timeoutMs: number,
   clock: Clock,
 ): Promise<Condition> {
   // The status of an existing Cluster may describe its previous Secret, so request a new probe.
-  const request = cluster && new Date(clock.now()).toISOString();
-  if (request) {
-    const body = { metadata: { annotations: { [SYNC_REQUESTED_AT]: request } } };
-    await client.patch(CLUSTERS, key, { type: "merge", body });
-  }
+  // The request also starts a search for untracked objects.
+  const body = { metadata: { annotations: { [SYNC_REQUESTED_AT]: new Date(clock.now()).toISOString() } } };
+  await client.patch(CLUSTERS, key, { type: "merge", body });
   return await poll<Condition>(async (signal) => {
     const { metadata, status } = await client.get<Cluster>(CLUSTERS, key, { signal });
     const reachable = findCondition(status?.conditions, "Reachable");

@@ -8,7 +8,9 @@ import {
   type Release,
   RELEASES,
 } from "../../shared/api/mod.ts";
+import { quoteForShell } from "../../shared/base/format/mod.ts";
 import { getString, valueAt } from "../../shared/base/json_fields/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { type Change, planWrite } from "../cluster/changes.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { UsageError } from "../common/output.ts";
@@ -60,6 +62,12 @@ export async function planRoot(
   const liveSource = await getAdoptable<GitRepository>(api, GIT_REPOSITORIES, sourceName, name);
   const defined = directory.find("GitRepository", namespace, sourceName)?.object as GitRepository | undefined;
   const other = [liveSource, defined].find((source) => source && !hasRemote(checkout, source, urls));
+  if (other && defined && other !== defined && hasRemote(checkout, defined, urls)) {
+    throw new Error(
+      `GitRepository "${sourceName}" on the hub has another URL than in ${path}. If the repository has moved, push your ` +
+        `change and run: ${formatPatch(other, { url: defined.spec.url })}\nOtherwise, run "convoy bootstrap NAME"`,
+    );
+  }
   if (other) {
     throw new Error(
       `GitRepository "${sourceName}" ${other === defined ? `in ${path}` : "on the hub"} has another URL than this ` +
@@ -115,7 +123,7 @@ function findSourceName(directory: RootDirectory, { namespace, name }: Root, url
   return sources.find((source) => hasRemote(directory.checkout, source, urls))?.metadata.name ?? name;
 }
 
-/** Once the root has rendered a commit, only a commit changes its source. */
+/** Once the root has rendered a commit, only a commit changes its source, unless the followed branch is gone. */
 function planSource(
   { client }: ApiConnection,
   source: NewObject,
@@ -125,10 +133,23 @@ function planSource(
   // The root adds this field, so that no pull request is planned before the files are merged.
   const { pullRequests: _, ...spec } = source.spec;
   if (!live || !root?.status?.renders?.length) return planWrite(client, GIT_REPOSITORIES, { ...source, spec }, live);
-  if (!followsSameRef(live, source as unknown as GitRepository)) {
-    throw new Error(`GitRepository "${live.metadata.name}" follows another branch. Change it with a commit there`);
+  const { metadata } = source;
+  if (followsSameRef(live, source as unknown as GitRepository)) {
+    return planWrite(client, GIT_REPOSITORIES, { metadata }, live);
   }
-  return planWrite(client, GIT_REPOSITORIES, { metadata: source.metadata }, live);
+  const change = { ref: spec["ref"] ?? null };
+  if (findCondition(live.status?.conditions, "Ready")?.reason === "RefNotFound") {
+    return planWrite(client, GIT_REPOSITORIES, { metadata, spec: change }, live);
+  }
+  throw new Error(
+    `GitRepository "${live.metadata.name}" follows another branch. Change it with a commit there. ` +
+      `If that branch was renamed, push your change and run: ${formatPatch(live, change)}`,
+  );
+}
+
+function formatPatch({ metadata: { namespace, name } }: GitRepository, spec: object): string {
+  const patch = quoteForShell(JSON.stringify({ spec }));
+  return `kubectl patch gitrepositories.${GIT_REPOSITORIES.group} ${name} -n ${namespace} --type merge -p ${patch}`;
 }
 
 export function describeSource(

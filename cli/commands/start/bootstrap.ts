@@ -11,6 +11,7 @@ import {
 import { hasReason, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { type ApiConnection, withConnection } from "../../common/connect.ts";
+import { findDeployed } from "../../cluster/deployed.ts";
 import { buildAccess, buildRoot, markAdoptable } from "../../create/bootstrap.ts";
 import { buildSource, type NewSource } from "../../create/objects.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
@@ -119,7 +120,7 @@ async function bootstrapCheckout(
   const { url, branch, host } = plan.repository;
   io.print(`repository: ${url}, branch ${branch}, ${host ? `with plans on ${host.type}` : "without plans"}`);
   async function prepare(): Promise<void> {
-    if (options.rbac) await applyAccess(api, options, io.print);
+    await prepareHub(api, name, options, io);
     if (plan.notification && !dryRun) await checkRole(api, NOTIFICATIONS, plan.notification);
     for (const change of plan.changes) {
       await change.send(dryRun);
@@ -194,7 +195,7 @@ function describeRoot(
     source: { ...source, object: markAdoptable(source.object, root) },
     build: async (sourceName) => await buildRoot(root, sourceName!, options) as unknown as Release,
     describeDifferences,
-    prepare: async () => options.rbac ? await applyAccess(api, options, io.print) : undefined,
+    prepare: () => prepareHub(api, name, options, io),
   };
 }
 
@@ -213,6 +214,14 @@ function describeDifferences(existing: Release, release: Release): string | unde
   const field = Object.entries(summarize(releaseSpec.parse(release.spec)))
     .find(([field, value]) => value !== undefined && value !== live[field])?.[0];
   return field && `spec.${field}`;
+}
+
+async function prepareHub(api: ApiConnection, name: string, options: BootstrapOptions, io: CommandIo): Promise<void> {
+  const { client, namespace } = api;
+  const root = await ignoreNotFound(client.get(RELEASES, { namespace, name }));
+  const deployed = !root && await findDeployed(client, namespace);
+  if (deployed) io.printError(deployed);
+  if (options.rbac) await applyAccess(api, options, io.print);
 }
 
 /** Creates what is missing. An existing role is not changed, because an administrator may have narrowed it. */

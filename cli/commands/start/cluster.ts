@@ -8,7 +8,15 @@ import {
   deriveClusterName,
   findTargetContext,
 } from "../../cluster/context.ts";
-import { explainFailure, mergeOverrides, planHub, readHub, waitForProbe } from "../../cluster/hub.ts";
+import { waitForDeployed } from "../../cluster/deployed.ts";
+import {
+  describeOtherCluster,
+  explainFailure,
+  mergeOverrides,
+  planHub,
+  readHub,
+  waitForProbe,
+} from "../../cluster/hub.ts";
 import { type Permissions, planTarget, readClusterId, readToken, waitForToken } from "../../cluster/target.ts";
 import { connect, type ConnectOptions, createClient } from "../../common/connect.ts";
 import { collect } from "../../common/flags.ts";
@@ -24,6 +32,7 @@ interface AddFlags extends ConnectOptions, ConnectionOverrides, Permissions {
   targetKubeconfig?: string;
   name?: string;
   label?: string[];
+  replace?: boolean;
   dryRun?: boolean;
   timeout: string;
 }
@@ -41,6 +50,7 @@ const ADD_HELP: CommandHelp = {
   examples: {
     "Register two clusters": "convoy cluster add staging prod",
     "Register a cluster with a label": "convoy cluster add prod-eu -l env=prod",
+    "Replace a cluster that was rebuilt": "convoy cluster add prod-new --name prod --replace",
     "Preview access that is limited to one namespace": "convoy cluster add prod-eu --target-namespace shop --dry-run",
   },
 };
@@ -71,6 +81,7 @@ export function addCluster(program: Command, io: CommandIo): void {
       "--proxy-url <url>",
       "HTTP or SOCKS5 proxy from Convoy to the target; empty for none (default: the context's)",
     )
+    .option("--replace", "point an existing Cluster to this other cluster, and install its Releases there")
     .option("--dry-run", "check and print the changes without writing them")
     .option("--timeout <duration>", "time to wait for the token and for the connection check", "1m");
   addConnectOptions(add).action(async (contexts: string[], flags: AddFlags) => {
@@ -125,6 +136,13 @@ async function registerCluster(
   const overrides = mergeOverrides(hub, flags);
   const entry = await buildClusterEntry(config, overrides);
   const clusterId = await readClusterId(target).catch(failOn("target"));
+  const other = describeOtherCluster(hub, clusterId);
+  if (other && !flags.replace) {
+    throw new Error(`${other}; use another --name, or pass --replace to install its Releases on this one`);
+  }
+  if (other) {
+    printError(`note: ${other}. Convoy installs its Releases on the new cluster, and leaves the old one as it is`);
+  }
   const registration = { clusterId, entry, overrides, labels };
   // The hub must accept the objects before a credential is created on the target.
   const planHubWith = (token = "placeholder") => planHub(hubClient, hub, registration, token);
@@ -158,6 +176,8 @@ async function registerCluster(
     );
   }
   print(`Cluster ${namespace}/${name} is reachable at ${describeRoute(entry)}. ${reachable.message}`);
+  const deployed = !hub.cluster && !duplicate && await waitForDeployed(hubClient, hub.key, clock);
+  if (deployed) printError(deployed);
 }
 
 /** Omits the proxy's credentials. */

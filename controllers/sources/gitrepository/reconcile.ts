@@ -4,6 +4,7 @@ import {
   getOwnSyncRequest,
   GIT_REPOSITORIES,
   type GitRepository,
+  OWNER_ANNOTATION,
   type Secret,
   type SourceStatus,
 } from "../../../shared/api/mod.ts";
@@ -289,9 +290,12 @@ export class GitSourceReconciler {
     signal: AbortSignal,
   ): Promise<void> {
     const { metadata: { name }, spec: { interval } } = repository;
-    // The user may have pushed the branch since.
+    // The user may have pushed the branch since. A root cannot apply the commit that corrects its own source.
+    const rename = repository.status?.artifact && repository.metadata.annotations?.[OWNER_ANNOTATION]
+      ? '. If the branch was renamed, push that change of spec.ref to the new one. For the source of a root Release, then run "convoy bootstrap"'
+      : "";
     const message = reason === "RefNotFound" && !repository.spec.ref?.commit
-      ? `${cause}. The next fetch is within ${interval}, or now with "convoy sync gitrepo/${name}"`
+      ? `${cause}. The next fetch is within ${interval}, or now with "convoy sync gitrepo/${name}"${rename}`
       : cause;
     const before = findCondition(repository.status?.conditions, "Ready");
     const status = withHandledRequests<SourceStatus>(repository.status ?? {}, requests);

@@ -232,6 +232,67 @@ Deno.test("a pipeline on GitHub", async (t) => {
     await convoy("bootstrap");
     assert.equal(await readToken(), "dummy-new");
   });
+
+  await t.step("status and check warn about an expiring token until it is replaced", async () => {
+    const intercept = host.intercept!;
+    host.intercept = async (request, respond) => {
+      const isExpiring = request.headers.get("authorization") === "Bearer dummy-new";
+      const response = await intercept(request, respond);
+      const time = new Date(Date.now() + 2 * 86_400_000).toISOString().replace(/T.*/, " 00:00:00 UTC");
+      if (isExpiring) response.headers.set("github-authentication-token-expiration", time);
+      return response;
+    };
+    const read = async (line: string): Promise<string> =>
+      (await runConvoy(system.ready.kubeconfig!, ...line.split(" "))).out.replace(/\s+/g, " ");
+    const warning = /The token in Secret \S+fleet-git expires at .*convoy bootstrap/s;
+    await convoy("sync gitrepo/fleet --wait");
+    await eventually(async () => warning.test(await read("check")), { timeout: 30_000 });
+    assert.doesNotMatch(await read("check"), /Renew the kubeconfig/);
+    assert.match(await read("status"), warning);
+    Deno.env.set("CONVOY_GIT_TOKEN", host.token = "dummy-renewed");
+    await convoy("bootstrap");
+    await convoy("sync gitrepo/fleet --wait");
+    await eventually(async () => !warning.test(await read("check")));
+  });
+
+  await t.step("bootstrap follows a renamed branch, and ships nothing that awaits an approval", async () => {
+    write({ "apps/web/prod/app.yaml": APP.replace("VALUE", "unapproved") });
+    push();
+    await convoy("sync fleet --wait --timeout 60");
+    git("branch -m trunk stable");
+    write({ "hub/convoy-source.yaml": read("hub/convoy-source.yaml").replace("trunk", "stable") });
+    push();
+    await refuse("bootstrap", /follows another branch.*kubectl patch gitrepositories\S+ fleet .*"stable"/s);
+    const source = read("hub/convoy-source.yaml");
+    write({ "hub/convoy-source.yaml": source.replace("team/apps", "moved/apps") });
+    git(`remote set-url origin ${host.origin}/moved/apps.git`);
+    await refuse("bootstrap", /has moved.*kubectl patch .*moved\/apps/s);
+    write({ "hub/convoy-source.yaml": source });
+    git(`remote set-url origin ${host.origin}/team/apps.git`);
+    git("-C ../team/apps.git update-ref -d refs/heads/trunk");
+    await runConvoy(system.ready.kubeconfig!, "sync", "gitrepo/fleet", "--wait");
+    assert.match((await runConvoy(system.ready.kubeconfig!, "status")).out, /renamed.*convoy bootstrap/s);
+    assert.match(await convoy("bootstrap --timeout 60"), /branch stable.*fleet configured.*"fleet" rolled out/s);
+    write({ "apps/web/staging/app.yaml": APP.replace("VALUE", "next") });
+    push();
+    await convoy("sync fleet --wait --timeout 60");
+    await eventually(async () => (await readValues("web"))[0] === "next");
+    assert.deepEqual(await readValues("web"), ["next", "p"]);
+  });
+
+  await t.step("a new hub warns that the clusters run what another one deployed", async () => {
+    await using newHub = await startSystem({ clusters: [] });
+    const run = (line: string) => runConvoy(newHub.ready.kubeconfig!, ...line.split(" "));
+    Deno.env.set("CONVOY_GIT_TOKEN", host.token!);
+    const file = join(newHub.dir, "prod.kubeconfig");
+    writeFileSync(file, system.cluster("prod").kubeconfig());
+    const warning = /warning: .*Cluster default\/prod has \d+ objects of .*web-prod.*rollback.*convoy pause/s;
+    assert.match((await run(`cluster add prod --target-kubeconfig ${file}`)).err, warning);
+    const { err } = await run("bootstrap --dry-run --no-plans");
+    assert.match(err, warning);
+    assert.equal((await run(/convoy (pause .+)/.exec(err)![1]!)).code, 0);
+    assert.doesNotMatch(await convoy("bootstrap --dry-run"), /that this hub does not have/);
+  });
 });
 
 Deno.test("bootstrap on GitLab checks both roles, and uses the directory's source of its branch", async () => {
