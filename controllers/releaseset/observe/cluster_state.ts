@@ -41,6 +41,7 @@ export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[
       podsUnknown: existing.find((m) => m.podsUnknown)?.podsUnknown,
       isDown: existing.some((m) => m.isDown),
       tolerated: existing.find((m) => m.tolerated)?.tolerated,
+      controllerWait: existing.find((m) => m.controllerWait)?.controllerWait,
       difference: (existing.find((m) => m.difference?.isInPods) ?? existing.find((m) => m.difference))?.difference,
       isUnconfirmed: existing.some((m) => m.isUnconfirmed),
       healthOutage: active.find((m) => m.healthOutage)?.healthOutage,

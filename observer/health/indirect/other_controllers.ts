@@ -37,6 +37,7 @@ export function resolveWorkloadRef(result: EntryResult, target: LiveObject): Liv
   if (observed && Number(observed) < (target.metadata.generation ?? 0)) {
     Object.assign(result, {
       state: "Progressing",
+      isPromoting: undefined,
       message: "waiting for Argo Rollouts to observe the change of the workload",
     });
   }

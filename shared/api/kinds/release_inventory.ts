@@ -74,7 +74,7 @@ const entry = z.object({
     "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
   ),
   isPromoting: z.boolean().optional().describe(
-    "Whether the object holds later waves while a ReleaseSet or Flagger runs its steps.",
+    "Whether the object holds later waves while a ReleaseSet runs its steps, or Flagger or Argo Rollouts waits on purpose.",
   ),
   promotedAt: time().optional().describe("When isPromoting last ended. The rollout's timeouts count from then."),
   lastHealthy: z.object({

@@ -66,7 +66,7 @@ const healthSummary = z.object({
   missing: count("that do not exist on the cluster"),
   unknown: count("that cannot be assessed"),
   unverified: count("among the healthy ones whose status no health rule recognizes").optional(),
-  promoting: count("that are children and hold later waves while a ReleaseSet runs its steps").optional(),
+  promoting: count("that hold later waves for a ReleaseSet, Flagger or Argo Rollouts").optional(),
   tolerated: count("that are not healthy, but unchanged and no worse than before the rollout").optional(),
   recovering: count("that are degraded without a new fault so far, as after an eviction").optional(),
   undeployed: count("that are children and may not have deployed their spec to every cluster").optional(),

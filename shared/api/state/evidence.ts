@@ -1,7 +1,9 @@
 /** Reads from an inventory what a cluster has shown about a Release's active Render. @module */
+import { GROUP } from "../resources.ts";
 import type { InventoryEntry } from "../kinds/release_inventory.ts";
 import type { Release, ReleaseInventory } from "../kinds/types.ts";
 import { activeRender } from "../queries/active_render.ts";
+import { omitBuiltInRule } from "./stored_text.ts";
 
 /** How long Pods must stay up after a rollout has started them, or after a fault. */
 export const POD_SETTLE_MS = 30_000;
@@ -34,6 +36,8 @@ export interface Evidence {
   isDown?: boolean | undefined;
   /** A problem of an unchanged workload that does not count against the revision. */
   tolerated?: string | undefined;
+  /** What another rollout controller, such as Flagger, waits for on purpose. */
+  controllerWait?: string | undefined;
   difference?: { message: string; isInPods: boolean } | undefined;
   workloads?: { kind: string; name: string; hasPods: boolean; untestedTemplate?: string | undefined }[];
 }
@@ -115,13 +119,17 @@ export function readEvidence(
   const difference = differences.find(({ isInPods }) => isInPods) ?? differences[0];
   const hasUnhealthy = !entries.every(isHealthy);
   const isMissing = entries.length === 0 && (expected > 0 || (!inventory && activeRender(status)?.objects !== 0));
-  if (isMissing || entries.some((entry) => entry.assessedRenderRef !== renderRef)) {
-    return { isSound: false, hasUnhealthy, difference, podsUnknown: "the health loop has not assessed the Render yet" };
-  }
   const find = (describe: (entry: InventoryEntry) => string | undefined): string | undefined => {
     const entry = entries.find(describe);
     return entry && `${formatEntry(entry)}: ${describe(entry)}`;
   };
+  const controllerWait = find(({ isPromoting, group, assessedRenderRef, message }) =>
+    isPromoting && group !== GROUP && assessedRenderRef === renderRef ? omitBuiltInRule(message ?? "") : undefined
+  );
+  if (isMissing || entries.some((entry) => entry.assessedRenderRef !== renderRef)) {
+    const podsUnknown = "the health loop has not assessed the Render yet";
+    return { isSound: false, hasUnhealthy, difference, controllerWait, podsUnknown };
+  }
   const settling = entries.flatMap(({ pods }) => pods?.settlesAt ? Date.parse(pods.settlesAt) : []);
   return {
     isSound: entries.every(isSound),
@@ -132,6 +140,7 @@ export function readEvidence(
     podsUnknown: find(describeUnknown),
     isDown: entries.some(({ pods }) => pods?.isDown && !pods.isTolerated),
     tolerated: find(({ pods }) => pods?.fault ? undefined : pods?.unchanged?.problem),
+    controllerWait,
     difference,
     workloads: entries.filter(keepsPodsRunning).flatMap(({ kind, name, pods }) =>
       pods

@@ -370,3 +370,27 @@ Deno.test("the polarity of an unknown condition type is inferred from its name a
     ],
   });
 });
+
+Deno.test("an Argo Rollout waits on purpose only at a pause, or for an analysis that holds it", () => {
+  const running = { name: "run", status: "Running" };
+  for (
+    const [status, expected, spec = {}] of [
+      [{ pauseConditions: [{ reason: "CanaryPauseStep" }] }, "Progressing true"],
+      [{ pauseConditions: [{ reason: "BlueGreenPause" }] }, "Progressing true"],
+      [{ canary: { currentStepAnalysisRunStatus: running } }, "Progressing true"],
+      [{ canary: { currentExperiment: "trial" } }, "Progressing true"],
+      [{ blueGreen: { prePromotionAnalysisRunStatus: running } }, "Progressing true"],
+      [{ blueGreen: { postPromotionAnalysisRunStatus: running } }, "Progressing true"],
+      [{ phase: "Paused" }, "Progressing true", { paused: true }],
+      [{ phase: "Paused", stableRS: "b" }, "Suspended false", { paused: true }],
+      [{ canary: { currentBackgroundAnalysisRunStatus: running } }, "Progressing false"],
+      [{ blueGreen: { prePromotionAnalysisRunStatus: { status: "Successful" } } }, "Progressing false"],
+      [{ controllerPause: true }, "Progressing false"],
+      [{ abort: true, canary: { currentStepAnalysisRunStatus: running } }, "Degraded false"],
+    ] as [object, string, object?][]
+  ) {
+    const body = { spec, status: { phase: "Progressing", stableRS: "a", currentPodHash: "b", ...status } };
+    const { state, isPromoting = false } = assess(manifest("argoproj.io/v1alpha1", "Rollout", body));
+    assert.equal(`${state} ${isPromoting}`, expected, JSON.stringify(body));
+  }
+});

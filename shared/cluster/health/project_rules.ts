@@ -80,9 +80,16 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
     checks: [
       { field: "status.phase", is: /Degraded/, state: "Degraded" },
       { field: "status.abort", is: /true/, state: "Degraded" },
-      // Suspended would let the next wave start while the canary waits for its promotion.
-      { field: "status.pauseConditions.*.reason", state: "Progressing" },
       { field: "status.controllerPause", is: /true/, state: "Progressing" },
+    ],
+    // A background analysis is omitted, because it also runs while the Pods cannot start.
+    promotesWhile: [
+      { field: "status.pauseConditions.*.reason" },
+      { field: "spec.paused", is: /true/, when: { field: "status.stableRS", differsFrom: "status.currentPodHash" } },
+      { field: "status.canary.currentExperiment" },
+      { field: "status.canary.currentStepAnalysisRunStatus.status", is: /Pending|Running/ },
+      { field: "status.blueGreen.prePromotionAnalysisRunStatus.status", is: /Pending|Running/ },
+      { field: "status.blueGreen.postPromotionAnalysisRunStatus.status", is: /Pending|Running/ },
     ],
     waitsWhile: [
       { field: "status.stableRS", differsFrom: "status.currentPodHash" },

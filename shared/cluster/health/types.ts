@@ -12,7 +12,7 @@ export interface Assessment {
   isUnverified?: true;
   /** Set if a Healthy or Suspended workload has Pods that keep an earlier template until a user acts. */
   hasOutdatedPods?: true;
-  /** Whether a child is on its way through the steps of a ReleaseSet, or waits for one that is. */
+  /** Whether another rollout controller waits on purpose, or a child is on its way through the steps of a ReleaseSet. */
   isPromoting?: boolean | undefined;
   /** Whether a child may not have deployed its spec to all of its clusters, even if it counts as healthy. */
   isUndeployed?: boolean | undefined;
@@ -77,6 +77,8 @@ export interface ProjectRule {
   waitsWhile?: (FieldMatch | AnnotationMatch)[];
   /** Condition types that the generic rule must not evaluate. */
   ignores?: string[];
+  /** Waits that the project's controller makes on purpose. Unless a check finds it Degraded, the object `isPromoting`. */
+  promotesWhile?: (FieldMatch & { when?: FieldMatch })[];
   /** The project's markers for a paused object. */
   pausedBy?: (FieldMatch | AnnotationMatch)[];
   /** Whether the controller stops updating `status.observedGeneration` while such a marker is set. */

@@ -41,6 +41,7 @@ type Rollout = Pick<
   | "podsUnknown"
   | "isDown"
   | "tolerated"
+  | "controllerWait"
   | "difference"
   | "awaitsSync"
   | "stall"
@@ -155,6 +156,7 @@ function readRollout(state: ReleaseState, evidence: Evidence | undefined): Rollo
     podsUnknown: evidence?.podsUnknown ?? (isDisputed ? "its health is being reassessed" : undefined),
     isDown: evidence?.isDown,
     tolerated: evidence?.tolerated,
+    controllerWait: evidence?.controllerWait,
     stall: isRetrying ? "Retrying" : isHeldBack ? "HeldBack" : undefined,
     stallCause: isHeldBack ? applied?.message.slice(0, 300) : undefined,
     difference,

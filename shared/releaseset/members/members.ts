@@ -170,6 +170,7 @@ function createMember(
     podsUnknown: undefined,
     isDown: undefined,
     tolerated: undefined,
+    controllerWait: undefined,
     stall: undefined,
     stallCause: undefined,
     difference: undefined,

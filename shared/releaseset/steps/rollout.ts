@@ -243,10 +243,12 @@ function update(
     const message = `Waiting for convoy sync of the Releases on ${formatClusters(unfinished)}`;
     return { reason: "WaitingForSync", message, requeueAt };
   }
-  // These two waits have no timeout: for retries, which can be unlimited, and for a cluster that became unready later.
-  const isStuck = unfinished.some((state) =>
-    state.stall === "Retrying" || (hasClusterRolledOut(state) && state.unreachableSince === undefined)
-  );
+  const delegated = unfinished.filter(({ controllerWait }) => controllerWait);
+  // These waits have no timeout: for another controller, for retries, and for a cluster that became unready later.
+  const isStuck = delegated.length > 0 ||
+    unfinished.some((state) =>
+      state.stall === "Retrying" || (hasClusterRolledOut(state) && state.unreachableSince === undefined)
+    );
   // With `onFailure: Continue`, failed updates can use up the budget. Only another revision is likely to free it.
   const fleet = [...earlier, ...own, ...later].filter((state) => participates(context, state));
   const budget = Math.max(1, resolveCount(input.spec.strategy.maxUnavailable, fleet.length));
@@ -261,6 +263,8 @@ function update(
     reason: "Progressing",
     message: heldBack.length > 0
       ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}`
+      : delegated.length > 0
+      ? `Waiting for another rollout controller on ${formatClusters(delegated)}: ${delegated[0]!.controllerWait}`
       : drift?.message ?? (settling.length > 0 ? describeSettling(settling) : ""),
     settling,
     wanted: outdated.filter(({ isFrozen }) => !isFrozen),

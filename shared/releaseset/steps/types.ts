@@ -42,6 +42,8 @@ export interface RolloutState {
   isDown?: boolean | undefined;
   /** A problem of an unchanged workload that does not count against the revision. */
   tolerated?: string | undefined;
+  /** What another rollout controller waits for on purpose. No timeout ends that. */
+  controllerWait?: string | undefined;
   /** How the live objects differ from the Render. `isInPods` means that a workload runs another Pod template. */
   difference?: { message: string; isInPods: boolean } | undefined;
   unreachableSince?: number | undefined;

@@ -6,7 +6,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts";
 import { type SimulatedFleet, startFleet, testFleet } from "../../harness/simulated_fleet.ts";
 import { DEPLOYMENTS, targetResource } from "../../harness/system.ts";
-import { expectVerdict, file, installSet, KEY, staging, version, workload } from "./pipeline.ts";
+import { describeSet, expectVerdict, file, installSet, KEY, staging, version, workload } from "./pipeline.ts";
 
 const CANARIES = targetResource("flagger.app", "v1beta1", "canaries", "Canary");
 const ROLLOUTS = targetResource("argoproj.io", "v1alpha1", "rollouts", "Rollout");
@@ -31,7 +31,13 @@ function report(fleet: SimulatedFleet, resource: Resource, status: object, clust
 }
 
 /** Installs the set over objects that their controller has already handled. */
-async function install(fleet: SimulatedFleet, resource: Resource, spec: JsonObject, status: object): Promise<void> {
+async function install(
+  fleet: SimulatedFleet,
+  resource: Resource,
+  spec: JsonObject,
+  status: object,
+  strategy: object = {},
+): Promise<void> {
   const { group, version, plural, kind } = resource;
   const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
   const versions = [{ name: version, served: true, storage: true, subresources: { status: {} }, schema }];
@@ -48,7 +54,7 @@ async function install(fleet: SimulatedFleet, resource: Resource, spec: JsonObje
   }
   await fleet.commit(custom(resource, spec));
   await fleet.run(6);
-  await installSet(fleet);
+  await installSet(fleet, {}, {}, { strategy });
 }
 
 async function scaleToZero(fleet: SimulatedFleet, fieldManager: string): Promise<void> {
@@ -92,6 +98,48 @@ testFleet("Flagger's analysis of each change decides", web("1"), async (fleet) =
   }
   await fleet.expect({ web: "4 4" });
 });
+
+const AT_REST = { phase: "Healthy", stableRS: "a", currentPodHash: "a", pauseConditions: null, abort: null };
+const PAUSED = { phase: "Paused", currentPodHash: "b", pauseConditions: [{ reason: "CanaryPauseStep" }] };
+
+for (
+  const [event, status, versions] of [
+    ["is promoted", { ...AT_REST, stableRS: "b", currentPodHash: "b" }, "2 2"],
+    ["is aborted", { phase: "Degraded", abort: true }, "1 1"],
+    ["makes no progress", { phase: "Progressing", pauseConditions: null }, "1 1"],
+  ] as const
+) {
+  testFleet(`a Rollout pauses for longer than the timeout, and then ${event}`, version("1"), async (fleet) => {
+    await install(fleet, ROLLOUTS, {}, AT_REST);
+    await report(fleet, ROLLOUTS, PAUSED);
+    await fleet.commit(version("2"));
+    await fleet.expect({ web: "2 1" }, 330);
+    assert.match(await describeSet(fleet), /Rollout default\/web.*CanaryPauseStep/);
+    await report(fleet, ROLLOUTS, status);
+    if (event === "makes no progress") await fleet.expect({ web: "2 1" }, 240);
+    await fleet.expect({ web: versions });
+  });
+}
+
+for (
+  const [name, resource, spec, before, during, versions] of [
+    ["does not queue behind a paused Rollout", ROLLOUTS, {}, AT_REST, PAUSED, "1 1"],
+    ["does not queue behind Flagger", CANARIES, { targetRef: TARGET }, { phase: "Succeeded" }, {
+      phase: "WaitingPromotion",
+    }, "1 1"],
+    ["queues behind a Rollout that is updating", ROLLOUTS, {}, AT_REST, { phase: "Progressing" }, "2 1"],
+  ] as const
+) {
+  testFleet(`a revert ${name}`, web("1"), async (fleet) => {
+    await install(fleet, resource, spec, before, { onChange: "Queue" });
+    await report(fleet, resource, during);
+    await fleet.commit(web("2"));
+    await fleet.expect({ web: "2 1" }, 20);
+    await fleet.commit(web("1"));
+    await fleet.run(30);
+    assert.equal(await fleet.read("web"), versions);
+  });
+}
 
 for (const verdict of ["promoted", "rolled back"] as const) {
   testFleet(`a version that a Rollout takes from a Deployment is ${verdict}`, web("1", 0), async (fleet) => {

@@ -27,15 +27,20 @@ export function workload(
   return file("apps/v1", kind, name, { spec: { selector: { matchLabels: labels }, template, ...spec } }, annotations);
 }
 
-export async function installSet(fleet: SimulatedFleet, step: object = {}, spec: object = {}): Promise<void> {
-  const apply = (fields: object) =>
+export async function installSet(
+  fleet: SimulatedFleet,
+  step: object = {},
+  spec: object = {},
+  { strategy = {}, prod = {} } = {},
+): Promise<void> {
+  const apply = (first: object, second: object) =>
     fleet.applySet("web", { ...inGit("web"), ...spec }, {
-      strategy: { onFailure: "Rollback", steps: [{ clusters: { names: ["c1"] }, ...fields }, {}] },
+      strategy: { onFailure: "Rollback", steps: [{ clusters: { names: ["c1"] }, ...first }, second], ...strategy },
     });
-  await apply({});
+  await apply({}, {});
   await fleet.expect({ web: "1 1" });
   await fleet.until(() => describeSet(fleet), /^Succeeded/);
-  await apply(step);
+  await apply(step, prod);
 }
 
 /** Runs until version 2 is promoted from staging or rolled back there. Returns the seconds that this took. */
