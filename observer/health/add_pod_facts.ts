@@ -172,7 +172,9 @@ function createFacts({ status }: Release, { entry, object }: EntryResult, worklo
   const wasRolledOut = entry.assessedRenderRef === entry.renderRef && status?.history?.at(-1)?.result === "Succeeded";
   const wasHealthy = entry.lastHealthy?.uid === uid && entry.lastHealthy?.generation === generation &&
     !entry.hasOutdatedPods;
-  if (!wasRolledOut && !wasHealthy) return { ...workload.wanted, phase: "Untested" };
+  if (!wasRolledOut && !wasHealthy) {
+    return { ...workload.wanted, phase: "Untested", ...workload.isSetMember && { endsItself: false } };
+  }
   return { ...workload.wanted, phase: "Stable", ...workload.isHealthy && { readyAt: rfc3339(workload.targetTime) } };
 }
 

@@ -8,7 +8,7 @@ import type { WorkloadState } from "./pods/tracker.ts";
 export interface Standing extends
   Pick<
     WorkloadState,
-    "rollout" | "isNewRender" | "isSetMember" | "soakEndsAt" | "timeoutMs" | "cleanStart" | "isUnproven"
+    "rollout" | "isNewRender" | "isSetMember" | "soakEndsAt" | "timeoutMs" | "cleanStart" | "isUnproven" | "isOnTrial"
   > {
   /** The new `pods.revision`. */
   revision: string | undefined;
@@ -30,6 +30,7 @@ export function readStanding(release: Release, set: ReleaseSet | undefined, { en
   const hasPassed = (id: string | undefined): boolean => (find(id)?.sequence ?? -1) <= (passed?.sequence ?? -1);
   // Otherwise, a later commit would inherit an untested change or its damage as the normal state.
   const isClean = history.at(-2)?.result === "Succeeded" && hasPassed(entry.pods?.revision);
+  const isPromoting = find(given) !== undefined && !find(given)!.finishedAt;
   return {
     rollout: isNewRender || (current && isRollingOut) ? entry.renderRef : undefined,
     isNewRender,
@@ -39,6 +40,7 @@ export function readStanding(release: Release, set: ReleaseSet | undefined, { en
     cleanStart: isUnassessed && isClean && last?.renderRef === entry.renderRef ? last.startedAt : undefined,
     isUnproven: !hasPassed(revision),
     revision,
-    isPromoting: find(given) !== undefined && !find(given)!.finishedAt,
+    isPromoting,
+    isOnTrial: (isPromoting || !hasPassed(revision)) && passed !== undefined && history.length > 1,
   };
 }

@@ -1,7 +1,7 @@
 /** Reduces a Pod to what shows whether it stays up. @module */
 import { getField, getItems, getNumber, getString } from "../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { matchCondition } from "../../shared/cluster/health/mod.ts";
+import { hasExceededStorage, matchCondition } from "../../shared/cluster/health/mod.ts";
 
 /** The reasons with which a kubelet reports containers that it lost, as in a reboot of its node. */
 const LOST_CONTAINER = ["Unknown", "ContainerStatusUnknown"];
@@ -22,6 +22,8 @@ export interface PodSample {
   /** The resources of the containers that the kubelet restarts in order to resize them. */
   size: string;
   isResizing: boolean;
+  /** Whether it was evicted for exceeding its own storage limit. */
+  hasExceededStorage: boolean;
   lastExit?: Exit | undefined;
 }
 
@@ -56,6 +58,7 @@ export function samplePod(pod: JsonObject): PodSample {
     unreadyAt: matchCondition(pod, "Ready", "False")?.since ?? createdAt,
     size: JSON.stringify(resizable.map(({ resources }) => resources)),
     isResizing: resizable.length > 0 && matchCondition(pod, "PodResizeInProgress", "True") !== undefined,
+    hasExceededStorage: hasExceededStorage(pod),
     exits: containers.reduce((sum, container) => sum + countExits(container), 0),
     lastExit: containers.filter(countExits).map((container) => readExit(container, pod))
       .sort((a, b) => b.finishedAt - a.finishedAt)[0],

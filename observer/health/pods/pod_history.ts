@@ -9,10 +9,11 @@ const ENDPOINT_DELAY_MS = 10_000;
 
 /**
  * - `Routine`: the cluster caused it, or the container ended itself after a stable run.
+ * - `Short`: it ended itself within ten minutes, and those of the old version did not.
  * - `Dependent`: the rest of the Release was starting.
  * - `Early`, `Late`, `Isolated`: the container was up for under 30 seconds, for under ten minutes, or for longer.
  */
-type ExitKind = "Routine" | "Dependent" | "Early" | "Late" | "Isolated";
+type ExitKind = "Routine" | "Short" | "Dependent" | "Early" | "Late" | "Isolated";
 
 export interface KnownPod extends PodSample {
   /** The monotonic time since which the Pod has been seen in this state without a further exit, or has been starting. */
@@ -20,9 +21,11 @@ export interface KnownPod extends PodSample {
   wasReady: boolean;
   /** Set if the Pod had been ready, and `lastExit` is new or the Pod has not been ready since. */
   exit: ExitKind | undefined;
-  /** The exits of these kinds since the last longer run. */
+  /** The exits of these kinds since the last longer run. A `Short` one counts as late. */
   earlyExits: number;
   lateExits: number;
+  /** Whether it was evicted for its own storage within ten minutes of its start, and since the previous reading. */
+  isJustEvicted: boolean;
 }
 
 /** One list of a workload's Pods. Times are in ms, and on the cluster's clock unless they are monotonic. */
@@ -40,6 +43,8 @@ export interface Reading {
   restReadyAt: number;
   /** An exit before this time is history. */
   ignoredUntil: number;
+  /** Whether the old Pods ended themselves within ten minutes. Unset if there is nothing to compare these with. */
+  oldPodsEnded?: boolean | undefined;
 }
 
 export function followPod(pod: PodSample, known: KnownPod | undefined, reading: Reading): KnownPod {
@@ -62,13 +67,19 @@ export function followPod(pod: PodSample, known: KnownPod | undefined, reading: 
     wasReady: wasReady || isReady,
     exit: kind ?? (wasReady && !isReady ? known?.exit : undefined),
     earlyExits: kind === "Early" ? earlyExits + exits : kind && kind !== "Dependent" ? 0 : earlyExits,
-    lateExits: kind === "Late" ? lateExits + exits : kind === "Isolated" ? 0 : lateExits,
+    lateExits: kind === "Late" || kind === "Short" ? lateExits + exits : kind === "Isolated" ? 0 : lateExits,
+    isJustEvicted: pod.hasExceededStorage && pod.unreadyAt - pod.createdAt < CRASH_LOOP_MS &&
+      (known ? !known.hasExceededStorage : pod.createdAt > (readyAt ?? Infinity)),
   };
 }
 
-function classifyExit(pod: PodSample, known: KnownPod | undefined, { restReadyAt, ignoredUntil }: Reading): ExitKind {
+function classifyExit(pod: PodSample, known: KnownPod | undefined, reading: Reading): ExitKind {
+  const { restReadyAt, ignoredUntil, oldPodsEnded } = reading;
   const exit = pod.lastExit!;
-  const kind = classifyRun(exit, known?.state === "Ready" ? known.readyAt : 0);
+  const run = classifyRun(exit, known?.state === "Ready" ? known.readyAt : 0);
+  const isCompared = oldPodsEnded !== undefined && run !== "Early" && isShortRun(exit);
+  // Without that excuse, a container that its liveness probe may have stopped has crashed.
+  const kind = !isCompared ? run : oldPodsEnded ? "Routine" : run === "Routine" ? "Short" : run;
   if (kind === "Routine" || (exit.finishedAt || Infinity) < ignoredUntil) return "Routine";
   if (exit.cause === "OutOfMemory") return kind;
   if (pod.isResizing || (known && (known.isResizing || known.size !== pod.size))) return "Routine";
@@ -82,4 +93,19 @@ export function classifyRun({ startedAt, finishedAt, cause }: Exit, readyAt = 0)
   if (upMs < POD_SETTLE_MS) return "Early";
   if (upMs < CRASH_LOOP_MS) return cause === "Completed" ? "Routine" : "Late";
   return cause === "Completed" || cause === "Stopped" ? "Routine" : "Isolated";
+}
+
+/** Whether the container exited with 0 after a run that was stable, but too short to reset the kubelet's backoff. */
+export function isShortRun({ startedAt, finishedAt, cause }: Exit): boolean {
+  const upMs = finishedAt - startedAt;
+  return (cause === "Completed" || cause === "Stopped") && upMs >= POD_SETTLE_MS && upMs < CRASH_LOOP_MS;
+}
+
+/** Returns whether the Pods end themselves within ten minutes, or undefined if they are too young to show that. */
+export function findSelfEnding(pods: readonly KnownPod[], targetTime: number): boolean | undefined {
+  const running = pods.filter(({ state }) => state !== "Disrupted");
+  const young = running.filter(({ state, readyAt }) => state !== "Ready" || targetTime - readyAt < CRASH_LOOP_MS);
+  if (young.some(({ lastExit }) => lastExit && isShortRun(lastExit))) return true;
+  if (pods.some(({ isJustEvicted }) => isJustEvicted)) return true;
+  return young.length < running.length ? false : undefined;
 }

@@ -2,7 +2,7 @@
 import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
 import { type Clock, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import type { Reading } from "./pod_history.ts";
+import { findSelfEnding, type Reading } from "./pod_history.ts";
 import { advancePeriod, judgePods, type Period, type Trial } from "./verdict.ts";
 import type { PodSample, WantedPods } from "../../live/mod.ts";
 
@@ -32,6 +32,8 @@ export interface WorkloadState {
   cleanStart?: string | undefined;
   /** Whether a step of a ReleaseSet has yet to pass the Render. */
   isUnproven?: boolean;
+  /** Whether the Render has replaced another, and its revision has yet to pass some step. */
+  isOnTrial?: boolean;
   /** The Render that is being rolled out, if any. */
   rollout: string | undefined;
   isNewRender: boolean;
@@ -66,8 +68,10 @@ export class PodTracker {
   /** Updates `facts`. Returns the ms until the next update is needed. */
   async update(workload: WorkloadState): Promise<number> {
     this.#restReadyAt = workload.isRestStarting ? Infinity : Math.min(this.#restReadyAt, workload.targetTime);
+    const { endsItself } = this.facts;
     this.#markUnchanged(workload);
     this.#followSpec(workload);
+    this.#set({ endsItself });
     if (this.#untilRead(workload) <= 0) await this.#read(workload);
     else if (this.#lastRead?.resourceVersion !== workload.resourceVersion && !workload.isHealthy && !this.facts.fault) {
       this.#set({ isRoutine: true, unknown: this.facts.unknown ?? "its Pods are changing" });
@@ -136,15 +140,18 @@ export class PodTracker {
   #untilRead(workload: WorkloadState): number {
     if (!this.#needsPods(workload)) return Infinity;
     const { resourceVersion, isHealthy, soakEndsAt } = workload;
-    const { phase, unknown, isRoutine, startedBy, fault } = this.facts;
+    const { phase, unknown, isRoutine, startedBy, fault, endsItself } = this.facts;
     const now = this.clock.monotonic();
     const isIdle = phase === "Stable" && isHealthy && !unknown && !isRoutine && soakEndsAt === undefined;
-    // A process that starts does not list the Pods of every workload.
-    if (isIdle) this.#lastRead ??= { at: -Infinity, resourceVersion, pods: 0 };
+    // A process that starts does not list the Pods of every workload, but only of those that an older version recorded.
+    if (isIdle && (endsItself !== undefined || workload.isUnproven)) {
+      this.#lastRead ??= { at: -Infinity, resourceVersion, pods: 0 };
+    }
     const last = this.#lastRead;
     if (!last) return 0;
     if (last.resourceVersion !== resourceVersion) return last.at + last.pods * MS_PER_POD - now;
-    if (isIdle) return Infinity;
+    // No event shows that Pods have stopped ending themselves.
+    if (isIdle) return endsItself ? last.at + Math.max(OLD_EXIT_MS, last.pods * MS_PER_POD) - now : Infinity;
     const interval = Math.max(last.pods * MS_PER_POD, unknown || (startedBy && !fault) ? AWAIT_POLL_MS : POLL_MS);
     const beforeSoakEnd = now + (soakEndsAt ?? Infinity) - LAST_READ_MS - this.clock.now();
     return Math.min(
@@ -182,18 +189,20 @@ export class PodTracker {
 
   #judge(reading: Pick<Reading, "pods" | "now" | "readyAt">, workload: WorkloadState, unwatchedMs: number): void {
     const { isHealthy, targetTime, timeoutMs, isUnproven, soakEndsAt } = workload;
-    const { phase, unchanged, fault } = this.facts;
+    const { phase, unchanged, fault, endsItself } = this.facts;
+    const oldPodsEnded = workload.isOnTrial && !unchanged ? endsItself : undefined;
     const { now, readyAt } = reading;
     const isHistory = isHealthy && phase === "Stable" && unwatchedMs > OLD_EXIT_MS && !isUnproven &&
       soakEndsAt === undefined;
     const before = {
-      pods: this.#trial.pods,
+      ...this.#trial,
       period: this.#getPeriod(),
       baseline: unchanged && { ...unchanged, since: Date.parse(unchanged.since) + targetTime - this.clock.now() },
     };
-    const { pods, period, baseline, verdict, isTolerated } = judgePods(before, {
+    const { pods, period, baseline, evictions = 0, verdict, isTolerated } = judgePods(before, {
       ...reading,
       timeoutMs,
+      oldPodsEnded,
       wasHealthy: isHealthy || (phase === "Settling" && readyAt === undefined),
       restReadyAt: this.#restReadyAt,
       ignoredUntil: isHistory ? targetTime - OLD_EXIT_MS : -Infinity,
@@ -201,7 +210,11 @@ export class PodTracker {
     // The loop can be late, as after an outage. The container's own times then show whether it ran for long enough.
     const isLate = !fault && readyAt !== undefined && pods.some(({ exit }) => exit === "Late" || exit === "Isolated") &&
       now - (before.period?.quietSince ?? -Infinity) > POD_SETTLE_MS + AWAIT_POLL_MS;
-    this.#trial.pods = pods;
+    Object.assign(this.#trial, { pods, evictions });
+    // Pods that are being compared with the old ones must not become the standard, or they would excuse themselves.
+    if (workload.isSetMember && oldPodsEnded !== false && phase !== "Untested") {
+      this.#set({ endsItself: findSelfEnding(pods, targetTime) ?? endsItself ?? (isUnproven ? undefined : false) });
+    }
     this.#setPeriod(period, now);
     this.#set({
       ...isLate && { startedBy: undefined },

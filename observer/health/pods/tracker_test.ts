@@ -190,3 +190,54 @@ Deno.test("a restart for a resize is routine, and the same exit without one is a
     assert.equal((await fixture.at(50, [sized(memory, restarted(50))])).phase, phase);
   }
 });
+
+const CHANGED = { wanted: { ...WANTED, template: "t2" }, isOnTrial: true, isUnproven: true, soakEndsAt: Infinity };
+
+/** A container that has exited with 0 at this second, after two minutes. */
+function recycled(at: number, restartCount: number): JsonObject {
+  const terminated = { exitCode: 0, reason: "Completed", startedAt: time(at - 120), finishedAt: time(at) };
+  return { restartCount, state: { running: { startedAt: time(at) } }, lastState: { terminated } };
+}
+
+for (
+  const [history, before, isFault] of [
+    ["had ended themselves", [[500, recycled(490, 4)]], false],
+    ["had never exited", [[500, {}]], true],
+    ["had stopped ending themselves", [[200, recycled(190, 1)], [900, recycled(190, 1)]], true],
+    ["were never read", [], false],
+  ] as const
+) {
+  Deno.test(`exits with 0 are ${isFault ? "a" : "no"} fault if old Pods without a record ${history}`, async () => {
+    const fixture = new Fixture();
+    fixture.tracker = new PodTracker(fixture.clock, { ...WANTED, phase: "Stable", readyAt: time(0) });
+    for (const [second, old] of before) await fixture.at(second, [pod("a", old)], { resourceVersion: "same" });
+    await fixture.at(1000, [pod("new", { state: { running: { startedAt: time(1000) } } })], {
+      ...CHANGED,
+      isNewRender: true,
+      rollout: "r2",
+    });
+    for (const count of [1, 2]) {
+      await fixture.at(1000 + 120 * count, [pod("new", recycled(1000 + 120 * count, count))], CHANGED);
+    }
+    assert.equal(fixture.tracker.facts.fault !== undefined, isFault);
+  });
+}
+
+for (
+  const [message, isFault] of [
+    ['Usage of EmptyDir volume "cache" exceeds the limit "1Gi". ', true],
+    ["Pod ephemeral local storage usage exceeds the total limit of containers 1Gi. ", true],
+    ['Container app exceeded its local ephemeral storage limit "1Gi". ', true],
+    ["The node was low on resource: ephemeral-storage. ", false],
+  ] as const
+) {
+  Deno.test(`two evictions of new Pods are ${isFault ? "a" : "no"} fault: ${message}`, async () => {
+    const fixture = await Fixture.start();
+    const evicted = (name: string) => pod(name, KILLED, { phase: "Failed", reason: "Evicted", message });
+    const leftover = [evicted("old-1"), evicted("old-2")];
+    await fixture.at(40, [...leftover, pod("c")], { ...CHANGED, isNewRender: true, rollout: "r2" });
+    assert.equal((await fixture.at(80, [...leftover, evicted("c"), pod("d")], CHANGED)).fault, undefined);
+    const { fault } = await fixture.at(120, [...leftover, evicted("c"), evicted("d"), pod("e")], CHANGED);
+    assert.equal(fault, isFault ? "Pod d was evicted for exceeding its storage limit" : undefined);
+  });
+}

@@ -1,7 +1,7 @@
 /** Decides what the Pods of a workload show about a revision. docs/reference/health.md has the rules. @module */
 import { POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
 import type { PodSample } from "../../live/mod.ts";
-import { classifyRun, CRASH_LOOP_MS, followPod, type KnownPod, type Reading } from "./pod_history.ts";
+import { classifyRun, CRASH_LOOP_MS, followPod, isShortRun, type KnownPod, type Reading } from "./pod_history.ts";
 
 /** A Pod with this many exits in a row keeps exiting. */
 const MAX_EARLY_EXITS = 3;
@@ -31,7 +31,7 @@ export interface Period {
   quietSince?: number | undefined;
   /** Infinity while no Pod is up. */
   endsAt?: number;
-  /** The longest time for which a container of a crash loop ran during the fault. */
+  /** The longest time for which a container ran before an exit that may recur. */
   crashedRunMs?: number;
 }
 
@@ -42,6 +42,8 @@ export interface Trial {
   period?: Period | undefined;
   /** Unset if the revision has changed the workload. */
   baseline?: Baseline | undefined;
+  /** How many Pods were evicted for their own storage, although the old ones were not. */
+  evictions?: number;
 }
 
 /** Returns the trial after one more reading. `isTolerated` means that it passes with Pods that were failing before. */
@@ -51,16 +53,26 @@ export function judgePods(before: Trial, reading: Reading): Trial & { verdict: V
   const baseline = before.baseline && extendBaseline(before.baseline, pods);
   const counted = baseline ? omitOldFaults(pods, baseline) : pods;
   const hasOldFault = counted.length < pods.length;
-  const fault = counted.map((pod) => findFault(pod, !baseline, reading)).find(Boolean);
-  const restart = counted.find(({ exit }) => exit && exit !== "Routine")?.lastExit?.message;
+  const evicted = pods.filter(({ isJustEvicted }) => isJustEvicted && reading.oldPodsEnded === false);
+  const evictions = (before.evictions ?? 0) + evicted.length;
+  const eviction = evicted[0] && `Pod ${evicted[0].name} was evicted for exceeding its storage limit`;
+  const fault = counted.map((pod) => findFault(pod, !baseline, reading)).find(Boolean) ??
+    (evictions >= MAX_LATE_EXITS ? eviction : undefined);
+  const restart = counted.find(({ exit }) => exit && exit !== "Routine")?.lastExit?.message ?? eviction;
   const awaited = findAwaited(counted, known);
   const upSince = counted.filter(({ state }) => state === "Ready")
     .reduce((earliest, { since }) => Math.min(earliest, since), hasOldFault ? -Infinity : Infinity);
 
   let { period } = before;
   if (fault || restart) period = { ...period, fault: period?.fault ?? fault, restart, quietSince: undefined };
-  if (period?.fault) {
-    period = { ...period, crashedRunMs: Math.max(period.crashedRunMs ?? 0, ...counted.map(measureCrashedRun)) };
+  if (period) {
+    const runs = [
+      ...counted.filter(({ exit }) => period!.fault || exit === "Short").map((pod) => measureCrashedRun(pod, reading)),
+      ...evicted.map(({ createdAt, unreadyAt }) => unreadyAt - createdAt),
+    ];
+    // Pods whose exits have become routine would never stay up for that long.
+    const isExcused = counted.some((pod) => pod.exits > (known.get(pod.uid)?.exits ?? 0) && isExcusedRun(pod, reading));
+    period = { ...period, crashedRunMs: Math.max(isExcused ? 0 : period.crashedRunMs ?? 0, ...runs) };
   }
   const hasLapse = counted.some(({ state, wasReady }) => state === "NotReady" && wasReady);
   // A Pod that replaces a crashed one must become ready before the period can begin.
@@ -73,7 +85,7 @@ export function judgePods(before: Trial, reading: Reading): Trial & { verdict: V
     : period || cause
     ? { result: "NotYet", cause }
     : { result: "Passed" };
-  return { pods, period, baseline, verdict, isTolerated: hasOldFault && verdict.result === "Passed" };
+  return { pods, period, baseline, evictions, verdict, isTolerated: hasOldFault && verdict.result === "Passed" };
 }
 
 /** Returns undefined once a Pod has been up without any exit for 30 seconds, and twice as long as a crashed one. */
@@ -89,6 +101,7 @@ function findFault(pod: KnownPod, isChanged: boolean, { now, timeoutMs }: Readin
   const isOwn = exit === "Early" || exit === "Late" || exit === "Isolated";
   const isCrash = isChanged && (exit !== "Early" || lastExit!.cause === "OutOfMemory");
   const keepsExiting = pod.earlyExits >= MAX_EARLY_EXITS || pod.lateExits >= MAX_LATE_EXITS;
+  if (exit === "Short" && keepsExiting) return `${lastExit!.message}, and keeps ending within ten minutes`;
   if (isOwn && (isCrash || keepsExiting)) return lastExit!.message;
   const limitMs = isChanged && wasReady && !exit ? POD_SETTLE_MS : timeoutMs;
   const isOverdue = state === "NotReady" && now - since >= limitMs;
@@ -142,7 +155,12 @@ function isDown({ state }: PodSample): boolean {
   return state === "NotReady" || state === "Unscheduled";
 }
 
-function measureCrashedRun({ lastExit }: PodSample): number {
+function isExcusedRun({ lastExit }: PodSample, { oldPodsEnded }: Reading): boolean {
+  return oldPodsEnded !== false && lastExit?.cause === "Completed" && isShortRun(lastExit);
+}
+
+function measureCrashedRun(pod: PodSample, reading: Reading): number {
+  const lastExit = isExcusedRun(pod, reading) ? undefined : pod.lastExit;
   const ms = lastExit?.startedAt && lastExit.cause !== "Lost" ? lastExit.finishedAt - lastExit.startedAt : 0;
   return ms < CRASH_LOOP_MS ? ms : 0;
 }

@@ -52,7 +52,14 @@ const TIMELINES = [
   ["changed", "Error", [9, 17, 25], "NotYet Failed"],
   ["changed", "OutOfMemory", [9], "NotYet Failed"],
   ["changed", "Error", [900], "NotYet Passed Failed"],
-  ["changed", "Completed", [60, 120, 180], "NotYet Passed"],
+  ["changed", "Completed", [60, 120, 180], "NotYet Passed NotYet Failed"],
+  ["changed", "Completed", [60], "NotYet Passed NotYet Passed"],
+  ["changed", "Completed", [20, 60, 80, 120], "NotYet Passed NotYet Failed"],
+  ["changed", "Completed", [610, 1220], "NotYet Passed"],
+  ["changed, self-ending", "Completed", [60, 120, 180], "NotYet Passed"],
+  ["changed, self-ending", "Stopped", [60, 120, 180], "NotYet Passed"],
+  ["changed, self-ending", "Error", [60], "NotYet Passed Failed"],
+  ["unchanged", "Completed", [1010, 1070, 1130], "Passed"],
   ["changed", "Stopped", [60], "NotYet Passed Failed"],
   ["changed", "Stopped", [900], "NotYet Passed"],
   ["unchanged", "OutOfMemory", [660, 1320, 1980], "Passed NotYet Passed NotYet Passed"],
@@ -65,11 +72,12 @@ const TIMELINES = [
 
 for (const [workload, cause, exits, expected] of TIMELINES) {
   Deno.test(`${workload} workload, ${cause} at ${exits.join(", ")}: ${expected}`, () => {
-    const start = workload === "changed" ? 1 : 1000;
-    const trial = workload === "changed" ? { period: {} } : { baseline: { since: start * 1000 } };
+    const start = workload === "unchanged" ? 1000 : 1;
+    const trial = workload === "unchanged" ? { baseline: { since: start * 1000 } } : { period: {} };
+    const oldPodsEnded = workload === "unchanged" ? undefined : workload !== "changed";
     const readings = Array.from(
       { length: 1100 },
-      (_, i) => ({ now: i * 1000, pods: [sampleAt(start + i, exits, cause)] }),
+      (_, i) => ({ now: i * 1000, oldPodsEnded, pods: [sampleAt(start + i, exits, cause)] }),
     );
     assert.equal(listVerdicts({ pods: [], ...trial }, readings), expected);
   });

@@ -26,6 +26,9 @@ const pods = z.object({
     "A crash, a restart or a Pod that was not ready in time. It is removed once the Pods have stayed up again.",
   ),
   restart: z.string().optional().describe("An exit that is no fault so far. The Pods must stay up again after it."),
+  endsItself: z.boolean().optional().describe(
+    "Whether the Pods of an accepted version end themselves within ten minutes. Those of a new one then may too.",
+  ),
   isDown: z.boolean().optional().describe("Whether no Pod is ready. That time does not count toward a soak period."),
   revision: z.string().optional().describe("The revision of the ReleaseSet that led to the assessed Render."),
   unchanged: z.object({

@@ -13,6 +13,12 @@ export { crdExpectsStatus } from "./expected_status.ts";
 export { matchCondition } from "./helpers.ts";
 export { assessOnTarget } from "./assess_on_target.ts";
 export { formatPodSelector, PODS } from "./pod_selector.ts";
-export { describePod, describeRejection, hasContainerLog, isContainerFailure } from "./pod_causes.ts";
+export {
+  describePod,
+  describeRejection,
+  hasContainerLog,
+  hasExceededStorage,
+  isContainerFailure,
+} from "./pod_causes.ts";
 export { type Check } from "./types.ts";
 export { isLostPod } from "./pods.ts";

@@ -21,6 +21,12 @@ const KILLED = [137, 143];
 /** How long a restarted container must run before its last exit no longer explains why it is not ready. */
 const RECENT_RESTART_MS = 60_000;
 
+/** Whether the kubelet has evicted the Pod for exceeding one of its own storage limits, and not for its node's sake. */
+export function hasExceededStorage(pod: JsonObject): boolean {
+  return getString(pod, "status", "reason") === "Evicted" &&
+    /exceeds the (total )?limit|exceeded its local ephemeral storage limit/.test(getString(pod, "status", "message"));
+}
+
 /** Returns why a Pod is failing, or undefined if nothing is wrong so far. `events` are the Pod's, newest first. */
 export function describePod(pod: JsonObject, events: readonly JsonObject[], now: number): string | undefined {
   const reason = getString(pod, "status", "reason");

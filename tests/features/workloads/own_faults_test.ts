@@ -4,6 +4,7 @@ import { RELEASES } from "../../../shared/api/mod.ts";
 import { PODS } from "../../../shared/cluster/health/mod.ts";
 import { PROCESSES } from "../../harness/full_installation.ts";
 import { inGit, type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import { DEPLOYMENTS } from "../../harness/system.ts";
 import { describeSet, expectVerdict, file, installSet, KEY, staging, version, workload } from "./pipeline.ts";
 
 const web = (tag: string) => ({ ...version(tag[0]!), ...workload("web", tag) });
@@ -19,7 +20,9 @@ async function installRelease(fleet: SimulatedFleet, spec: object = {}): Promise
 for (
   const [name, tag, soak, verdict] of [
     ["exits twice at its start", "2-crash-2s-2x", undefined, "promoted"],
-    ["ends itself regularly", "2-recycle-40s", "100s", "promoted"],
+    ["gives up with 0 after every start", "2-recycle-40s", "130s", "rolled back"],
+    ["gives up with 0, once within a short soak,", "2-recycle-40s", "60s", "rolled back"],
+    ["ends itself once", "2-recycle-40s-1x", "60s", "promoted"],
     ["keeps exiting with 0 at its start", "2-recycle-5s", undefined, "rolled back"],
     ["keeps crashing, with a short soak,", "2-crash-8s", "12s", "rolled back"],
     ["runs out of memory once", "2-restart-20s-1x", "60s", "rolled back"],
@@ -33,6 +36,43 @@ for (
     if (verdict === "promoted") assert.ok(seconds > 50, `after ${seconds}s`);
   });
 }
+
+testFleet("a changed worker that has always ended itself is promoted", web("1-recycle-120s"), async (fleet) => {
+  await installSet(fleet, { soak: "300s" });
+  await fleet.run(130);
+  for (const name of PROCESSES) fleet.convoy.killProcess(name);
+  for (const name of PROCESSES) fleet.convoy.startProcess(name);
+  await fleet.commit(web("2-recycle-120s"));
+  const seconds = await expectVerdict(fleet, "promoted");
+  assert.ok(seconds < 340, `after ${seconds}s`);
+});
+
+testFleet("the exits of a version that was rolled back do not excuse the next one", web("1"), async (fleet) => {
+  await installSet(fleet, { soak: "100s" });
+  for (const tag of ["2-recycle-40s", "2-recycle-41s"]) {
+    await fleet.commit(web(tag));
+    await expectVerdict(fleet, "rolled back");
+    await fleet.run(40);
+  }
+});
+
+testFleet("a first installation may end itself", web("1-recycle-40s"), async (fleet) => {
+  await fleet.applySet("web", inGit("web"), { strategy: { steps: [{ clusters: { names: ["c1"] }, soak: "100s" }] } });
+  await fleet.expect({ web: "1 -" }, 90);
+  await fleet.expect({ web: "1 1" });
+});
+
+testFleet("Pods that are deleted or scaled away have not ended themselves", web("1"), async (fleet) => {
+  await installSet(fleet, { soak: "200s" });
+  await fleet.commit(web("2"));
+  const { client } = staging(fleet);
+  for (const replicas of [3, 2, 1]) {
+    await fleet.expect({ web: "2 1" }, 45);
+    await client.patch(DEPLOYMENTS, KEY, { type: "merge", body: { spec: { replicas } } }, { subresource: "scale" });
+    await client.delete(PODS, (await client.list(PODS, { namespace: "default" })).items[0]!.metadata);
+  }
+  await expectVerdict(fleet, "promoted");
+});
 
 for (const [tag, result] of [["2-crash-8s-4x", "2 -"], ["2-crash-8s", "1 -"]] as const) {
   const database = (tag: string) => workload("db", tag, { kind: "StatefulSet" });
