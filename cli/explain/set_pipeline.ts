@@ -130,6 +130,7 @@ function formatDetails(set: ReleaseSet, status: PipelineStep): string {
       "Warning:",
       status.lacksSecrets && `the step lacks the newest values of these Secrets: ${status.lacksSecrets.join(", ")}`,
     ],
+    ["Warning:", status.tolerated],
     ...checks.flatMap(({ name, state, revision, cluster, message, query, worstValue }) => [
       [
         "Check:",

@@ -100,7 +100,6 @@ async function trackOther(
   else if (isCronJob(entry)) {
     [result.pods, after] = await followCronJob(object, known, {
       ...standing,
-      isNew: entry.assessedRenderRef === undefined,
       now,
       cached,
       targetTime: readTargetTime(ctx),

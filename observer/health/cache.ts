@@ -32,8 +32,8 @@ export interface EntryCache {
   /** What is known about an object without a tracker. */
   facts?: PodFacts | undefined;
   period?: Period | undefined;
-  /** Since when each Job of a CronJob has been seen without a running Pod, in ms on the cluster's clock. */
-  idleJobs?: Map<string, number>;
+  /** Since when a CronJob has had a run that is not getting on, in ms on the cluster's clock. */
+  waitingSince?: number | undefined;
 }
 
 export class HealthCache extends ReleaseCache {

@@ -2,7 +2,7 @@
 import { durationMs, type Release, type ReleaseSet, SET_ROLLOUT } from "../../shared/api/mod.ts";
 import { findReleaseStep, parseStepRevision } from "../../shared/api/state/mod.ts";
 import type { EntryResult } from "./assess_entries.ts";
-import { findSoakEnd, getSetKey } from "./pods/soaks.ts";
+import { findSoakEnd, getSetKey, readSoak } from "./pods/soaks.ts";
 import type { WorkloadState } from "./pods/tracker.ts";
 
 export interface Standing extends
@@ -14,6 +14,7 @@ export interface Standing extends
   revision: string | undefined;
   /** Whether that revision has yet to pass some step. */
   isPromoting: boolean;
+  soak: ReturnType<typeof readSoak>;
 }
 
 export function readStanding(release: Release, set: ReleaseSet | undefined, { entry, current }: EntryResult): Standing {
@@ -36,6 +37,7 @@ export function readStanding(release: Release, set: ReleaseSet | undefined, { en
     isNewRender,
     isSetMember: getSetKey(release) !== undefined,
     soakEndsAt: findSoakEnd(set, release),
+    soak: readSoak(set, release),
     timeoutMs: durationMs(spec.timeout),
     cleanStart: isUnassessed && isClean && last?.renderRef === entry.renderRef ? last.startedAt : undefined,
     isUnproven: !hasPassed(revision),

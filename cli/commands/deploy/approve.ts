@@ -17,6 +17,7 @@ import {
   isNewerRevision,
   listActivePins,
   listSteps,
+  listToleratedFailures,
   mayInclude,
   selectApproval,
   type StepRevision,
@@ -209,6 +210,7 @@ async function approveStep(
     }
     const returning = waive ? undefined : describeRollbackReturn(before, target.step, target.revision);
     if (returning) context.report(`warning: ${returning}`);
+    for (const failure of listToleratedFailures(before, target.step)) context.report(`warning: ${failure}`);
     if (waiting > 1) {
       context.report(
         `warning: ${waiting} revisions have arrived for this step. This approves the one above; --revision selects another`,

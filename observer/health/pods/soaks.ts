@@ -1,5 +1,5 @@
 /** Tells the health loop which Releases are soaking. A quick restart need not change a workload, so their Pods are polled. @module */
-import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { durationMs, type Release, RELEASE_SET, type ReleaseSet, type StepStatus } from "../../../shared/api/mod.ts";
 import { findReleaseStep } from "../../../shared/api/state/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 
@@ -10,10 +10,23 @@ export function getSetKey({ metadata: { namespace, labels } }: Release): string 
 
 /** Returns the end of the soak period of the Release's step, in ms since the epoch. */
 export function findSoakEnd(set: ReleaseSet | undefined, release: Release): number | undefined {
+  const endsAt = listSoakingSteps(set, release).find(({ soakEndsAt }) => soakEndsAt)?.soakEndsAt;
+  return endsAt ? Date.parse(endsAt) : undefined;
+}
+
+/** Returns the state of the soak period, until its step has passed. */
+export function readSoak(set: ReleaseSet | undefined, release: Release): "Running" | "Over" | undefined {
+  const status = listSoakingSteps(set, release).find(({ passed }) => !passed);
+  const length = status && set?.spec.strategy.steps?.[status.step - 1]?.soak;
+  return length ? status.soak!.seconds * 1000 >= durationMs(length) ? "Over" : "Running" : undefined;
+}
+
+/** A step without clusters of its own soaks a revision on those of the earlier steps. */
+function listSoakingSteps(set: ReleaseSet | undefined, release: Release): StepStatus[] {
   const own = set && findReleaseStep(set, release);
-  // A step without clusters of its own soaks a revision on those of the earlier steps.
-  return listSoaks(set).find(({ step, ownClusters }) => step === own || (ownClusters === 0 && step > (own ?? 0)))
-    ?.endsAt;
+  return (set?.status?.steps ?? []).filter(({ step, ownClusters, soak }) =>
+    soak && (step === own || (ownClusters === 0 && step > (own ?? 0)))
+  );
 }
 
 /** Enqueues the Releases of a step when its soak period starts or moves. Returns a function that stops this. */

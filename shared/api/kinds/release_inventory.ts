@@ -38,6 +38,19 @@ const pods = z.object({
     problem: z.string().optional().describe("The last problem that was not counted against the revision."),
   }).optional().describe("Set if the revision has not changed the workload, which then counts only if it gets worse."),
   isTolerated: z.boolean().optional().describe("The workload is not healthy, but no worse than before the rollout."),
+  runs: z.object({
+    result: z.enum(["Succeeded", "Failed"]).optional().describe(
+      "Succeeded if any run since readyAt has succeeded, and Failed if all that ended have failed or could not start.",
+    ),
+    problem: z.string().optional().describe("A run that has failed or could not start."),
+    failingSince: time().optional().describe(
+      "Start of a run that has failed under a version that passed, if none has succeeded since.",
+    ),
+    passed: z.object({
+      from: time().optional().describe("When that version arrived, on the cluster's clock."),
+      until: time().describe("When it was replaced."),
+    }).optional().describe("The last version that passed. Its runs can end after it has been replaced."),
+  }).optional().describe("The results of a CronJob's runs."),
   analysis: z.object({
     spec: z.string().optional().describe("The Canary's status.lastAppliedSpec."),
     result: z.string().describe("Its phase, and since when it has had that phase."),

@@ -114,6 +114,9 @@ const step = z.object({
       "RolledBack: it has changes that a rollback has undone, and waits for a named fix or an approval. Reverted: the newest revision undoes its changes.",
     ),
   }).optional().describe("A revision that has passed the earlier steps, but that the step does not start by itself."),
+  tolerated: z.string().optional().describe(
+    "Failures on the step's clusters that stop nothing, such as that of a CronJob which was already failing.",
+  ),
   lacksSecrets: atomicList(z.string()).optional().describe(
     "While the step is pinned or rolled back, the first 20 Secrets that have another value in the newest revision.",
   ),

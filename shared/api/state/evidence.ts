@@ -1,4 +1,5 @@
 /** Reads from an inventory what a cluster has shown about a Release's active Render. @module */
+import { formatList } from "../../base/format/mod.ts";
 import { GROUP } from "../resources.ts";
 import type { InventoryEntry } from "../kinds/release_inventory.ts";
 import type { Release, ReleaseInventory } from "../kinds/types.ts";
@@ -34,7 +35,7 @@ export interface Evidence {
   podsUnknown?: string | undefined;
   /** Whether a workload has no ready Pod, although it had one before the rollout or has had one since. */
   isDown?: boolean | undefined;
-  /** A problem of an unchanged workload that does not count against the revision. */
+  /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /** What another rollout controller, such as Flagger, waits for on purpose. */
   controllerWait?: string | undefined;
@@ -139,7 +140,7 @@ export function readEvidence(
     settlesAt: settling.length > 0 ? Math.max(...settling) : undefined,
     podsUnknown: find(describeUnknown),
     isDown: entries.some(({ pods }) => pods?.isDown && !pods.isTolerated),
-    tolerated: find(({ pods }) => pods?.fault ? undefined : pods?.unchanged?.problem),
+    tolerated: formatList(entries.flatMap(describeTolerated)) || undefined,
     controllerWait,
     difference,
     workloads: entries.filter(keepsPodsRunning).flatMap(({ kind, name, pods }) =>
@@ -161,6 +162,12 @@ function isHealthy({ state }: Pick<InventoryEntry, "state">): boolean {
 
 export function formatEntry({ kind, namespace, name }: InventoryEntry): string {
   return `${kind} ${namespace ? `${namespace}/` : ""}${name}`;
+}
+
+function describeTolerated(entry: InventoryEntry): string[] {
+  const { fault, unknown, unchanged, runs } = entry.pods ?? {};
+  const problem = unchanged?.problem ?? (unknown ? undefined : runs?.problem);
+  return problem && !fault ? [`${formatEntry(entry)}: ${problem}`] : [];
 }
 
 function readRecovery(entry: InventoryEntry): NonNullable<Evidence["recovery"]>[] {

@@ -145,6 +145,7 @@ export function setStepSummary(result: StepResult, updates: Updates): void {
       state,
       reason: blocked ? "Failed" : verdict?.reason,
       message: message.slice(0, MAX_MESSAGE_LENGTH) || undefined,
+      tolerated: describeTolerated(own)?.slice(0, MAX_MESSAGE_LENGTH),
       nextRevision: waiting || state === "WaitingForApproval" ? revision : undefined,
       queuedRevision: state === "Progressing" ? result.queuedRevision : undefined,
       checks: status.checks?.filter(({ name }) => step.checks?.some((check) => check.name === name)),
@@ -166,12 +167,17 @@ export function summarizeSteps(results: readonly StepResult[], updates: Updates)
     !chosen.has(cluster) && members.some(({ isMissing }) => isMissing)
   );
   const missing = empty.length > 0 ? `no Release yet on ${formatClusters(empty)}` : undefined;
-  const flawed = results.flatMap(({ clusters }) => clusters.own).find(({ tolerated }) => tolerated);
-  const tolerated = flawed && `not counted against the revision on ${flawed.cluster}: ${flawed.tolerated}`;
+  const tolerated = describeTolerated(results.flatMap(({ clusters }) => clusters.own));
   const notes = results.flatMap((
     result,
   ) => [describeWithdrawn(result), result.starvation, describeWithheld(result.context)]);
   return { reason, message: joinMessages(message, missing, ...notes, tolerated) };
+}
+
+function describeTolerated(states: readonly ClusterState[]): string | undefined {
+  const [first, ...others] = states.filter(({ tolerated }) => tolerated);
+  const more = others.length > 0 ? `; also failures on ${formatClusters(others)}` : "";
+  return first && `not counted against the revision on ${first.cluster}: ${first.tolerated}${more}`;
 }
 
 function selectHeadline(

@@ -40,7 +40,7 @@ export interface RolloutState {
   podsUnknown?: string | undefined;
   /** Whether a workload has no ready Pod. */
   isDown?: boolean | undefined;
-  /** A problem of an unchanged workload that does not count against the revision. */
+  /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /** What another rollout controller waits for on purpose. No timeout ends that. */
   controllerWait?: string | undefined;

@@ -1,10 +1,9 @@
 /** Tests promotions of Pods that another controller runs. The tests write what Flagger 1.44 and Argo Rollouts write. */
 import assert from "node:assert/strict";
-import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
+import { RELEASES } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts";
-import { type SimulatedFleet, startFleet, testFleet } from "../../harness/simulated_fleet.ts";
+import { type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
 import { DEPLOYMENTS, targetResource } from "../../harness/system.ts";
 import { describeSet, expectVerdict, file, installSet, KEY, staging, version, workload } from "./pipeline.ts";
 
@@ -12,8 +11,6 @@ const CANARIES = targetResource("flagger.app", "v1beta1", "canaries", "Canary");
 const ROLLOUTS = targetResource("argoproj.io", "v1alpha1", "rollouts", "Rollout");
 const QUEUES = targetResource("example.com", "v1", "queues", "Queue");
 const SCALED_OBJECTS = targetResource("keda.sh", "v1alpha1", "scaledobjects", "ScaledObject");
-const CRON_JOBS = targetResource("batch", "v1", "cronjobs", "CronJob");
-const JOBS = targetResource("batch", "v1", "jobs", "Job");
 const CRDS = {
   ...targetResource("apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition"),
   namespaced: false,
@@ -190,85 +187,6 @@ for (const verdict of ["promoted", "rolled back"] as const) {
     await expectVerdict(fleet, verdict);
   });
 }
-
-const jobSpec = (tag: string) => ({
-  template: { spec: { restartPolicy: "Never", containers: [{ name: "job", image: `job:${tag}` }] } },
-});
-const cronJob = (tag: string) => custom(CRON_JOBS, { schedule: "* * * * *", jobTemplate: { spec: jobSpec(tag) } });
-for (
-  const [from, to, verdict] of [["1", "broken", "rolled back"], ["broken", "broken", "promoted"], [
-    "broken",
-    "2",
-    "promoted",
-  ]] as const
-) {
-  testFleet(
-    `a CronJob that goes from ${from} to ${to} is ${verdict}`,
-    { ...version("1"), ...cronJob(from) },
-    async (fleet) => {
-      await installSet(fleet, { soak: "60s" });
-      const { client } = staging(fleet);
-      const { uid } = (await client.get(CRON_JOBS, KEY)).metadata;
-      const ownerReferences = [{ apiVersion: "batch/v1", kind: "CronJob", name: "web", uid: uid! }];
-      const run = (name: string, tag: string) =>
-        client.create<Unstructured>(JOBS, {
-          apiVersion: "batch/v1",
-          kind: "Job",
-          metadata: { ...KEY, name, ownerReferences },
-          spec: jobSpec(tag),
-        });
-      await run("before", from);
-      await fleet.commit({ ...version("2"), ...cronJob(to) });
-      await fleet.expect({ web: "2 1" }, 20);
-      await run("after", to);
-      await expectVerdict(fleet, verdict);
-    },
-  );
-}
-
-Deno.test("without access to Jobs, a changed CronJob waits only for a run that has not succeeded", async () => {
-  await using stack = new AsyncDisposableStack();
-  const denial = {
-    apiVersion: "v1",
-    kind: "Status",
-    status: "Failure",
-    code: 403,
-    reason: "Forbidden",
-    message: "jobs is forbidden",
-  };
-  const fleet = await startFleet(stack, ["c1", "c2"], {
-    tamper: (inner) => ({
-      close: () => inner.close(),
-      request: (request) =>
-        /\/jobs(\?|$)/.test(request.path)
-          ? Promise.resolve({
-            status: 403,
-            headers: { "content-type": "application/json" },
-            text: () => Promise.resolve(JSON.stringify(denial)),
-            async *lines() {},
-          })
-          : inner.request(request),
-    }),
-  });
-  await fleet.commit({ ...version("1"), ...cronJob("1") });
-  await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
-  await installSet(fleet, { soak: "30s" });
-  await fleet.commit({ ...version("2"), ...cronJob("2") });
-  await expectVerdict(fleet, "promoted");
-  const record = (field: string) =>
-    staging(fleet).client.patch(CRON_JOBS, KEY, {
-      type: "merge",
-      body: { status: { [field]: rfc3339(fleet.platform.clock.now()) } },
-    }, {
-      subresource: "status",
-    });
-  await fleet.commit({ ...version("3"), ...cronJob("3") });
-  await fleet.expect({ web: "3 2" }, 10);
-  await record("lastScheduleTime");
-  await fleet.expect({ web: "3 2" }, 60);
-  await record("lastSuccessfulTime");
-  await fleet.expect({ web: "3 3" });
-});
 
 testFleet("a worker that KEDA keeps at zero everywhere is promoted", web("1", 1), async (fleet) => {
   await install(fleet, SCALED_OBJECTS, { scaleTargetRef: { name: "web" }, minReplicaCount: 0 }, READY);

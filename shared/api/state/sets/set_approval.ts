@@ -102,6 +102,13 @@ export function countWaitingContents(set: SetState, step: number): number {
   return new Set(waiting.map(({ revision, stepDigests }) => stepDigests?.[step] ?? revision)).size;
 }
 
+/** Returns the warnings for an approver about the failures that have not stopped the earlier steps. */
+export function listToleratedFailures(set: SetState, step: number): string[] {
+  return listSteps(set).slice(0, step - 1).flatMap((earlier) =>
+    earlier.tolerated ? `${describeStep(set, earlier.step)} has a failure that is ${earlier.tolerated}` : []
+  );
+}
+
 /** Returns the command that approves what the step waits for. By default, that is the first step that waits. */
 export function formatApproveCommand(set: ReleaseSet, step?: number): string {
   const status = listSteps(set).find((one) => step ? one.step === step : one.state === "WaitingForApproval");

@@ -12,6 +12,7 @@ import {
   isNewerRevision,
   listShownSteps,
   listSteps,
+  listToleratedFailures,
   selectApproval,
   selectUnspent,
 } from "../../../../../shared/api/state/mod.ts";
@@ -44,7 +45,7 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
   const covered = listApprovedSteps(set, step);
   const later = listShownSteps(set).filter((other) => other.step > step && covered.includes(other.step))
     .map((other) => formatStepName(set, other));
-  const returning = describeRollbackReturn(set, step, revision);
+  const warnings = [describeRollbackReturn(set, step, revision) ?? [], listToleratedFailures(set, step)].flat();
   const basis = [status.revision, ownClusters, clusterNames, later, set.status?.stepLayout];
   return {
     id: `approve/${step}/${revision}`,
@@ -60,7 +61,7 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
         `${ownClusters > 0 ? `: ${formatClusterNames(clusterNames, ownClusters)}` : ""}. ` +
         (later.length > 0 ? `These steps follow without another approval: ${later.join(", ")}. ` : "") +
         "The approval applies only to this revision:",
-      warning: returning && `Warning: ${returning}.`,
+      warning: warnings.map((warning) => `Warning: ${warning}.`).join(" "),
       review: (onLoaded) => <Review key={JSON.stringify(basis)} step={step} revision={revision} onLoaded={onLoaded} />,
     }),
     body: ({ reason }) => ({ step, revision, reason }),

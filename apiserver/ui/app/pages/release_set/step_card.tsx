@@ -77,6 +77,12 @@ export function StepCard(
           <p class="message">{step.lacksSecrets.join(", ")}</p>
         </div>
       )}
+      {step.tolerated && (
+        <div class="step-note tone-warn">
+          <h3>Failures that stop nothing</h3>
+          <p class="message">{step.tolerated}</p>
+        </div>
+      )}
       <FreezeNote clusters={clusters.filter(({ metadata }) => clusterNames.includes(metadata.name))} />
       {message && <StepMessage set={set} step={step} text={message} />}
       {state === "Progressing" && (
