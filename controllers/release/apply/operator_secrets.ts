@@ -24,7 +24,7 @@ export interface OperatorWait {
   object: Unstructured | undefined;
 }
 
-/** Returns a function that finds what a workload waits for. A new workload never waits, because its Pods do. */
+/** Returns a function that finds what a workload waits for. */
 export function createOperatorWaits(ctx: Context): (item: ApplyItem) => Promise<OperatorWait | undefined> {
   const { release, rendered, target, signal } = ctx;
   let readers: ReturnType<typeof readConfigs> | undefined;
@@ -33,14 +33,14 @@ export function createOperatorWaits(ctx: Context): (item: ApplyItem) => Promise<
     readers ??= readConfigs(rendered.objects, release);
     const reads = readers.get(`${item.namespace}/${item.kind}/${item.name}`)?.reads
       .filter(({ writer, effect }) => writer === "KnownOperator" && effect === "Restart") ?? [];
-    const live = reads.length > 0 && await getLive(target, item.resource, toObjectKey(item), signal);
-    if (!live) return undefined;
+    if (reads.length === 0) return undefined;
+    const live = await getLive(target, item.resource, toObjectKey(item), signal);
     let wait: OperatorWait | undefined;
     for (const read of reads) {
       const digest = readDigest(live, read.annotation);
       if (digest === readDigest(item.object, read.annotation)) continue;
       const key = { ...getGroupVersionKind(read.object), namespace: item.namespace, name: read.object.metadata.name };
-      const age = await findPendingAge(ctx, read, key);
+      const age = await findPendingAge(ctx, read, key, !live);
       if (age === undefined) continue;
       const rest = wait ? wait.object : item.object;
       wait = {
@@ -57,13 +57,15 @@ async function findPendingAge(
   ctx: Context,
   { object }: ConfigRead,
   key: Pick<ApplyItem, "group" | "version" | "kind" | "namespace" | "name">,
+  isNewReader: boolean,
 ): Promise<number | undefined> {
   const { target, signal, applyCache } = ctx;
-  if (!isHook(object) && !applyCache.isAccepted(entryId(key))) {
-    return applyCache.results.has(entryId(key)) ? Infinity : 0;
-  }
   const resource = await findResource(target, getGroupVersionKind(object));
   const live = resource && await getLive(target, resource, toObjectKey(key), signal);
+  const result = isHook(object) ? "accepted" : applyCache.results.get(entryId(key))?.state;
+  // A new reader waits only for a change to an existing Secret. Its Pods wait for a missing one.
+  if (isNewReader && (!live || (result && live.metadata.generation === 1))) return undefined;
+  if (result !== "accepted") return result ? Infinity : 0;
   if (!live) return undefined;
   const now = unconfined(target).serverTime?.() ?? ctx.clock.now();
   const age = now - Date.parse(live.metadata.managedFields?.find(isOwnEntry)?.time ?? live.metadata.creationTimestamp!);
@@ -73,5 +75,6 @@ async function findPendingAge(
   const hasActed = observed.length > 0
     ? observed.some((one) => parseInt(`${one}`) === live.metadata.generation)
     : age >= GRACE_MS;
-  return hasActed && isHealthyOrSuspended(assess(live, createHealthContext(ctx)).state) ? undefined : age;
+  const isHealthy = isHealthyOrSuspended(assess(live, createHealthContext(ctx)).state);
+  return hasActed && (isHealthy || isNewReader) ? undefined : age;
 }

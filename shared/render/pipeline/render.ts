@@ -394,7 +394,7 @@ function chartNotes(
   const willLookUp = tools.reader !== undefined && lookups.length > 0 && !job.job.isUpgrade;
   for (const file of job.settings.helm?.keepGenerated || willLookUp ? [] : random) {
     const message = "generates a different value on each render (random text, a certificate or the time), " +
-      `so each upgrade changes it${job.settings.restartOnConfigChange ? " and restarts its readers" : ""}: ` +
+      `so each upgrade changes it${job.settings.restartOnConfigChange ? " and can restart its readers" : ""}: ` +
       "supply a fixed value or set helm.keepGenerated";
     notes.push(createProblem(file || "a template", 0, message));
   }

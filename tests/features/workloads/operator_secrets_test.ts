@@ -75,7 +75,7 @@ class Operator {
       await this.fleet.run(1);
       const secret = await ignoreNotFound(client.get<Unstructured>(SECRETS, DB));
       const template = JSON.stringify(getField(await ignoreNotFound(client.get(DEPLOYMENTS, KEY)), "spec", "template"));
-      if (secret && template !== this.#template) {
+      if (secret && template && template !== this.#template) {
         this.#template = template;
         this.starts.push(`${/img:\d/.exec(template)} ${atob(`${getField(secret, "data", "password")}`)}`);
       }
@@ -158,6 +158,16 @@ testOperator("a stopped operator delays only the restart for its Secret", SEALED
   await operator.run(50);
   assert.deepEqual(operator.starts, ["img:3 b"]);
   assert.match(await operator.describe(), /^Succeeded/);
+});
+
+testOperator("a new reader does not start with the old value", SEALED, async (operator) => {
+  const { fleet } = operator;
+  await fleet.commit({ "web/Deployment-web.yaml": undefined });
+  await fleet.run(20);
+  operator.delay = 10;
+  await fleet.commit({ ...manifest(SEALED, "value-b"), ...workload("web", "2", { container }) });
+  await operator.run(40);
+  assert.deepEqual(operator.starts, ["img:2 b"]);
 });
 
 testOperator("a plan names the reader, also if its Pods restart", SOPS, async (operator) => {
