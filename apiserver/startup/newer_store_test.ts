@@ -9,7 +9,9 @@ import { listStoragePages, openStorage, VERSION_KEY } from "../storage/mod.ts";
 
 const KEY = "/convoy.kumodo.io/releases/default/web";
 
-async function edit(url, changes) {
+type Changes = Record<string, (old: { spec?: object }) => object>;
+
+async function edit(url: string, changes: Changes) {
   const storage = await openStorage(url);
   try {
     for (const [key, change] of Object.entries(changes)) {
@@ -23,7 +25,7 @@ async function edit(url, changes) {
   }
 }
 
-function withNewerStore(changes, run) {
+function withNewerStore(changes: Changes, run: (storage: string, dir: string, before: unknown) => Promise<void>) {
   return withTempDir(async (dir) => {
     const storage = `sqlite:${dir}/convoy.db`;
     await withCli({ storage }, async (convoy, client) => {
@@ -38,7 +40,7 @@ function withNewerStore(changes, run) {
   });
 }
 
-const ADDITIONS = {
+const ADDITIONS: Record<string, [Changes, RegExp]> = {
   "a field": [
     { [KEY]: (old) => ({ ...old, status: { history: [{ future: "dummy-value" }] } }) },
     /the field status\.history\[0\]\.future of Release default\/web/,
@@ -56,7 +58,9 @@ const ADDITIONS = {
 for (const [name, [changes, expected]] of Object.entries(ADDITIONS)) {
   Deno.test(`a store with ${name} of a later version is refused and unchanged`, () =>
     withNewerStore(changes, async (storage, _dir, before) => {
-      const error = await withCli({ storage }, () => assert.fail("the server started")).catch((error) => error);
+      const error = await withCli<never>({ storage }, () => assert.fail("the server started")).catch((error: Error) =>
+        error
+      );
       assert.match(error.message, expected);
       assert.match(error.message, /Start Convoy 99\.1\.0 or later again, or .*convoy restore/);
       assert.doesNotMatch(error.message, /dummy-value/);
@@ -77,7 +81,7 @@ Deno.test("a store to which a later version added nothing opens, and its backups
   }));
 
 Deno.test("the backup of a later version is refused, and the one from before the upgrade is the way back", () =>
-  withNewerStore(ADDITIONS["a field"][0], (storage, dir) =>
+  withNewerStore(ADDITIONS["a field"]![0], (storage, dir) =>
     withCli({}, async (convoy, client) => {
       assert.equal((await runWithClock(systemClock, ["backup", `${dir}/after`, "--storage", storage])).code, 0);
       assert.match((await convoy("restore", `${dir}/after`)).err, /backup is from Convoy 99\.1\.0/);

@@ -92,7 +92,7 @@ const waitUntilIndexed = (fixture: Fixture, url: string) =>
 
 test("a push wakes a ReleaseSet's copy of a repository only until that has its commit", async (fixture) => {
   const url = "https://git.example.com/team/copied.git";
-  for (const [name, status] of [["fetched", "True"], ["missing", "False"]]) {
+  for (const [name, status] of Object.entries({ fetched: "True", missing: "False" })) {
     await fixture.add(name, { url, ref: { commit: "a".repeat(40) } });
     const key = { namespace: "default", name };
     const metadata = { annotations: { [ORIGINAL_REPOSITORY_ANNOTATION]: "apps" } };

@@ -44,13 +44,13 @@ Deno.test("concurrent registrations of one cluster share its new namespace", asy
 
 Deno.test("convoy cluster add replaces a cluster under its name only with --replace", async () => {
   await using system = await startSystem({ clusters: ["old", "new"] });
-  async function add(context, ...flags) {
+  async function add(context: string, ...flags: string[]) {
     const file = join(system.dir, `${context}.kubeconfig`);
     await Deno.writeTextFile(file, system.cluster(context).kubeconfig());
     const args = ["cluster", "add", context, "--target-kubeconfig", file, "--name", "prod", ...flags];
     return await runConvoy(system.ready.kubeconfig!, ...args);
   }
-  async function runs(context) {
+  async function runs(context: string) {
     const client = await system.cluster(context).client();
     const found = ignoreNotFound(client.get(CONFIG_MAPS, { namespace: "apps", name: "web" }));
     return await found.finally(() => client.close()) !== undefined;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, HELM_REGISTRIES } from "../../../shared/api/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
-import { testFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { BROKEN, installRoot, manifest } from "../reporting/commit_cases.ts";
 import { colleague, deployTwoVersions, OnCall, version } from "./on_call.ts";
 
@@ -12,7 +12,7 @@ const CHART = {
   "templates/app.yaml": deployment("web", { image: "web:v{{ .Values.tag }}", namespace: "default" }),
 };
 
-function define(kind, tag) {
+function define(kind: string, tag: string) {
   const source = { chart: { registry: "charts", name: "web", version: "1.0.0" } };
   const spec = { source, render: { helm: { values: { tag } } } };
   return kind === "Release"
@@ -21,7 +21,11 @@ function define(kind, tag) {
 }
 
 /** Version 2 has been rolled back, and Convoy does not poll Git during the test. */
-function testRolledBack(title, kind, run) {
+function testRolledBack(
+  title: string,
+  kind: string,
+  run: (team: OnCall, fleet: SimulatedFleet, target: string) => Promise<void>,
+) {
   const target = `${kind.toLowerCase()}/web`;
   testFleet(
     `${kind}: ${title}`,
@@ -45,7 +49,10 @@ function testRolledBack(title, kind, run) {
 }
 
 for (const kind of ["Release", "ReleaseSet"]) {
-  const flags = { "its commit": (fix) => ` --revision ${fix}`, "nothing": () => "" };
+  const flags: Record<string, (fix: string) => string> = {
+    "its commit": (fix) => ` --revision ${fix}`,
+    "nothing": () => "",
+  };
   if (kind === "Release") flags["the chart's version"] = () => " --revision 1.0.0";
   for (const [name, flag] of Object.entries(flags)) {
     testRolledBack(
@@ -58,8 +65,8 @@ for (const kind of ["Release", "ReleaseSet"]) {
           await fleet.run(1);
           seen.add(await fleet.read("web"));
         }
-        assert.match(command.output, /will be deployed/);
-        assert.doesNotMatch(command.output, /warning|error|rolled back/);
+        assert.match(command.output!, /will be deployed/);
+        assert.doesNotMatch(command.output!, /warning|error|rolled back/);
         assert.deepEqual([...seen].filter((one) => one !== "1 -"), ["3 -"]);
         await team.run(`rollback ${target} --wait`);
         await team.expect("1 -");
@@ -92,7 +99,9 @@ testFleet("a rollback does not list the commit of another team at which a pin en
   const other = await team.push(colleague("1", "other"));
   await team.run(`unpin web --revision ${fix} --wait`);
   await team.run(`wait web --revision ${await team.push(version("4"))}`);
-  const output = await team.run(`pin web --revision ${(await team.run("history web -o json")).match(/sha256-\w+/)[0]}`);
+  const output = await team.run(
+    `pin web --revision ${(await team.run("history web -o json")).match(/sha256-\w+/)![0]}`,
+  );
   assert.match(output, new RegExp(fix.slice(0, 7)));
   assert.doesNotMatch(output, new RegExp(other.slice(0, 7)));
 });
