@@ -285,7 +285,9 @@ function describeOutcome(
     };
   }
   if (outcome.skipped) {
-    const note = `will not be ${live ? "updated" : "applied"}, because it has ${outcome.skipped.marker}`;
+    const { reason, marker } = outcome.skipped;
+    const origin = reason === "CreateOnly" ? ", or its chart creates it only if a lookup finds nothing" : "";
+    const note = `will not be ${live ? "updated" : "applied"}, because it has ${marker}${origin}`;
     return { live, desired: live, note: isNew ? note : undefined };
   }
   if (!live) return { desired: object };

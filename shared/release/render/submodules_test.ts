@@ -1,5 +1,6 @@
 /** Checks that the list of skipped submodules changes nothing for a Release that was deployed without it. */
 import assert from "node:assert/strict";
+import { restoreArtifact } from "../../../controllers/sources/common/restore.ts";
 import type { Release } from "../../api/mod.ts";
 import {
   type ArtifactRef,
@@ -20,17 +21,19 @@ Deno.test("an artifact of version 0.4.0 renders like its successor, and its subm
   const dir = await Deno.makeTempDir();
   using _ = { [Symbol.dispose]: () => Deno.removeSync(dir, { recursive: true }) };
   const store = new DiskArtifactStore(dir);
-  const put = async (...skipped: string[]): Promise<ArtifactRef> => {
+  const put = async (into: DiskArtifactStore, ...skipped: string[]): Promise<ArtifactRef> => {
     async function* list(): AsyncIterable<NewEntry> {
       for (const [path, text] of Object.entries(FILES)) {
         yield { path, executable: false, data: new TextEncoder().encode(text) };
       }
       if (skipped.length > 0) yield encodeSkippedSubmodules(skipped);
     }
-    return { digest: await store.putEntries(list()), revision: "", lastUpdateTime: "" };
+    return { digest: await into.putEntries(list()), revision: "", lastUpdateTime: "" };
   };
-  const old = await put();
-  const current = await put("templates/new", "templates/old");
+  const old = await put(new DiskArtifactStore(`${dir}/lost`));
+  const current = await put(store, "templates/new", "templates/old");
+  // A suspended source fetches the revision of its lost artifact again.
+  await restoreArtifact(store, old, () => Promise.resolve(current));
   const identify = async (artifact: ArtifactRef): Promise<string[]> => [
     await store.pathDigest(artifact, "."),
     (await prepareRender(await listArtifact(store, artifact), ".", {}, { releaseName: "web" })).digest,
