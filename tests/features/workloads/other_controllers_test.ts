@@ -107,9 +107,11 @@ for (
   ] as const
 ) {
   testFleet(`a Rollout pauses for longer than the timeout, and then ${event}`, version("1"), async (fleet) => {
-    await install(fleet, ROLLOUTS, {}, AT_REST);
+    const specOf = (tag: string) => JSON.parse(Object.values(workload("web", tag))[0]!).spec;
+    await install(fleet, ROLLOUTS, specOf("1"), AT_REST);
+    await fleet.commit({ ...version("2"), ...custom(ROLLOUTS, specOf("2")) });
+    await fleet.expect({ web: "2 1" }, 2);
     await report(fleet, ROLLOUTS, PAUSED);
-    await fleet.commit(version("2"));
     await fleet.expect({ web: "2 1" }, 330);
     assert.match(await describeSet(fleet), /Rollout default\/web.*CanaryPauseStep/);
     await report(fleet, ROLLOUTS, status);
@@ -194,3 +196,23 @@ testFleet("a worker that KEDA keeps at zero everywhere is promoted", web("1", 1)
   await fleet.commit(web("2", 1));
   await fleet.expect({ web: "2 2" });
 });
+
+testFleet(
+  "a worker that KEDA keeps at zero only on staging is promoted once it has run there",
+  web("1"),
+  async (fleet) => {
+    await install(fleet, SCALED_OBJECTS, { scaleTargetRef: { name: "web" }, minReplicaCount: 0 }, READY);
+    const scale = (replicas: number) =>
+      staging(fleet).client.patch(DEPLOYMENTS, KEY, { type: "merge", body: { spec: { replicas } } }, {
+        fieldManager: "keda",
+        subresource: "scale",
+      });
+    await scale(0);
+    await fleet.commit(web("2"));
+    await fleet.expect({ web: "2 1" }, 60);
+    assert.match(await describeSet(fleet), /has run no Pod on c1, which proves nothing for c2/);
+    await scale(1);
+    await fleet.expect({ web: "2 1" }, 20);
+    await fleet.expect({ web: "2 2" });
+  },
+);
