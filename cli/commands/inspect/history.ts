@@ -64,7 +64,7 @@ export function addHistory(program: Command, io: CommandIo): void {
           return io.print(serialize(entries, format));
         }
         const lines = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>
-          listHistoryRows(status).map((row) => [namespace, name, ...formatCells(row)])
+          listHistoryRows(status).map((row, i, rows) => [namespace, name, ...formatCells(row, rows.slice(0, i))])
         );
         const firstColumn = isSingle ? 2 : selection.allNamespaces ? 0 : 1;
         io.print(formatRows([["NAMESPACE", "RELEASE", ...HEADER], ...lines].map((cells) => cells.slice(firstColumn))));
@@ -72,14 +72,18 @@ export function addHistory(program: Command, io: CommandIo): void {
     });
 }
 
-function formatCells(row: HistoryRow): string[] {
+function formatCells(row: HistoryRow, earlier: readonly HistoryRow[]): string[] {
+  // A chart version is the same for all values, so a new image or else the Render tells its rollouts apart.
+  const before = earlier.findLast(({ versions }) => versions)?.versions ?? row.versions;
+  const content = row.versions &&
+    (row.versions.find((image) => !before!.includes(image)) ?? row.renderRef.slice(0, 19));
   const { revision, valuesRevision, images, commit: { author, subject = "" } = {} } = withChangingCommit(row);
   return [
     row.startedAt,
     row.finishedAt,
     row.result,
     shortenRevisions(
-      [revision, valuesRevision && `values ${valuesRevision}`, describeImages(images) || row.versions?.[0]]
+      [revision, valuesRevision && `values ${valuesRevision}`, describeImages(images) || content]
         .filter(Boolean).join(", "),
     ),
     row.trigger,

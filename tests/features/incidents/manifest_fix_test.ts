@@ -88,7 +88,12 @@ testRolledBack(
   async (team) => {
     assert.match(await team.run("unpin web --revision 1.0.0 --wait"), /warning: .*exactly what was rolled back/);
     await team.expect("2 -");
-    assert.deepEqual((await team.run("history web")).match(/web:v\d/g), ["web:v1", "web:v2", "web:v1", "web:v2"]);
+    assert.deepEqual((await team.run("history web")).match(/web:v\d|sha256-/g), [
+      "sha256-",
+      "web:v2",
+      "web:v1",
+      "web:v2",
+    ]);
   },
 );
 
