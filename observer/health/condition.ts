@@ -15,7 +15,8 @@ import { formatEntry, omitBuiltInRule } from "../../shared/api/state/mod.ts";
 import type { Assessment } from "../../shared/cluster/health/mod.ts";
 
 /** An inventory entry and its health. `state` is undefined if the object has never been assessed. */
-export interface EntryHealth extends Pick<Assessment, "isPromoting" | "isUndeployed">, Pick<ManagedEntry, "pods"> {
+export interface EntryHealth
+  extends Pick<Assessment, "isPromoting" | "isTimed" | "isUndeployed">, Pick<ManagedEntry, "pods"> {
   entry: ManagedEntry;
   state: HealthState | undefined;
   message: string;

@@ -226,6 +226,7 @@ function toInventoryEntries(entries: InventoryHealth["entries"], now: number): A
       lastHealthy,
       hasOutdatedPods,
       isPromoting: assessed.isPromoting || undefined,
+      isTimed: assessed.isPromoting && assessed.isTimed || undefined,
       promotedAt: entry.isPromoting && !assessed.isPromoting ? rfc3339(now) : entry.promotedAt,
       pods,
       recovery,

@@ -51,7 +51,7 @@ export function followCanary(
   }
   if (isAnalyzing) {
     // Flagger has its own deadlines.
-    Object.assign(result, { state: "Progressing", isPromoting: true });
+    Object.assign(result, { state: "Progressing", isPromoting: true, isTimed: !phase.startsWith("Waiting") });
   } else if (isAwaited || hasNewConfig) {
     Object.assign(result, { state: "Progressing", message: "waiting for Flagger to start the analysis of the change" });
   } else if (phase === "Failed" && analysis.isReturn) {

@@ -92,6 +92,7 @@ const entry = z.object({
   isPromoting: z.boolean().optional().describe(
     "Whether the object holds later waves while a ReleaseSet runs its steps, or Flagger or Argo Rollouts waits on purpose.",
   ),
+  isTimed: z.boolean().optional().describe("Whether the wait of Flagger or Argo Rollouts ends without a user."),
   promotedAt: time().optional().describe("When isPromoting last ended. The rollout's timeouts count from then."),
   lastHealthy: z.object({
     uid: z.string().describe("UID of the object."),

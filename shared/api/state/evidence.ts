@@ -38,7 +38,7 @@ export interface Evidence {
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /** What another rollout controller, such as Flagger, waits for on purpose. */
-  controllerWait?: string | undefined;
+  controllerWait?: { message: string; isTimed: boolean } | undefined;
   difference?: { message: string; isInPods: boolean } | undefined;
   workloads?: { kind: string; name: string; hasPods: boolean; untestedTemplate?: string | undefined }[];
 }
@@ -124,9 +124,13 @@ export function readEvidence(
     const entry = entries.find(describe);
     return entry && `${formatEntry(entry)}: ${describe(entry)}`;
   };
-  const controllerWait = find(({ isPromoting, group, assessedRenderRef, message }) =>
-    isPromoting && group !== GROUP && assessedRenderRef === renderRef ? omitBuiltInRule(message ?? "") : undefined
+  const waiting = entries.filter(({ isPromoting, group, assessedRenderRef }) =>
+    isPromoting && group !== GROUP && assessedRenderRef === renderRef
   );
+  const controllerWait = waiting[0] && {
+    message: `${formatEntry(waiting[0])}: ${omitBuiltInRule(waiting[0].message ?? "")}`,
+    isTimed: waiting.every(({ isTimed }) => isTimed),
+  };
   if (isMissing || entries.some((entry) => entry.assessedRenderRef !== renderRef)) {
     const podsUnknown = "the health loop has not assessed the Render yet";
     return { isSound: false, hasUnhealthy, difference, controllerWait, podsUnknown };

@@ -48,10 +48,10 @@ export function assessCustom(
 ): Assessment {
   const status = readCustomStatus(object, findPauseMarker(object, rule), rule);
   const checked = rule?.checks?.map((check) => evaluateCheck(check, status, ctx)).find(Boolean);
-  const wait = rule?.promotesWhile?.map(({ when, ...match }) =>
-    (!when || matchField(object, when)) && matchField(object, match)
-  ).find(Boolean);
-  if (wait && checked?.state !== "Degraded") return { ...progressing(wait), isPromoting: true };
+  const wait = rule?.promotesWhile?.find((one) => matchField(object, one.when ?? one) && matchField(object, one));
+  if (wait && checked?.state !== "Degraded") {
+    return { ...progressing(matchField(object, wait)!), isPromoting: true, isTimed: wait.isTimed(object) || undefined };
+  }
   const result = checked ?? assessGeneric(status, ctx);
   if (result?.state === "Degraded" || result?.after !== undefined) return result;
   if (checked?.state === "Suspended") return findFailure(status, ctx) ?? checked;

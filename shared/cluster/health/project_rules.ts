@@ -3,7 +3,20 @@
  * rule that selects a kind applies.
  * @module
  */
+import type { JsonObject } from "../../base/json/mod.ts";
+import { getField, getItems, getNumber } from "../../base/json_fields/mod.ts";
 import { DEFAULT_PROGRESS_TIMEOUT_MS, type ProjectRule } from "./types.ts";
+
+/** Whether an Argo Rollout ends all of its pauses by itself. */
+function hasTimedPause(rollout: JsonObject): boolean {
+  const strategy = getField(rollout, "spec", "strategy");
+  const step = getItems(strategy, "canary", "steps")[getNumber(rollout, "status", "currentStepIndex") ?? 0];
+  return getItems(rollout, "status", "pauseConditions").every(({ reason }) =>
+    reason === "BlueGreenPause"
+      ? getField(strategy, "blueGreen", "autoPromotionEnabled") !== false
+      : reason === "CanaryPauseStep" && getField(step, "pause", "duration") !== undefined
+  );
+}
 
 export const PROJECT_RULES: readonly ProjectRule[] = [
   // https://gateway-api.sigs.k8s.io/concepts/troubleshooting
@@ -84,12 +97,19 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
     ],
     // A background analysis is omitted, because it also runs while the Pods cannot start.
     promotesWhile: [
-      { field: "status.pauseConditions.*.reason" },
-      { field: "spec.paused", is: /true/, when: { field: "status.stableRS", differsFrom: "status.currentPodHash" } },
-      { field: "status.canary.currentExperiment" },
-      { field: "status.canary.currentStepAnalysisRunStatus.status", is: /Pending|Running/ },
-      { field: "status.blueGreen.prePromotionAnalysisRunStatus.status", is: /Pending|Running/ },
-      { field: "status.blueGreen.postPromotionAnalysisRunStatus.status", is: /Pending|Running/ },
+      {
+        field: "spec.paused",
+        is: /true/,
+        when: { field: "status.stableRS", differsFrom: "status.currentPodHash" },
+        isTimed: () => false,
+      },
+      { field: "status.pauseConditions.*.reason", isTimed: hasTimedPause },
+      { field: "status.canary.currentExperiment", isTimed: () => true },
+      ...["canary.currentStep", "blueGreen.prePromotion", "blueGreen.postPromotion"].map((prefix) => ({
+        field: `status.${prefix}AnalysisRunStatus.status`,
+        is: /Pending|Running/,
+        isTimed: () => true,
+      })),
     ],
     waitsWhile: [
       { field: "status.stableRS", differsFrom: "status.currentPodHash" },

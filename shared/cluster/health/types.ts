@@ -14,6 +14,8 @@ export interface Assessment {
   hasOutdatedPods?: true;
   /** Whether another rollout controller waits on purpose, or a child is on its way through the steps of a ReleaseSet. */
   isPromoting?: boolean | undefined;
+  /** Whether that controller's wait ends without a user, as an analysis does. */
+  isTimed?: boolean | undefined;
   /** Whether a child may not have deployed its spec to all of its clusters, even if it counts as healthy. */
   isUndeployed?: boolean | undefined;
 }
@@ -78,7 +80,7 @@ export interface ProjectRule {
   /** Condition types that the generic rule must not evaluate. */
   ignores?: string[];
   /** Waits that the project's controller makes on purpose. Unless a check finds it Degraded, the object `isPromoting`. */
-  promotesWhile?: (FieldMatch & { when?: FieldMatch })[];
+  promotesWhile?: (FieldMatch & { when?: FieldMatch; isTimed(object: JsonObject): boolean })[];
   /** The project's markers for a paused object. */
   pausedBy?: (FieldMatch | AnnotationMatch)[];
   /** Whether the controller stops updating `status.observedGeneration` while such a marker is set. */

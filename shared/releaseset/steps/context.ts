@@ -6,6 +6,9 @@ import type { ClusterRecords } from "./cluster_records.ts";
 import type { StepRecord } from "./record.ts";
 import type { ClusterState, PlanInput, StepClusters, StepSpec, Verdict } from "./types.ts";
 
+/** A step starves once this many revisions in a row were superseded. Fewer are an ordinary burst of commits. */
+export const MIN_SUPERSEDED = 3;
+
 export interface StepContext {
   /** Its `progress` includes what the earlier steps have recorded in this pass. */
   input: PlanInput;

@@ -9,6 +9,7 @@ import {
   getSoakMs,
   getTimeoutAt,
   hasClusterRolledOut,
+  MIN_SUPERSEDED,
   participates,
   resolveCount,
   type StepContext,
@@ -245,7 +246,7 @@ function update(
   }
   const delegated = unfinished.filter(({ controllerWait }) => controllerWait);
   // These waits have no timeout: for another controller, for retries, and for a cluster that became unready later.
-  const isStuck = delegated.length > 0 ||
+  const isStuck = delegated.some(({ controllerWait }) => !controllerWait!.isTimed || !isStarving(context)) ||
     unfinished.some((state) =>
       state.stall === "Retrying" || (hasClusterRolledOut(state) && state.unreachableSince === undefined)
     );
@@ -264,13 +265,21 @@ function update(
     message: heldBack.length > 0
       ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}`
       : delegated.length > 0
-      ? `Waiting for another rollout controller on ${formatClusters(delegated)}: ${delegated[0]!.controllerWait}`
+      ? `Waiting for another rollout controller on ${formatClusters(delegated)}: ${
+        delegated[0]!.controllerWait!.message
+      }`
       : drift?.message ?? (settling.length > 0 ? describeSettling(settling) : ""),
     settling,
     wanted: outdated.filter(({ isFrozen }) => !isFrozen),
     requeueAt: settling.length > 0 ? Math.min(...timeouts, ...rechecks) : requeueAt,
     isStuck: isStuck || isOutOfBudget,
   };
+}
+
+/** Whether so many revisions in a row were superseded in the step that the current one should finish. */
+function isStarving({ input, record }: StepContext): boolean {
+  const earlier = input.progress.history.filter(({ step }) => step === record.status.step).slice(0, -1);
+  return earlier.length - 1 - earlier.findLastIndex(({ result }) => result !== "Superseded") >= MIN_SUPERSEDED;
 }
 
 /** Whether the step's revision may reach more clusters. With `onChange: Restart`, only the newest may pass a step. */

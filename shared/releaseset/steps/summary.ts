@@ -17,6 +17,7 @@ import {
   formatClusters,
   hasClusterRolledOut,
   hasRestore,
+  MIN_SUPERSEDED,
   participates,
   type StepResult,
 } from "./context.ts";
@@ -26,8 +27,6 @@ import { mayUpdate } from "./rollout.ts";
 import { type ClusterState, type Reason, REASONS, type Verdict } from "./types.ts";
 import { describeWithheld } from "./undone_changes.ts";
 
-/** Fewer revisions in a row are an ordinary burst of commits. */
-const MIN_SUPERSEDED = 3;
 const MAX_CLUSTER_NAMES = 10;
 const MAX_MESSAGE_LENGTH = 1024;
 

@@ -43,7 +43,7 @@ export interface RolloutState {
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
   /** What another rollout controller waits for on purpose. No timeout ends that. */
-  controllerWait?: string | undefined;
+  controllerWait?: { message: string; isTimed: boolean } | undefined;
   /** How the live objects differ from the Render. `isInPods` means that a workload runs another Pod template. */
   difference?: { message: string; isInPods: boolean } | undefined;
   unreachableSince?: number | undefined;

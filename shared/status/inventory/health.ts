@@ -26,6 +26,7 @@ const ENTRY_FIELDS = [
   "lastHealthy",
   "hasOutdatedPods",
   "isPromoting",
+  "isTimed",
   "promotedAt",
   "pods",
   "recovery",

@@ -140,6 +140,21 @@ for (
   });
 }
 
+for (const [pause, expected] of [[{ duration: "10m" }, "5 1"], [{}, "7 1"]] as const) {
+  testFleet(`frequent commits meet a Rollout with the pause ${JSON.stringify(pause)}`, web("1"), async (fleet) => {
+    const spec = { strategy: { canary: { steps: [{ setWeight: 10 }, { pause }] } } };
+    await install(fleet, ROLLOUTS, spec, AT_REST, { onChange: "Queue" });
+    await report(fleet, ROLLOUTS, { ...PAUSED, currentStepIndex: 1 });
+    for (let tag = 2; tag <= 7; tag++) {
+      await fleet.commit(web(`${tag}`));
+      await fleet.run(20);
+    }
+    assert.equal(await fleet.read("web"), expected);
+    await report(fleet, ROLLOUTS, AT_REST);
+    await fleet.expect({ web: "7 7" });
+  });
+}
+
 for (const verdict of ["promoted", "rolled back"] as const) {
   testFleet(`a version that a Rollout takes from a Deployment is ${verdict}`, web("1", 0), async (fleet) => {
     await install(fleet, ROLLOUTS, { workloadRef: TARGET }, {
