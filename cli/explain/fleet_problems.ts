@@ -252,7 +252,24 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     }, release.spec.cluster.name);
   }
   await check(CLUSTERS, inspectCluster);
-  for (const resource of SOURCE_RESOURCES) await check(resource, inspectSource);
+  const copies: { copy: HelmRegistry; original: string; findings: Finding[] }[] = [];
+  for (const resource of SOURCE_RESOURCES) {
+    await check<HelmRegistry>(resource, (source) => {
+      const original = source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+      if (!original) return inspectSource(source);
+      // A ReleaseSet's copies of a repository are not the user's to resume or wait for.
+      const findings = requireTrue(source, "Ready").filter(({ state }) => state === "Failing");
+      if (findings.length > 0) copies.push({ copy: source, original, findings });
+      return [];
+    });
+  }
+  const failing = new Set(
+    fleet.problems.filter(({ kind, state }) => kind === "GitRepository" && state === "Failing")
+      .map((metadata) => keyOf({ metadata })),
+  );
+  for (const { copy, original, findings } of copies) {
+    if (!failing.has(`${copy.metadata.namespace}/${original}`)) findings.forEach((finding) => add(copy, finding));
+  }
   await check<Notification>(NOTIFICATIONS, (notification) => requireTrue(notification, "Ready"));
   return await markEffects();
 }
@@ -399,8 +416,6 @@ function inspectCluster(cluster: Cluster): Finding[] {
 
 function inspectSource(source: HelmRegistry): Finding[] {
   const ready = requireTrue(source, "Ready");
-  // A ReleaseSet's copies of a repository are not the user's to resume or wait for.
-  if (source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return ready.filter((f) => f.state === "Failing");
   if (ready[0]?.reason === "RefNotFound") {
     const state = isNewRootSource(source) ? "Waiting" : ready[0].state;
     return [{ ...ready[0], state, next: `convoy sync gitrepo/${source.metadata.name}` }];

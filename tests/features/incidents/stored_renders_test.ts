@@ -68,6 +68,7 @@ for (const [format, files] of Object.entries(FORMATS)) {
       assert.doesNotMatch(await team.run("get releasesets"), /Failing/);
       assert.match(await team.run("rollback web --step prod --dry-run"), /^\+ +- image: web:1/m);
       assert.match(await fleet.output("status"), /Next: convoy status releaseset\/web/);
+      assert.doesNotMatch(await fleet.output("status"), /GitRepositories|GitRepository web-apps-/);
       await team.follow("rollback");
       await team.run(`wait web-c2`);
       await team.expect("2 1");
