@@ -114,7 +114,7 @@ Deno.test("environments: holds delay the removal, and a pull request can be reop
   await envs.untilSet(/ReleaseHeld/);
   await succeed(envs, "unpin web-1-c1");
   const [command] = await eventually(async () =>
-    /sync web-1-c1 --revision \S+/.exec((await envs.convoy("status", "web-1-c1")).out)
+    /unpin web-1-c1 --revision sha256-\S+/.exec((await envs.convoy("status", "web-1-c1")).out)
   );
   await succeed(envs, command);
   await envs.untilValue(1, "two");
