@@ -33,7 +33,8 @@ Deno.test("a failure on many clusters is one signed message, and so is the recov
     await h.clock.advance(15_000);
   }
   assert.deepEqual(await h.summaries("hook", 1), [[`Failed ${count}`]]);
-  assert.ok(JSON.stringify((await h.read("hook")).status).length < 12_000);
+  // Each failing Release needs 21 bytes, and its name and cluster.
+  assert.ok(JSON.stringify((await h.read("hook")).status).length < 18_000);
   await inParallel(names, async (name) => void await h.setRelease(name));
   assert.deepEqual(await h.summaries("hook", 2), [[`Failed ${count}`], [`Failed ${count} recovered`]]);
 

@@ -41,8 +41,9 @@ export const pin: ActionHandler = {
         delete ensureSpec(release)["pin"];
         const fix = ctx.query.get("revision");
         if (fix !== null) confirmFix(release as unknown as Release, fix);
-        // The fix that a rollback waits for may have been pushed since the last fetch.
-        requestSync(release, ctx.now, expected === null && !!findOpenRollback(release as unknown as Release));
+        // The fix may have been pushed since the last fetch. The override of a freeze covers only the pending Render.
+        const isReviewed = expected !== null || status.freeze !== undefined;
+        requestSync(release, ctx.now, !isReviewed && !!findOpenRollback(release as unknown as Release));
         setChangeReason(release, ctx.query.get("reason"));
       });
     }

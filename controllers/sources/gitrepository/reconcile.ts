@@ -174,13 +174,13 @@ export class GitSourceReconciler {
     const secret = (ref: { name: string } | undefined, field: string) =>
       ref && readSecret(this.deps.client, { namespace, name: ref.name }, field, signal);
     const keys = await secret(spec.verify?.secretRef, "spec.verify.secretRef");
-    const fetch = async (): Promise<FetchResult> => {
+    const download = async (): Promise<FetchResult> => {
       const login = await secret(spec.secretRef, "spec.secretRef");
       const fetched = await this.#fetchRemote(key, repository, { login, keys }, expectsChange, signal);
       this.#stored.record(repository, hashSecret(keys), fetched);
       return fetched;
     };
-    return await (isSnapshot(repository) ? this.#stored.provide(repository, hashSecret(keys), fetch) : fetch());
+    return await (isSnapshot(repository) ? this.#stored.provide(repository, hashSecret(keys), download) : download());
   }
 
   async #fetchRemote(
