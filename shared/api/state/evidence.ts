@@ -170,7 +170,12 @@ export function formatEntry({ kind, namespace, name }: InventoryEntry): string {
 
 function describeTolerated(entry: InventoryEntry): string[] {
   const { fault, unknown, unchanged, runs } = entry.pods ?? {};
-  const problem = unchanged?.problem ?? (unknown ? undefined : runs?.problem);
+  const excuse = runs?.failingSince
+    ? ` under a version that passed, and no run has succeeded since ${runs.failingSince}`
+    : runs?.result === "Succeeded"
+    ? ", but another run of this version has succeeded"
+    : "";
+  const problem = unchanged?.problem ?? (unknown || !runs?.problem ? undefined : runs.problem + excuse);
   return problem && !fault ? [`${formatEntry(entry)}: ${problem}`] : [];
 }
 

@@ -57,7 +57,9 @@ for (
     await fleet.expect({ web: "2 1" }, 5);
     for (const result of during) await run(fleet, result, isKept);
     await expectVerdict(fleet, verdict);
-    if (verdict === "promoted") assert.match(await describeSet(fleet), /not counted.* CronJob default\/web: .*failed/);
+    if (verdict !== "promoted") return;
+    const excuse = during.some((result) => result === "succeeds") ? "but another run" : "under a version that passed";
+    assert.match(await describeSet(fleet), new RegExp(`not counted.* CronJob default/web: .*failed,? ${excuse}`));
   });
 }
 
