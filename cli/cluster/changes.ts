@@ -20,6 +20,8 @@ export interface ClusterKey {
 export interface Change {
   /** The result in kubectl's style, such as `Secret default/prod created`. */
   summary: string;
+  /** Whether it changes an existing object. */
+  isUpdate?: boolean;
   send(dryRun: boolean): Promise<unknown>;
 }
 
@@ -62,6 +64,7 @@ export function planWrite(client: KubeClient, resource: Resource, desired: Desir
   const body = { ...desired, metadata: { ...desired.metadata, uid: live.metadata.uid } };
   return {
     summary: `${subject} configured`,
+    isUpdate: true,
     send: (dryRun) => client.patch(resource, live.metadata, { type: "merge", body }, { dryRun }),
   };
 }

@@ -1,5 +1,6 @@
 /** Warns a new installation that its clusters already run what an earlier one deployed. @module */
-import { type Cluster, CLUSTERS } from "../../shared/api/mod.ts";
+import { type Cluster, CLUSTERS, type ReleaseSet } from "../../shared/api/mod.ts";
+import { listSteps } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { ignoreReasons, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
@@ -9,9 +10,12 @@ import type { ClusterKey } from "./changes.ts";
 const SEARCH_MS = 15_000;
 const MAX_LISTED = 5;
 
-/** Returns a warning if the last search found objects with Convoy's owner label that no Release of this hub lists. */
+/**
+ * Returns a warning if the last search found objects with Convoy's owner label that no Release of this hub lists. A
+ * frozen Cluster needs none.
+ */
 function describeDeployed(clusters: readonly Cluster[]): string | undefined {
-  const used = clusters.filter(({ status }) => status?.untracked?.count);
+  const used = clusters.filter(({ spec, status }) => status?.untracked?.count && !spec.freeze);
   if (used.length === 0) return undefined;
   const lines = used.slice(0, MAX_LISTED).map((cluster) => {
     const { count, objects } = cluster.status!.untracked!;
@@ -30,9 +34,27 @@ function describeDeployed(clusters: readonly Cluster[]): string | undefined {
   ].join("\n");
 }
 
+async function listClusters(client: KubeClient, namespace: string): Promise<Cluster[]> {
+  return (await ignoreReasons(client.list<Cluster>(CLUSTERS, { namespace }), "Forbidden"))?.items ?? [];
+}
+
 export async function findDeployed(client: KubeClient, namespace: string): Promise<string | undefined> {
-  const list = await ignoreReasons(client.list<Cluster>(CLUSTERS, { namespace }), "Forbidden");
-  return describeDeployed(list?.items ?? []);
+  return describeDeployed(await listClusters(client, namespace));
+}
+
+/** Returns a warning if a step that has deployed nothing may have its objects already, because its diff starts from nothing. */
+export async function findTakeover(client: KubeClient, set: ReleaseSet, step: number): Promise<string | undefined> {
+  const { namespace = "", name } = set.metadata;
+  const { revision, clusterNames = [] } = listSteps(set)[step - 1] ?? {};
+  if (revision) return undefined;
+  const clusters = (await listClusters(client, set.spec.clusters.namespace ?? namespace)).filter((cluster) => {
+    const { count = 0, objects = [] } = cluster.status?.untracked ?? {};
+    return clusterNames.includes(cluster.metadata.name) &&
+      (count > objects.length || objects.some(({ release }) => release.startsWith(`${namespace}/${name}-`)));
+  });
+  return clusters[0] &&
+    `Cluster ${clusters[0].metadata.name} already has objects of an earlier Release. Those that this ` +
+      "revision lists as added are taken over, and can change or restart";
 }
 
 /** Waits briefly for the search that a sync request starts. A search that takes longer gives no warning. */

@@ -33,6 +33,8 @@ export interface RootPlan {
   files: FileChange[];
   /** The Secret and the source, which the root needs before it can read the files. */
   changes: Change[];
+  /** Whether they change the token or the branch of a root that has rendered. */
+  isRepair: boolean;
   release: NewObject;
   notification: NewObject | undefined;
 }
@@ -100,11 +102,13 @@ export async function planRoot(
     files.push(notification);
   }
   const sourceChange = planSource(api, markAdoptable(source.object, root), liveSource, liveRoot);
+  const changes = [repository.secretChange ?? [], sourceChange].flat();
   return {
     directory,
     repository,
     files,
-    changes: [repository.secretChange ?? [], sourceChange].flat(),
+    changes,
+    isRepair: Boolean(liveRoot?.status?.renders?.length) && changes.some(({ isUpdate }) => isUpdate),
     release: markAdoptable(release.object, root),
     notification: notification?.object,
   };

@@ -53,6 +53,7 @@ import { addConnectOptions, type CommandIo } from "../common/shared.ts";
 import { ignoreForbidden } from "../../../shared/kube/client/mod.ts";
 import { awaitSetPreviews, createDiffReader } from "../common/preview/await_previews.ts";
 import { formatPlanText } from "../../../shared/api/plan/mod.ts";
+import { findTakeover } from "../../cluster/deployed.ts";
 
 interface ApproveOptions extends SetOptions, SelectOptions {
   revision?: string;
@@ -200,6 +201,7 @@ async function approveStep(
     ? await describeChanges(before, target, dryRun || confirm !== undefined, range, context)
     : [];
   const restored = await listRestored(before, target.step, context);
+  const takeover = isApproval && await findTakeover(context.client, before, target.step);
   const show = (set: ReleaseSet): void => {
     for (
       const line of [listDetails(set, target, isApproval, restored, toCommitRows(range)), ...changes].join("\n").split(
@@ -211,6 +213,7 @@ async function approveStep(
     const returning = waive ? undefined : describeRollbackReturn(before, target.step, target.revision);
     if (returning) context.report(`warning: ${returning}`);
     for (const failure of listToleratedFailures(before, target.step)) context.report(`warning: ${failure}`);
+    if (takeover) context.report(`warning: ${takeover}`);
     if (waiting > 1) {
       context.report(
         `warning: ${waiting} revisions have arrived for this step. This approves the one above; --revision selects another`,

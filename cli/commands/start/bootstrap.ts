@@ -78,7 +78,8 @@ export function addBootstrap(program: Command, io: CommandIo): void {
       ]),
     );
   addChangeOptions(command, {
-    wait: "wait until the directory is rolled out (default, unless its files have yet to be pushed)",
+    wait:
+      "wait until the directory is rolled out (default, unless its files have yet to be pushed, or only the token or the branch changes)",
   })
     .option("--no-wait", "do not wait until the directory is rolled out")
     .action(async (name: string, options: BootstrapOptions) => {
@@ -128,7 +129,8 @@ async function bootstrapCheckout(
     }
   }
   const hasFiles = await isPushed(plan);
-  const wait = options.wait ?? hasFiles;
+  // A new token or branch needs no rollout, and the root's rollout would wait for every failing application.
+  const wait = options.wait ?? (hasFiles && !plan.isRepair);
   const build = (): Promise<Release> => Promise.resolve(plan.release as unknown as Release);
   const request = { name, source: undefined, build, describeDifferences, prepare };
   const release = await createRelease(api, request, { ...options, wait }, io);
@@ -139,6 +141,7 @@ async function bootstrapCheckout(
     if (wait) throw new Error(`Cannot wait for the rollout yet: ${next}`);
     io.printError(`Next: add an application with "convoy create releaseset", then ${next}.`);
   }
+  if (plan.isRepair && !wait) io.printError('Next: "convoy status" shows whether Convoy fetches the repository again.');
   if (!wait) return;
   io.print(await waitForCreated(api, release, { ...options, alternative: "or pass --no-wait" }, io));
   io.print(await countObjects(api, release));
@@ -221,6 +224,9 @@ async function prepareHub(api: ApiConnection, name: string, options: BootstrapOp
   const root = await ignoreNotFound(client.get(RELEASES, { namespace, name }));
   const deployed = !root && await findDeployed(client, namespace);
   if (deployed) io.printError(deployed);
+  if (deployed && !options.dryRun && io.confirm && !await io.confirm("Deploy what is in Git now?")) {
+    throw new Error("Bootstrap was canceled, and nothing was changed");
+  }
   if (options.rbac) await applyAccess(api, options, io.print);
 }
 

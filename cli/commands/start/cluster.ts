@@ -176,7 +176,7 @@ async function registerCluster(
     );
   }
   print(`Cluster ${namespace}/${name} is reachable at ${describeRoute(entry)}. ${reachable.message}`);
-  const deployed = !hub.cluster && !duplicate && await waitForDeployed(hubClient, hub.key, clock);
+  const deployed = !hub.cluster && await waitForDeployed(hubClient, hub.key, clock);
   if (deployed) printError(deployed);
 }
 

@@ -10,12 +10,14 @@ import { dirname, join } from "node:path";
 import { buildAccess } from "../../../cli/create/bootstrap.ts";
 import { toTokenUrl } from "../../../cli/pipeline/workspace.ts";
 import {
+  API_VERSION,
   GIT_REPOSITORIES,
   HELM_REGISTRIES,
   NOTIFICATIONS,
   ORIGINAL_REPOSITORY_ANNOTATION,
   RELEASE_SETS,
   RELEASES,
+  type ReleaseSet,
   type Secret,
   SECRETS,
 } from "../../../shared/api/mod.ts";
@@ -272,7 +274,9 @@ Deno.test("a pipeline on GitHub", async (t) => {
     git("-C ../team/apps.git update-ref -d refs/heads/trunk");
     await runConvoy(system.ready.kubeconfig!, "sync", "gitrepo/fleet", "--wait");
     assert.match((await runConvoy(system.ready.kubeconfig!, "status")).out, /renamed.*convoy bootstrap/s);
-    assert.match(await convoy("bootstrap --timeout 60"), /branch stable.*fleet configured.*"fleet" rolled out/s);
+    const repair = await convoy("bootstrap");
+    assert.match(repair, /branch stable.*fleet configured.*Next: "convoy status"/s);
+    assert.doesNotMatch(repair, /rolled out/);
     write({ "apps/web/staging/app.yaml": APP.replace("VALUE", "next") });
     push();
     await convoy("sync fleet --wait --timeout 60");
@@ -287,10 +291,39 @@ Deno.test("a pipeline on GitHub", async (t) => {
     const file = join(newHub.dir, "prod.kubeconfig");
     writeFileSync(file, system.cluster("prod").kubeconfig());
     const warning = /warning: .*Cluster default\/prod has \d+ objects of .*web-prod.*rollback.*convoy pause/s;
-    assert.match((await run(`cluster add prod --target-kubeconfig ${file}`)).err, warning);
+    for (const name of ["alias", "prod"]) {
+      const { err } = await run(`cluster add prod --target-kubeconfig ${file} --name ${name}`);
+      assert.match(err, new RegExp(`convoy pause cluster/${name} `));
+    }
     const { err } = await run("bootstrap --dry-run --no-plans");
     assert.match(err, warning);
     assert.equal((await run(/convoy (pause .+)/.exec(err)![1]!)).code, 0);
+    assert.doesNotMatch((await run("bootstrap --dry-run --no-plans")).err, /convoy pause/);
+    const { spec } = await system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "web" });
+    await newHub.addRepository({
+      url: `${host.origin}/team/apps.git`,
+      ref: { branch: "stable" },
+      secretRef: { name: "git" },
+    }, "fleet");
+    await newHub.client.create(SECRETS, {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { namespace: NS, name: "git" },
+      stringData: { username: "x-access-token", password: host.token },
+    });
+    const strategy = { steps: [{ name: "prod", approval: "Required" }] };
+    await newHub.client.create(RELEASE_SETS, {
+      apiVersion: API_VERSION,
+      kind: "ReleaseSet",
+      metadata: { namespace: NS, name: "web" },
+      spec: { ...spec, clusters: { names: ["prod"] }, strategy },
+    });
+    const approval = await eventually(async () => {
+      const { code, err } = await run("approve web --dry-run");
+      return code === 0 ? err : undefined;
+    }, { timeout: 30_000 });
+    assert.match(approval, /warning: Cluster prod already has objects .* taken over/);
+    assert.deepEqual(await readValues("web"), ["next", "p"]);
     assert.doesNotMatch(await convoy("bootstrap --dry-run"), /that this hub does not have/);
   });
 });

@@ -55,7 +55,7 @@ Deno.test("convoy cluster add replaces a cluster under its name only with --repl
     const found = ignoreNotFound(client.get(CONFIG_MAPS, { namespace: "apps", name: "web" }));
     return await found.finally(() => client.close()) !== undefined;
   }
-  assert.equal((await add("old")).err, "");
+  assert.doesNotMatch((await add("old")).err, /warning|error/);
   await system.repository.commit({ "web/ns.yaml": namespace(), "web/c.yaml": configMap("web", { a: "1" }) });
   await system.addRepository();
   await system.addRelease("web", { cluster: "prod" });
