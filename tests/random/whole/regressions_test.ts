@@ -113,6 +113,8 @@ const SCRIPTS = {
     "app a; sleep 8; manual a; commit a:own; sleep 8; sync a --no-fetch --wait",
   "a queue continues after the pin of a revision from before an edit of the steps":
     "app a queue; layout a; sleep 3; commit a:extra; wait a-c2 1; commit a:lib; layout a; narrow a; commit a:syntax; pinstep a 1 2 60",
+  "a pinned step keeps the cluster that a replaced canary has left to it":
+    "app a upto; pause a-c1; commit a:crash; unpause a-c1; pinstep a 2 2; commit a:own",
   "the preview of a mutation shows the plain value that it replaces":
     "app b secret; sleep 8; mutate b config --wait; preview b config",
   "a dry run shows the changes that only wait for a dependency":

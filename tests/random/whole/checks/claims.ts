@@ -117,8 +117,14 @@ const STATEMENTS = {
       !app.hasLostCluster && !app.isRenamed && !app.currentSettings.observeOnly;
     const isAbsent = release.lastAbsentStep >= step && !isAwaited;
     // The folder of a cluster that the set has dropped is no input of the set.
-    const isKept = (app.has("retain") || app.has("folders")) && app.hasLostCluster && release.cluster === "c2";
-    const isExcluded = isAbsent || isKept || release.lastObservedStep >= step || !world.isGranted(release);
+    // A commit that a later one has followed has the recorded results of the steps, with the clusters that those had then.
+    const isRecorded = commit !== world.commits.at(-1);
+    const isKept = (app.has("retain") || app.has("folders") || isRecorded) && app.hasLostCluster &&
+      release.cluster === "c2";
+    const hasSwapped = isRecorded && app.has("upto") &&
+      world.releases.some((one) => one.app === app && one !== release && one.lastHeldStep >= step);
+    const isExcluded = isAbsent || isKept || hasSwapped || release.lastObservedStep >= step ||
+      !world.isGranted(release);
     return !isExcluded && !hasRun(subject) && "the revision has never run there";
   },
 

@@ -61,8 +61,11 @@ export function findSteps(world: World, release: ReleaseModel, since: number): S
   if (release.app.has("upto")) {
     // The next cluster by name replaces a canary that is held or unreachable.
     const earlier = world.listReleases(release.app).filter(({ cluster }) => cluster < release.cluster);
-    if (!earlier.every((other) => wasDisturbed(world, other, since))) return steps.slice(1);
-    return earlier.length === 0 && !wasDisturbed(world, release, since) ? steps.slice(0, 1) : steps;
+    // A pinned step keeps its clusters, so a replacement from before the pin can last.
+    const isPinned = world.listReleases(release.app).some((one) => one.lastStepPinnedStep >= Math.max(0, since - 1));
+    const start = isPinned ? 0 : since;
+    if (!earlier.every((other) => wasDisturbed(world, other, start))) return steps.slice(1);
+    return earlier.length === 0 && !wasDisturbed(world, release, start) ? steps.slice(0, 1) : steps;
   }
   // A pinned step keeps its clusters, although their labels have changed since the pin began.
   const labeledSince = release.lastStepPinnedStep >= Math.max(0, since - 1)
