@@ -169,9 +169,11 @@ export function formatEntry({ kind, namespace, name }: InventoryEntry): string {
 }
 
 function describeTolerated(entry: InventoryEntry): string[] {
-  const { fault, unknown, unchanged, runs } = entry.pods ?? {};
+  const { fault, unknown, unchanged, runs, readyAt } = entry.pods ?? {};
   const excuse = runs?.failingSince
-    ? ` under a version that passed, and no run has succeeded since ${runs.failingSince}`
+    ? ` under ${
+      runs.failingSince > (readyAt ?? "") ? "this version, after its soak" : "an earlier version that passed"
+    }, and no run has succeeded since ${runs.failingSince}`
     : runs?.result === "Succeeded"
     ? ", but another run of this version has succeeded"
     : "";

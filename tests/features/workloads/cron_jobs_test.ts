@@ -58,7 +58,7 @@ for (
     for (const result of during) await run(fleet, result, isKept);
     await expectVerdict(fleet, verdict);
     if (verdict !== "promoted") return;
-    const excuse = during.some((result) => result === "succeeds") ? "but another run" : "under a version that passed";
+    const excuse = during.some((result) => result === "succeeds") ? "but another run" : "under an earlier version";
     assert.match(await describeSet(fleet), new RegExp(`not counted.* CronJob default/web: .*failed,? ${excuse}`));
   });
 }
@@ -97,7 +97,10 @@ testFleet("a run that fails while production awaits its approval is named there"
   await run(fleet, "fails");
   await fleet.expect({ web: "2 1" }, 60);
   for (const command of ["status releaseset/web", "approve web --dry-run", "approve web"]) {
-    assert.match(await fleet.output(command), /warning:.* c1: CronJob default\/web: Job web-\d+ has failed/i);
+    assert.match(
+      await fleet.output(command),
+      /warning:.* c1: CronJob default\/web: Job web-\d+ has failed under this version/i,
+    );
   }
   await fleet.expect({ web: "2 2" });
 });
