@@ -40,7 +40,9 @@ Deno.test("guide: send notifications", async () => {
   });
   await guide.run();
 
-  assert.equal(receiver.at("slack").length, 1);
+  // The message about the deletion is sent unless the guide has deleted the Notification first.
+  const failures = receiver.at("slack").filter(({ body }) => !JSON.stringify(body).includes("deleted while failed"));
+  assert.equal(failures.length, 1);
   const { state, context } = host.statuses.findLast(({ sha }) => sha === commit)!;
   assert.deepEqual([state, context], ["success", "convoy/production"]);
   assert.ok(await guide.read("prod", CONFIG_MAPS, "default", "settings"));

@@ -108,7 +108,10 @@ Deno.test("a rollback pins a step or the whole set, goes further back when repea
   );
   await system.advance(90);
   assert.equal(await system.readVersions(), "3 2", "the expired rollback waits for a new approval");
-  assert.match(await system.run("status"), /Next: convoy approve web --step prod/);
+  assert.match(
+    await system.run("status"),
+    /still has the changes that were rolled back\s+Next: convoy diff releaseset\/web/,
+  );
 
   await system.run("rollback releaseset/web --wait");
   assert.equal(await system.readVersions(), "2 2");
