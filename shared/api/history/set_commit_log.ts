@@ -59,14 +59,23 @@ function withResults(attempt: Attempt, revision: SetRevisionStatus, status: Rele
     status.history?.filter((entry) =>
       entry.revision === revision.revision && entry.startedAt >= revision.createdAt && entry.trigger !== "Rollback"
     ) ?? [];
-  const results = steps.map(({ step, failedRevision, retrying }, index): AttemptResult => {
+  const isRolledOut = status.revision === revision.revision &&
+    status.conditions?.some(({ type, status }) => type === "RolloutSucceeded" && status === "True");
+  const results = steps.map(({ step, failedRevision, retrying, state, revision: running }, index): AttemptResult => {
     const known = attempt.results[index] ?? "None";
     if (failedRevision === revision.revision && retrying) return "Progressing";
     // Some clusters have failed or were skipped, so only their Releases have a result.
-    if (revision.incomplete && step === steps.length) return "Replaced";
+    if (revision.incomplete && step === steps.length) {
+      return isRolledOut || known === "Succeeded" ? "Succeeded" : "Replaced";
+    }
     // A pin, and the end of one, can only add a success.
     const own = entries.filter((entry) => entry.step === step);
     const entry = own.findLast(({ trigger, result }) => trigger === "Promotion" || result === "Deployed") ?? own.at(-1);
+    // A skip passes the step although its clusters may still await an approval.
+    if (entry?.result === "Skipped" && known !== "Succeeded") {
+      if (running !== revision.revision) return "Replaced";
+      if (state !== "Done") return "Progressing";
+    }
     if (revision.passedSteps >= step && entry?.result !== "Failed") return "Succeeded";
     if (!entry || (entry.trigger !== "Promotion" && known === "Succeeded")) return known;
     return STEP_RESULTS[entry.result];

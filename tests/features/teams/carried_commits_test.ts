@@ -387,3 +387,22 @@ testShop("a child without a Git source has the results of the commits to its man
   for (const commit of [broken, missing]) await expectAnswer(shop, commit, "failure", ["root", "db"]);
   assert.equal(await readImage(fleet, "db"), "4");
 }, { usesRegistries: true });
+
+testShop(
+  "a skip that deploys nothing turns no earlier commit green",
+  pipeline("cart", APPROVAL),
+  async (shop, fleet) => {
+    await fleet.approve("cart");
+    await shop.expect("cart/app", "1 1", 60);
+    const [earlier] = await shop.push(cart("2"));
+    await shop.expect("cart/app", "2 1", 60);
+    const [later] = await shop.push(cart("3"));
+    await shop.run(`approve cart --step 2 --revision ${later} --skip --reason known`);
+    await shop.expect("cart/app", "3 1", 90);
+    for (const target of ["releaseset/cart", "releaseset/cart --step 2", "cart-c2"]) {
+      assert.match(await fleet.output(`wait ${target} --revision ${earlier} --timeout 5`), /error/, target);
+    }
+    await shop.run(`approve cart --step 2 --revision ${later} --wait`);
+    await shop.expectStatus(earlier, "success");
+  },
+);

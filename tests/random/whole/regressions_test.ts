@@ -115,6 +115,8 @@ const SCRIPTS = {
     "app a queue; layout a; sleep 3; commit a:extra; wait a-c2 1; commit a:lib; layout a; narrow a; commit a:syntax; pinstep a 1 2 60",
   "a pinned step keeps the cluster that a replaced canary has left to it":
     "app a upto; pause a-c1; commit a:crash; unpause a-c1; pinstep a 2 2; commit a:own",
+  "a skip that deploys nothing turns no earlier commit green":
+    "app a approval; promote a; autoscale a; commit a:own; skip a 2",
   "the preview of a mutation shows the plain value that it replaces":
     "app b secret; sleep 8; mutate b config --wait; preview b config",
   "a dry run shows the changes that only wait for a dependency":
