@@ -4,6 +4,7 @@ import { formatObjects, type Version } from "../model/expected.ts";
 import { isMutated, PATCH_NAMES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";
 import { findDenial } from "./promotion.ts";
+import { findSteps } from "../model/steps.ts";
 
 /** The manual allows a status to be 10 seconds behind the cluster. */
 const OBSERVER_LAG_MS = 15_000;
@@ -121,8 +122,8 @@ const STATEMENTS = {
     const isRecorded = commit !== world.commits.at(-1);
     const isKept = (app.has("retain") || app.has("folders") || isRecorded) && app.hasLostCluster &&
       release.cluster === "c2";
-    const hasSwapped = isRecorded && app.has("upto") &&
-      world.releases.some((one) => one.app === app && one !== release && one.lastHeldStep >= step);
+    const hasSwapped = isRecorded && world.readSet(app) !== undefined &&
+      world.listReleases(app).some((one) => findSteps(world, one, step).length > 1);
     const isExcluded = isAbsent || isKept || hasSwapped || release.lastObservedStep >= step ||
       !world.isGranted(release);
     return !isExcluded && !hasRun(subject) && "the revision has never run there";
