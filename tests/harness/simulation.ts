@@ -8,7 +8,14 @@ import { clusterRole } from "../../controllers/cluster/mod.ts";
 import { releaseRole } from "../../controllers/release/mod.ts";
 import { driftRole } from "../../observer/drift/mod.ts";
 import { healthRole } from "../../observer/health/mod.ts";
-import { API_VERSION, type Cluster, CLUSTERS, type Release, RELEASES } from "../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  type Cluster,
+  CLUSTERS,
+  FETCH_REQUESTED_AT,
+  type Release,
+  RELEASES,
+} from "../../shared/api/mod.ts";
 import { createKubeClient, type KubeClient, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
 import { MemoryStorage, type StorageEvent } from "../../apiserver/storage/mod.ts";
@@ -303,6 +310,9 @@ export class Simulation {
     // The simulation has no source controller to handle a fetch request.
     if (subresource === "sync") body = { fetch: false, ...body };
     await this.client.raw({ method, path, ...(body ? { body } : {}) });
+    if (method !== "DELETE" || !subresource.startsWith("pin")) return;
+    const metadata = { annotations: { [FETCH_REQUESTED_AT]: null } };
+    await this.client.patch(RELEASES, { namespace: NS, name: "shop" }, { type: "merge", body: { metadata } });
   }
 
   async deleteRelease(): Promise<void> {

@@ -1,6 +1,7 @@
 /** A user names the fix that ends a rollback. `rollback_table_test.ts` has the kinds of changes. */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASE_SETS } from "../../../shared/api/mod.ts";
+import { RESTART_MODE } from "../../harness/restarts.ts";
 import { inGit, testFleet } from "../../harness/simulated_fleet.ts";
 import { APPROVAL, colleague, deployTwoVersions, ROLLBACK, testIncident, UNPIN, version } from "./on_call.ts";
 
@@ -52,7 +53,8 @@ testIncident("production keeps advancing after an unpin while commits outpace th
     await team.push(version(`${tag}`));
     seen.add((await fleet.read("web")).split(" ")[1]!);
   }
-  assert.ok(seen.size >= 3 && !seen.has("2"), [...seen].join());
+  // Each restart lengthens the soak period.
+  assert.ok(seen.size >= (RESTART_MODE ? 2 : 3) && !seen.has("2"), [...seen].join());
 });
 
 testIncident("a named fix is deployed while a later commit fails on staging", {}, async (team, fleet) => {
