@@ -3,7 +3,7 @@ import { type Cluster, CLUSTERS, type ReleaseSet } from "../../shared/api/mod.ts
 import { listSteps } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { ignoreReasons, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { poll } from "../wait/poll.ts";
 import type { ClusterKey } from "./changes.ts";
 
@@ -35,7 +35,7 @@ function describeDeployed(clusters: readonly Cluster[]): string | undefined {
 }
 
 async function listClusters(client: KubeClient, namespace: string): Promise<Cluster[]> {
-  return (await ignoreReasons(client.list<Cluster>(CLUSTERS, { namespace }), "Forbidden"))?.items ?? [];
+  return (await ignoreForbidden(client.list<Cluster>(CLUSTERS, { namespace })))?.items ?? [];
 }
 
 export async function findDeployed(client: KubeClient, namespace: string): Promise<string | undefined> {

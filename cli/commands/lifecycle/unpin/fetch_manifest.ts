@@ -2,7 +2,7 @@
 import { GIT_REPOSITORIES, parseCommit, type Release, RELEASES } from "../../../../shared/api/mod.ts";
 import { getOwner } from "../../../../shared/cluster/target/mod.ts";
 import { parseReleaseKey } from "../../../../shared/hub/mod.ts";
-import { ignoreReasons, keyOf, type KubeClient } from "../../../../shared/kube/client/mod.ts";
+import { ignoreForbidden, ignoreReasons, keyOf, type KubeClient } from "../../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../../shared/kube/controller/mod.ts";
 import { type Application, getChildId } from "../../../../shared/relations/mod.ts";
 import { resolveCommit } from "../../../wait/commit.ts";
@@ -32,7 +32,7 @@ export async function fetchManifest(
   const { metadata, spec: { source: { git, namespace = metadata.namespace! }, suspend, pin } } = parent;
   if (!git || suspend || pin) return;
   const target = { resource: GIT_REPOSITORIES, namespace, name: git.repository };
-  const requested = await ignoreReasons(requestFetch(client, target, limit.clock), "Forbidden");
+  const requested = await ignoreForbidden(requestFetch(client, target, limit.clock));
   if (!requested) return;
   const waiting = { ...limit, startedAt: limit.clock.monotonic(), report() {} };
   const { status } = await waitForFetch(client, GIT_REPOSITORIES, requested, waiting);
