@@ -6,6 +6,7 @@ import { healthRuleSpec } from "./health_rule.ts";
 import { hub } from "./hub.ts";
 import { ignoreRule } from "./ignore_rule.ts";
 import { pinnedInputs } from "./pinned_inputs.ts";
+import { convertedFrom } from "./release_conversion.ts";
 import { images } from "./release_images.ts";
 import { render } from "./release_render.ts";
 import { source } from "./release_source.ts";
@@ -109,6 +110,7 @@ export const releaseSpec = z.object({
     "ServiceAccount to impersonate on the target cluster. Under a Grant, it must be one of the Grant's.",
   ),
   hub: hub.optional(),
+  convertedFrom: convertedFrom.optional(),
   drift: z.object({
     mode: z.enum(["Report", "Correct"]).default("Report").describe(
       "Report only reports drift. Correct also reapplies drifted objects.",

@@ -65,6 +65,9 @@ export async function loadSource(
   found: FoundSource | Blocked = currentArtifact(ctx),
 ): Promise<Source | Blocked> {
   const { release, artifacts, missingDependencies } = ctx;
+  const { error } = release.spec.convertedFrom ?? {};
+  // The spec belongs to an earlier commit, so it must not be combined with the files of this one.
+  if (error !== undefined) return new Blocked("RenderFailed", error);
   if (found instanceof Blocked) return found;
   const source = await addContentDigest(found, release, artifacts);
   if (source instanceof Blocked) return source;

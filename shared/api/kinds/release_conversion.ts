@@ -1,0 +1,50 @@
+/** Schemas of a root that follows an Argo CD or Flux repository, and of the Releases that it renders. @module */
+import * as z from "zod";
+import { anyObject, atomicList } from "../schema/common_schemas.ts";
+import { label, objectName, text } from "../schema/rules.ts";
+
+/** The limits of the texts in `convertedFrom`. */
+export const CONVERTED_LIMITS = { text: 2048, differences: 20, parents: 40 } as const;
+
+const tool = z.enum(["ArgoCD", "Flux"]);
+
+export const convert = z.object({
+  tool: tool.describe("The tool whose objects the repository has."),
+  cluster: z.object({
+    name: objectName().describe("Name of the Cluster."),
+    namespace: label().optional().describe("Namespace of the Cluster, by default that of the Release."),
+  }).describe("The Cluster on which the tool runs."),
+  urls: atomicList(text(2048), 20).describe("The addresses under which the tool's objects refer to this repository."),
+  revisions: atomicList(text(255), 20).describe(
+    "The names under which the tool's objects refer to the followed branch, such as main and HEAD.",
+  ),
+  objects: atomicList(anyObject(), 2000).describe(
+    "What the tool gets from outside the repository: its first Application or Kustomization, and its settings. They contain no credentials.",
+  ),
+}).describe(
+  "Converts an Argo CD or Flux repository to Releases and sources at every commit. Set by convoy bootstrap --from. Needs hub and source.git.",
+);
+
+export const convertedFrom = z.object({
+  tool: tool.describe("The tool that the object belongs to."),
+  kind: text(63).describe("Kind of the object, such as Application or HelmRelease."),
+  namespace: text(253).describe("Namespace of the object."),
+  name: text(253).describe(
+    "Name of the object. Commands accept it instead of the Release's name if it is unambiguous.",
+  ),
+  file: text(CONVERTED_LIMITS.text).optional().describe(
+    "The file or folder of the repository that defines the object.",
+  ),
+  parents: atomicList(text(600), CONVERTED_LIMITS.parents).optional().describe(
+    "The objects that apply or generate it, as KIND NAMESPACE/NAME, starting with the closest.",
+  ),
+  differences: atomicList(text(CONVERTED_LIMITS.text), CONVERTED_LIMITS.differences).optional().describe(
+    "Where the Release renders or behaves differently from the tool.",
+  ),
+  error: text(CONVERTED_LIMITS.text).optional().describe(
+    "Why the object cannot be converted. The rest of the spec is that of its last conversion, and no new revision is rendered.",
+  ),
+}).describe("The Argo CD or Flux object that the Release stands for. Set by a root with render.convert.");
+
+export type ConvertSettings = z.output<typeof convert>;
+export type ConvertedFrom = z.output<typeof convertedFrom>;
