@@ -95,6 +95,7 @@ export async function assessEntries(
     const ctx: HealthContext & { now: number } = {
       now,
       rules,
+      isFollowing: release.spec.render.convert !== undefined,
       storageClass: (name) => classes.get(name),
       ...(lastHealthy && lastHealthy.uid === uid ? { healthyGeneration: lastHealthy.generation } : {}),
     };

@@ -25,7 +25,8 @@ const MAX_POLL_MS = 15_000;
 export function createHealthContext(
   { release, clock, healthRules }: Uses<"release" | "clock" | "healthRules">,
 ): HealthContext & { now: number } {
-  return { now: clock.now(), rules: compileHealthRules(release.spec.healthRules ?? [], healthRules.list(), true) };
+  const rules = compileHealthRules(release.spec.healthRules ?? [], healthRules.list(), true);
+  return { now: clock.now(), rules, isFollowing: release.spec.render.convert !== undefined };
 }
 
 /**

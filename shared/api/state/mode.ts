@@ -9,3 +9,8 @@ export function selectMode({ metadata, spec }: Pick<Release, "metadata" | "spec"
   if (spec.observeOnly) return "Observe";
   return spec.desiredState === "Retired" ? "Retire" : "Manage";
 }
+
+/** Whether the Release stands for an Argo CD or Flux object that the other tool still deploys. */
+export function isDeployedByTool({ spec }: Pick<Release, "spec">): boolean {
+  return spec.observeOnly === true && spec.convertedFrom !== undefined;
+}

@@ -28,7 +28,7 @@ import {
 import { type Assessment, HEALTH_ANNOTATION, type HealthContext, type KindRule, MAX_MESSAGE_LENGTH } from "./types.ts";
 import { assessDaemonSet, assessDeployment, assessReplicaSet, assessStatefulSet } from "./workloads.ts";
 import { formatRuleSuffix, getRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
-import { assessRelease, assessReleaseSet } from "./children.ts";
+import { assessRelease, assessReleaseSet, isIndependent } from "./children.ts";
 import { isDeepStrictEqual } from "node:util";
 import { isBlank } from "./generic.ts";
 
@@ -107,6 +107,7 @@ function evaluateRules(object: JsonObject, ctx: HealthContext): Assessment {
   if (isIgnored(object)) {
     return healthy(`${HEALTH_PREFIXES.Ignored}because ${HEALTH_ANNOTATION} is set to Ignore`);
   }
+  if (isIndependent(object, ctx)) return healthy(`${HEALTH_PREFIXES.Ignored}because its parent does not depend on it`);
   const uid = getString(object, "metadata", "uid");
   // A Release that is in its own render would otherwise wait for its own rollout.
   if (uid && getString(object, "metadata", "labels", OWNER_LABEL) === uid) return healthy("it is this Release");

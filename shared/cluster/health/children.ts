@@ -1,6 +1,7 @@
 /** Assesses the Releases and ReleaseSets that a parent applies. The message is the child's own cause. @module */
-import type { Release, ReleaseSet } from "../../api/mod.ts";
+import { API_VERSION, type Release, type ReleaseSet } from "../../api/mod.ts";
 import type { JsonObject } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 import { degradeAfterRetries, degraded, healthy, matchCondition, progressing, suspended } from "./helpers.ts";
 import type { Assessment, HealthContext } from "./types.ts";
 import {
@@ -19,6 +20,20 @@ import {
 } from "../../api/state/mod.ts";
 
 const NOT_RECONCILED = "its spec is not reconciled yet";
+
+/**
+ * Whether a parent's rollout is independent of the object. An application that another tool deploys reports its own
+ * problems, and so do the Releases that read a converted source.
+ */
+export function isIndependent(object: JsonObject, { isFollowing = false }: HealthContext): boolean {
+  if (object["apiVersion"] !== API_VERSION) return false;
+  if (object["kind"] === "ReleaseSet") {
+    return isFollowing && getField(object, "spec", "template", "spec", "observeOnly") === true;
+  }
+  if (object["kind"] !== "Release") return isFollowing;
+  return getField(object, "spec", "observeOnly") === true &&
+    (isFollowing || getField(object, "spec", "convertedFrom") !== undefined);
+}
 
 export function assessReleaseSet(object: JsonObject, ctx: HealthContext): Assessment {
   const set = object as unknown as ReleaseSet;

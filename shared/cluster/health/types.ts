@@ -48,6 +48,8 @@ export interface HealthContext {
   healthyGeneration?: number;
   /** Called if the built-in rule reports Healthy, but only the workload's Pods show which template they run. */
   onPodsNeeded?(): void;
+  /** Whether the object belongs to a root with `spec.render.convert`. */
+  isFollowing?: boolean;
   /** Returns the Releases and ReleaseSets in the namespace of a child. */
   listNeighbors?(): Neighbors;
   /** Returns the result of `crdExpectsStatus` for a custom object, or undefined if its CRD is unknown. */

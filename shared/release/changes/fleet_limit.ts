@@ -6,9 +6,14 @@ import {
   hasPruneRequest,
   isReleaseSet,
   type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
   type ReleaseStatus,
 } from "../../api/mod.ts";
-import { keyOf, type KubeObject } from "../../kube/client/mod.ts";
+import { ifReadable, keyOf, type KubeObject } from "../../kube/client/mod.ts";
+import { isDeployedByTool } from "../../api/state/mod.ts";
+import { mapLimit } from "../../base/runtime/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
 import { Blocked, POLL_MS } from "../common/mod.ts";
@@ -32,6 +37,21 @@ type Affected = EntryKey & { effect?: string };
 /** Whether the object counts toward `spec.hub.maxDelete`. */
 export function isFleetObject(release: Release, { group = "", kind }: EntryKey): boolean {
   return goesToHub(release, group) && FLEET_KINDS.has(`${group}/${kind}`);
+}
+
+/** Omits the applications that another tool deploys, whose removal deletes nothing on a cluster. It reads the live specs. */
+export async function omitObserving<T extends EntryKey>(
+  { release, client }: Uses<"release" | "client">,
+  entries: readonly T[],
+): Promise<T[]> {
+  const isObserving = await mapLimit(entries, async (entry) => {
+    if (isReleaseSet(entry) && release.spec.render.convert) {
+      return (await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, entry)))?.spec.template.spec.observeOnly === true;
+    }
+    const child = entry.kind === "Release" ? await ifReadable(client.get<Release>(RELEASES, entry)) : undefined;
+    return child !== undefined && isDeployedByTool(child);
+  });
+  return entries.filter((_, index) => !isObserving[index]);
 }
 
 /**

@@ -25,7 +25,9 @@ import type { HandoverInputs, Removal, Revision } from "./unrendered.ts";
 export async function decideHandovers(inputs: HandoverInputs, stale: readonly ManagedEntry[]): Promise<ChangeSet> {
   const ctx: Removal = { ...inputs, rendered: findRemovingRevision(inputs), entries: stale, cause: "prune" };
   const { release, peers, rendered } = ctx;
-  const waits = release.spec.pruneHandover === "Wait" && rendered.digest !== undefined && stale.length > 0;
+  // The objects of a following root are named after it, so they cannot move to the root of another cluster.
+  const waits = release.spec.pruneHandover === "Wait" && !release.spec.render.convert &&
+    rendered.digest !== undefined && stale.length > 0;
   const others = await listReceivers(peers, release, stale);
   const later = waits ? await listLaterReceivers(ctx, others) : [];
   const changes: ChangeSet = new Map();

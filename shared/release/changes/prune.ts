@@ -14,7 +14,7 @@ import {
 } from "../../status/inventory/mod.ts";
 import { formatCount, formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
-import { checkFleetLimit, isConfirmed, isFleetObject, isOverLimit } from "./fleet_limit.ts";
+import { checkFleetLimit, isConfirmed, isFleetObject, isOverLimit, omitObserving } from "./fleet_limit.ts";
 import { findContent, previewRemoval, type RemoveContext, type RemoveOptions } from "./removal.ts";
 import type { ApplyItem } from "../desired/mod.ts";
 import { Blocked, isPruneFrozen } from "../common/mod.ts";
@@ -112,7 +112,7 @@ export async function checkPruneLimit(
   const changes: ChangeSet = new Map(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
   );
-  const counted = deleted.some(isFleet) ? [...deleted, ...delayed].filter(isFleet) : [];
+  const counted = deleted.some(isFleet) ? await omitObserving(ctx, [...deleted, ...delayed].filter(isFleet)) : [];
   const fleet = checkFleetLimit(ctx, "delete", counted, managedEntries(ctx.inventory()));
   if (fleet) return { blocked: fleet, changes };
   if (deleted.length === 0 || !isOverLimit(deleted.length + delayed.length, before, maxPrune)) return undefined;

@@ -37,6 +37,7 @@ export async function waitForUnfinishedSets(
     for (const set of (await client.list<ReleaseSet>(RELEASE_SETS, { namespace })).items) {
       const isRemoved = removed.has(entryId({ group: GROUP, kind: "ReleaseSet", namespace, name: set.metadata.name }));
       if (isRemoved || !owners.has(getOwner(set)?.release ?? "") || followsPullRequests(set)) continue;
+      if (release.spec.render.convert && set.spec.template.spec.observeOnly) continue;
       for (const entry of stale.filter((entry) => changes.get(entry)?.action !== "Keep")) {
         const change = decide(release, set, entry, releases.get(entry));
         if (change) changes.set(entry, change);

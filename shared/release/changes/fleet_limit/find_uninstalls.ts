@@ -56,6 +56,8 @@ export async function findUninstalls(
     const change = changes.get<Release>("Release", keyOf(live));
     if (!change && compared.has(keyOf(live))) continue;
     const after = change?.after ?? live;
+    // A commit cannot end the observation of a following root's child, which therefore deletes nothing.
+    if (ctx.release.spec.render.convert && live.spec.observeOnly && after.spec.observeOnly) continue;
     const cause = await explainUninstall(ctx, changes, live, live.spec, after.spec) ??
       explainLoosenedGuard(toGuarded(live), toGuarded(after));
     if (cause) uninstalls.push({ object: live, cause });
