@@ -29,7 +29,7 @@ const FINALIZER = "finalizers.fluxcd.io";
 
 /** `actions` records each Helm command that changes a release, such as `upgrade`. */
 export async function startHelmStandIn(
-  real: RealCluster,
+  real: Pick<RealCluster, "client" | "kubeconfig">,
   root: string,
 ): Promise<AsyncDisposable & { actions: string[] }> {
   const { client } = real;

@@ -67,7 +67,7 @@ async function listObjects(client: KubeClient): Promise<Entry[]> {
   return entries;
 }
 
-async function listResources(client: KubeClient): Promise<Resource[]> {
+export async function listResources(client: KubeClient): Promise<Resource[]> {
   const accept = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
   const resources = new Map<string, Resource>();
   for (const path of ["/api", "/apis"]) {

@@ -20,6 +20,8 @@ const ENVIRONMENTS = {
   traefik: ["traefik=3.7.1"],
   actionlint: ["actionlint=1.7.12"],
   argocd: ["argocd-cli=3.4.3"],
+  // The version in the image of that Argo CD.
+  argocdHelm: ["kubernetes-helm=3.19.0"],
   cosign: ["cosign=3.0.4"],
   vault: ["vault=1.21.4"],
   clients: ["kubernetes-client=1.34.3", "kubernetes-helm=4.2.0", "kustomize=5.8.1"],

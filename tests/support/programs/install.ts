@@ -1,7 +1,7 @@
 /**
  * Installs and builds the programs of test suites, so that a missing one is reported before the first scenario.
  * Usage: `deno run -A tests/support/programs/install.ts [--no-slow-builds] [SUITE...]`. The default is every suite
- * except `switch`.
+ * except `switch` and its part `argocd`.
  *
  * @module
  */
@@ -22,6 +22,7 @@ const CONTROL_PLANE: Installer[] = [
   () => controlPlaneProgram("kube-scheduler"),
   ...go("etcd", "kwok"),
 ];
+const ARGO_CD: Installer[] = [...conda("argocd", "argocdHelm"), ...CLIENTS, ...CONTROL_PLANE];
 
 /** The suites that need no Go build come first. */
 const INSTALLERS = {
@@ -39,7 +40,8 @@ const INSTALLERS = {
   ],
   clients: [...CLIENTS, ...go("h2spec")],
   corpus: [...CLIENTS, ...CONTROL_PLANE],
-  switch: [...conda("argocd"), ...CLIENTS, ...CONTROL_PLANE, ...go("source-controller", "kustomize-controller")],
+  argocd: ARGO_CD,
+  switch: [...ARGO_CD, ...go("source-controller", "kustomize-controller")],
 };
 type Suite = keyof typeof INSTALLERS;
 
@@ -71,7 +73,9 @@ export async function installPrograms(
 if (import.meta.main) {
   const named = Deno.args.filter((argument) => argument !== "--no-slow-builds");
   const files = Deno.args.includes("--no-slow-builds") ? [] : undefined;
-  const suites = named.length > 0 ? named : Object.keys(INSTALLERS).filter((suite) => suite !== "switch");
+  const suites = named.length > 0
+    ? named
+    : Object.keys(INSTALLERS).filter((suite) => !["argocd", "switch"].includes(suite));
   for (const suite of suites) {
     await installPrograms(suite as Suite, files).catch((error: Error) => {
       console.error(error.message);

@@ -10,16 +10,25 @@ import { create, installKind } from "../../../support/switch/argocd.ts";
 
 const PROJECTS: Resource = { ...APPLICATIONS, plural: "appprojects", kind: "AppProject" };
 
-/** The processes use their default ports, so the caller must have a network namespace of its own. */
-export async function startArgoCd(client: KubeClient, kubeconfig: string, dir: string): Promise<AsyncDisposable> {
-  await install(client);
+/**
+ * The processes use their default ports, so the caller must have a network namespace of its own.
+ * @param options.polls Whether Argo CD looks for new commits without being asked. By default it does.
+ */
+export async function startArgoCd(
+  client: KubeClient,
+  kubeconfig: string,
+  dir: string,
+  { polls = true, namespace = "argocd" }: { polls?: boolean; namespace?: string } = {},
+): Promise<AsyncDisposable> {
+  await install(client, namespace);
   const bin = join(dir, "bin");
   const empty = join(dir, "empty");
   for (const folder of [bin, empty]) await Deno.mkdir(folder, { recursive: true });
-  await Deno.symlink(await pinnedProgram("helm"), join(bin, "helm"));
+  await Deno.symlink(join(await condaBin("argocdHelm"), "helm"), join(bin, "helm"));
+  await Deno.symlink(await pinnedProgram("kustomize"), join(bin, "kustomize"));
   const config = join(dir, "kubeconfig");
   const text = await Deno.readTextFile(kubeconfig);
-  await Deno.writeTextFile(config, text.replace("user: admin}", "user: admin, namespace: argocd}"));
+  await Deno.writeTextFile(config, text.replace("user: admin}", `user: admin, namespace: ${namespace}}`));
   const environment = [
     `PATH=${bin}:${Deno.env.get("PATH")}`,
     `KUBECONFIG=${config}`,
@@ -42,14 +51,14 @@ export async function startArgoCd(client: KubeClient, kubeconfig: string, dir: s
   };
   const redis = "--redis=127.0.0.1:6379";
   start("redis", "redis-server", "--bind", "127.0.0.1", "--save", "");
-  start("argocd-repo-server", argocd, redis, "--revision-cache-expiration=1s");
+  start("argocd-repo-server", argocd, redis, `--revision-cache-expiration=${polls ? "1s" : "24h"}`);
   const repoServer = "127.0.0.1:8081";
   start(
     "argocd-application-controller",
     argocd,
     redis,
     `--repo-server=${repoServer}`,
-    "--app-resync=10",
+    `--app-resync=${polls ? 10 : 86_400}`,
     "--app-resync-jitter=5",
   );
   start(
@@ -62,12 +71,12 @@ export async function startArgoCd(client: KubeClient, kubeconfig: string, dir: s
   return stack;
 }
 
-async function install(client: KubeClient): Promise<void> {
-  await create(client, NAMESPACES, { name: "argocd" });
+async function install(client: KubeClient, namespace: string): Promise<void> {
+  await create(client, NAMESPACES, { name: namespace });
   await installKind(client, APPLICATIONS);
   await installKind(client, APPLICATION_SETS, { status: {} });
   await installKind(client, PROJECTS);
-  const metadata = { namespace: "argocd", labels: { "app.kubernetes.io/part-of": "argocd" } };
+  const metadata = { namespace, labels: { "app.kubernetes.io/part-of": "argocd" } };
   await create(client, CONFIG_MAPS, { ...metadata, name: "argocd-cm" });
   await create(client, SECRETS, { ...metadata, name: "argocd-secret" }, { stringData: { "server.secretkey": "test" } });
   const spec = {
@@ -75,5 +84,5 @@ async function install(client: KubeClient): Promise<void> {
     destinations: [{ server: "*", namespace: "*" }],
     clusterResourceWhitelist: [{ group: "*", kind: "*" }],
   };
-  await create(client, PROJECTS, { namespace: "argocd", name: "default" }, { spec });
+  await create(client, PROJECTS, { namespace, name: "default" }, { spec });
 }

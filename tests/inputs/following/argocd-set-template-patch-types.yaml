@@ -1,0 +1,37 @@
+description: A value in a templatePatch has the type that YAML gives it after substitution.
+tool: ArgoCD
+commits:
+  - message: Add the set
+    files:
+      root/apps.yaml:
+        apiVersion: argoproj.io/v1alpha1
+        kind: ApplicationSet
+        metadata: { name: apps, namespace: argocd }
+        spec:
+          goTemplate: true
+          generators:
+            - list: { elements: [{ name: shop, public: true }, { name: admin, public: false }] }
+          template:
+            metadata: { name: "{{ .name }}" }
+            spec:
+              project: default
+              source:
+                repoURL: https://git.example/fleet
+                path: web
+                targetRevision: main
+              destination: { server: https://kubernetes.default.svc, namespace: "{{ .name }}" }
+              syncPolicy: { automated: { prune: true }, syncOptions: [CreateNamespace=true] }
+          templatePatch: |
+            spec:
+              source:
+                helm:
+                  valuesObject:
+                    public: {{ .public }}
+      web/Chart.yaml: { apiVersion: v2, name: web, version: 1.0.0 }
+      web/templates/config.yaml: |
+        apiVersion: v1
+        kind: ConfigMap
+        metadata:
+          name: {{ .Release.Name }}
+        data:
+          values: {{ toJson .Values | quote }}

@@ -1,0 +1,22 @@
+# deno-fmt-ignore-file
+# Written by tests/external/switch/comparison_test.ts.
+- commit: Add the set
+  applications:
+    Application argocd/cart:
+      objects:
+      - ConfigMap cart/cart
+    Application argocd/root:
+      objects:
+      - ApplicationSet argocd/apps
+    ApplicationSet argocd/apps:
+      objects: []
+  cluster:
+    Application argocd/cart: {}
+    Application argocd/root: {}
+    ApplicationSet argocd/apps: {}
+    ConfigMap cart/cart:
+      apiVersion: v1
+      data:
+        tag: v1
+    Namespace cart:
+      apiVersion: v1

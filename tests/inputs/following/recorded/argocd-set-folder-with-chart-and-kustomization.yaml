@@ -1,0 +1,52 @@
+# deno-fmt-ignore-file
+# Written by tests/external/switch/comparison_test.ts.
+- commit: Add the set
+  applications:
+    Application argocd/cart:
+      objects:
+      - ConfigMap cart/cart
+    Application argocd/root:
+      objects:
+      - ApplicationSet argocd/apps
+    ApplicationSet argocd/apps:
+      objects: []
+  cluster:
+    Application argocd/cart: {}
+    Application argocd/root: {}
+    ApplicationSet argocd/apps: {}
+    ConfigMap cart/cart:
+      apiVersion: v1
+      data:
+        from: kustomization
+    Namespace cart:
+      apiVersion: v1
+- commit: Add a folder with only a chart
+  applications:
+    Application argocd/cart:
+      objects:
+      - ConfigMap cart/cart
+    Application argocd/pay:
+      objects:
+      - ConfigMap pay/pay
+    Application argocd/root:
+      objects:
+      - ApplicationSet argocd/apps
+    ApplicationSet argocd/apps:
+      objects: []
+  cluster:
+    Application argocd/cart: {}
+    Application argocd/pay: {}
+    Application argocd/root: {}
+    ApplicationSet argocd/apps: {}
+    ConfigMap cart/cart:
+      apiVersion: v1
+      data:
+        from: kustomization
+    ConfigMap pay/pay:
+      apiVersion: v1
+      data:
+        values: '{"from":"chart"}'
+    Namespace cart:
+      apiVersion: v1
+    Namespace pay:
+      apiVersion: v1

@@ -1,0 +1,112 @@
+# deno-fmt-ignore-file
+# Written by tests/external/switch/comparison_test.ts.
+- commit: Add the set
+  applications:
+    Application argocd/cart:
+      objects:
+      - ConfigMap cart/cart
+    Application argocd/pay:
+      objects:
+      - ConfigMap pay/pay
+    Application argocd/root:
+      objects:
+      - ApplicationSet argocd/apps
+    ApplicationSet argocd/apps:
+      objects: []
+  cluster:
+    Application argocd/cart: {}
+    Application argocd/pay: {}
+    Application argocd/root: {}
+    ApplicationSet argocd/apps: {}
+    ConfigMap cart/cart:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v1"}'
+    ConfigMap pay/pay:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v1"}'
+    Namespace cart:
+      apiVersion: v1
+    Namespace pay:
+      apiVersion: v1
+- commit: Add a generator
+  applications:
+    Application argocd/cart:
+      objects:
+      - ConfigMap cart/cart
+    Application argocd/pay:
+      objects:
+      - ConfigMap pay/pay
+    Application argocd/root:
+      objects:
+      - ApplicationSet argocd/apps
+    Application argocd/search:
+      objects:
+      - ConfigMap search/search
+    ApplicationSet argocd/apps:
+      objects: []
+  cluster:
+    Application argocd/cart: {}
+    Application argocd/pay: {}
+    Application argocd/root: {}
+    Application argocd/search: {}
+    ApplicationSet argocd/apps: {}
+    ConfigMap cart/cart:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v1"}'
+    ConfigMap pay/pay:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v1"}'
+    ConfigMap search/search:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v1"}'
+    Namespace cart:
+      apiVersion: v1
+    Namespace pay:
+      apiVersion: v1
+    Namespace search:
+      apiVersion: v1
+- commit: Update the tag
+  applications:
+    Application argocd/cart:
+      objects:
+      - ConfigMap cart/cart
+    Application argocd/pay:
+      objects:
+      - ConfigMap pay/pay
+    Application argocd/root:
+      objects:
+      - ApplicationSet argocd/apps
+    Application argocd/search:
+      objects:
+      - ConfigMap search/search
+    ApplicationSet argocd/apps:
+      objects: []
+  cluster:
+    Application argocd/cart: {}
+    Application argocd/pay: {}
+    Application argocd/root: {}
+    Application argocd/search: {}
+    ApplicationSet argocd/apps: {}
+    ConfigMap cart/cart:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v2"}'
+    ConfigMap pay/pay:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v2"}'
+    ConfigMap search/search:
+      apiVersion: v1
+      data:
+        values: '{"tag":"v2"}'
+    Namespace cart:
+      apiVersion: v1
+    Namespace pay:
+      apiVersion: v1
+    Namespace search:
+      apiVersion: v1
