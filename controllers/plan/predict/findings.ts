@@ -37,6 +37,16 @@ export class Findings {
     });
   }
 
+  addWarning(object: PlanObject, message: string, isExisting: boolean): void {
+    this.prediction.isChanged = true;
+    this.prediction.consequences.push({
+      type: "Note",
+      object: entryKey(object),
+      message,
+      ...isExisting && { isExisting },
+    });
+  }
+
   /** Adds a rejection, or only a note if the base meets it too. */
   addRejection(object: PlanObject | undefined, message: string, base: BaseAttempt): void {
     const existing = excuseExistingFailure({ message }, base);

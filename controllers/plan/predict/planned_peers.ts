@@ -79,7 +79,7 @@ export class PlannedPeers {
   }
 
   listObjects(): Objects {
-    return this.#listActive().flatMap(({ objects = [] }) => objects);
+    return this.#listDeployed().flatMap(({ objects = [] }) => objects);
   }
 
   /** Returns the manifest that the Release with this key has at the base. */
@@ -94,7 +94,7 @@ export class PlannedPeers {
 
   /** Returns this Release with its objects, and the others that deploy after the merge. */
   listWith(objects: Objects): PlannedPeer[] {
-    return [{ release: this.release, objects }, ...this.#listActive()];
+    return [{ release: this.release, objects }, ...this.#listDeployed()];
   }
 
   findNamespaceUser(name: string): Release | undefined {
@@ -106,6 +106,19 @@ export class PlannedPeers {
     return this.#listActive().find((peer) => renders(peer, object))?.release;
   }
 
+  /** Like {@link findRival}, but includes the Releases that only observe. */
+  findRenderer(object: EntryKey): Release | undefined {
+    return this.#listDeployed().find((peer) => renders(peer, object))?.release;
+  }
+
+  /** Returns the key of another Release that observes the object at the base, or "". */
+  findObserver(object: EntryKey): string {
+    const peer = this.#others.find(({ release, before }) =>
+      release.spec.observeOnly && this.#isTenant({ release }) && before && findManifest(before, release, object)
+    );
+    return peer ? keyOf(peer.release) : "";
+  }
+
   /** Whether the Release with this key may stop managing the object. */
   mayRelease(owner: string, object: EntryKey): boolean {
     const peer = this.#find(owner);
@@ -114,6 +127,8 @@ export class PlannedPeers {
 
   /** Returns the Release with this key if it hands the object over. */
   findGiver(owner: string, object: EntryKey): Release | undefined {
+    // Other tools ignore Convoy's owner label.
+    if (this.release.spec.observeOnly) return this.ctx.releases.get(owner);
     const peer = this.#find(owner);
     if (peer) {
       return peer.objects && canTakeOver(this.release, peer.release, object) && !renders(peer, object)
@@ -164,8 +179,13 @@ export class PlannedPeers {
     return this.#others.find(({ release }) => keyOf(release) === key);
   }
 
+  /** Lists the Releases whose objects Convoy or another tool deploys after the merge. */
+  #listDeployed(): PlannedPeer[] {
+    return this.#others.filter(({ release, isUninstalled }) => !isUninstalled && !isDeletedOrRetired(release));
+  }
+
   #listActive(): PlannedPeer[] {
-    return this.#others.filter(({ release, isUninstalled }) => !isUninstalled && !isPassive(release));
+    return this.#listDeployed().filter(({ release }) => !isPassive(release));
   }
 
   #isTenant({ release }: Pick<PlannedPeer, "release">): boolean {
@@ -173,10 +193,17 @@ export class PlannedPeers {
   }
 }
 
+/** Whether the Release disappears only together with the application of the tool that deploys it. */
+export function isRemovedByTool({ spec }: Release): boolean {
+  return spec.observeOnly === true && spec.convertedFrom !== undefined;
+}
+
 function listPeerEdits({ release, before = [], objects, isUninstalled }: PlannedPeer): Edit[] {
-  if (isUninstalled && isOrphaned(release)) return [];
+  if (isUninstalled && isOrphaned(release) && (!isRemovedByTool(release) || release.spec.deletionPolicy === "Orphan")) {
+    return [];
+  }
   if (isUninstalled || isDeletedOrRetired(release)) return listEdits(selectManagedObjects(before), []);
-  return objects && !isPassive(release) ? listEdits(before, objects) : [];
+  return objects ? listEdits(before, objects) : [];
 }
 
 function renders({ release, objects }: PlannedPeer, object: EntryKey): boolean {

@@ -4,21 +4,28 @@
  * @module
  */
 import { activeRender, clusterKey, getRestoreState, type Release, SET_ROLLOUT } from "../../../shared/api/mod.ts";
+import { OBSERVING_HOLD } from "../../../shared/api/plan/mod.ts";
 import { selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { computeRenderRef, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { entryKey, managedEntries, toEntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { PlanContext, PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
-import { getTarget, isOrphaned } from "../../../shared/release/common/mod.ts";
+import { getTarget, isDeletedOrRetired, isOrphaned } from "../../../shared/release/common/mod.ts";
 import type { ClusterContext } from "./cluster/cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
 import { Findings } from "./findings.ts";
-import { PlannedPeers } from "./planned_peers.ts";
+import { isRemovedByTool, PlannedPeers } from "./planned_peers.ts";
 import { NEW_RENDER, predictRollout } from "./cluster/predict_rollout.ts";
-import { predictUninstall } from "./cluster/predict_uninstall.ts";
-import { type BaseRender, type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
+import { predictObservedUninstall, predictUninstall } from "./cluster/predict_uninstall.ts";
+import {
+  type BaseRender,
+  findCurrentRender,
+  type MergedRender,
+  renderChange,
+  type RenderedSides,
+} from "./render_change.ts";
 import { catchFailures, RenderFailure } from "./side_renderer.ts";
 import { decideUninstall, explainKept } from "../../../shared/release/changes/change_set.ts";
 import {
@@ -52,7 +59,7 @@ export async function predict(
   const { before, after, pending } = change;
   const { release } = (after ?? before)!;
   await base.pacer.awaitTurn(base.signal, release.metadata.namespace);
-  const active = activeRender(release.status);
+  const active = findCurrentRender(release);
   const inventory = base.inventories.get(keyOf(release));
   const ctx: PredictContext = {
     ...base,
@@ -145,14 +152,22 @@ function keepsSettings({ release, atBase }: PredictContext): boolean {
 
 async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: "Retire" | "Delete"): Promise<void> {
   const { release, findings } = ctx;
+  const rendered = base instanceof RenderFailure ? undefined : base;
+  if (isRemovedByTool(release)) {
+    if (rendered && release.spec.deletionPolicy !== "Orphan") {
+      findings.prediction.diff = toDiff(compareSides(release, toFacts(rendered), NO_OBJECTS));
+    }
+    reportObservation(ctx);
+    const objects = rendered?.shown ?? ctx.deployed?.objects;
+    if (objects) return await useCluster(ctx, (cluster) => predictObservedUninstall(cluster, objects));
+    return findings.addGap("Limitation", undefined, "it has never been rendered, so its deletions are unknown");
+  }
   if (mode === "Delete" && isOrphaned(release)) {
     const changes = decideUninstall(release, managedEntries(ctx.inventory()), true);
     for (const [entry, change] of changes) findings.add("Keep", entryKey(entry), explainKept(change));
     return;
   }
-  if (base && !(base instanceof RenderFailure)) {
-    findings.prediction.diff = toDiff(compareSides(release, toFacts(base), NO_OBJECTS));
-  }
+  if (rendered) findings.prediction.diff = toDiff(compareSides(release, toFacts(rendered), NO_OBJECTS));
   for (const { message } of await listUninstallHolds(await toHoldContext(ctx), mode)) findings.addHold(message);
   await useCluster(ctx, (cluster) => predictUninstall(cluster, ctx.deployed, mode === "Delete"));
 }
@@ -182,23 +197,28 @@ async function predictUpdate(
   }
 
   const isDeployed = (objects: readonly Unstructured[]) => equalJson(objects, deployed?.objects);
-  const isNew = merged.isExact || !merged.isChanged ? !isDeployed(merged.applied) : true;
-  const renderRef = isNew ? NEW_RENDER : activeRender(release.status)!.renderRef;
-  const rollout = { rendered: { renderRef, revision: "this change", digest: "" }, objects: merged.shown };
-  for (const { message } of await listRolloutHolds(await toHoldContext(ctx), rollout)) findings.addHold(message);
-  if (selectMode(release) !== "Manage") return;
+  const isObserving = selectMode(release) === "Observe";
+  if (isObserving) reportObservation(ctx);
+  else {
+    const isNew = merged.isExact || !merged.isChanged ? !isDeployed(merged.applied) : true;
+    const renderRef = isNew ? NEW_RENDER : activeRender(release.status)!.renderRef;
+    const rollout = { rendered: { renderRef, revision: "this change", digest: "" }, objects: merged.shown };
+    for (const { message } of await listRolloutHolds(await toHoldContext(ctx), rollout)) findings.addHold(message);
+  }
+  if (isDeletedOrRetired(release)) return;
   const changes = content?.changes ?? [];
-  prediction.charts = listChartChanges((base ?? activeRender(release.status))?.chart, merged.chart, changes);
+  prediction.charts = listChartChanges((base ?? findCurrentRender(release))?.chart, merged.chart, changes);
   prediction.consequences.push(...listImageConsequences(changes.filter(({ from }) => from)));
   const showsAll = isUnblocked && await compareWithDeployed(ctx, merged);
-  if (base && deployed && !isDeployed(base.real) && !showsAll) {
+  if (base && deployed && !isDeployed(base.real) && !showsAll && !isObserving) {
     findings.add(
       "Note",
       undefined,
       "The base is not deployed, so the consequences include changes that the diff does not show",
     );
   }
-  if (!from) return;
+  const isMoved = change.before?.release.spec.render.targetNamespace !== release.spec.render.targetNamespace;
+  if (!from || (isObserving && !merged.isChanged && !isMoved)) return;
 
   const { render } = ctx.atBase;
   const baseline = keepsSettings(ctx) && !(render instanceof RenderFailure) ? render : undefined;
@@ -210,6 +230,15 @@ async function predictUpdate(
     ctx,
     (cluster) => predictRollout(cluster, { before: change.before?.release, base, baseline, merged, deployed, probe }),
   );
+}
+
+/** The other tool applies the change, so it holds back no Release that reads the objects. Nothing applies those in the hub. */
+function reportObservation({ release: { spec }, findings }: PredictContext): void {
+  if (spec.hub) findings.addHold(OBSERVING_HOLD);
+  else findings.prediction.holds.push(OBSERVING_HOLD);
+  if (spec.convertedFrom && (spec.suspend || spec.syncPolicy === "Manual")) {
+    findings.addHold(`Its ${spec.convertedFrom.kind} is ${spec.suspend ? "suspended" : "synced manually"}`);
+  }
 }
 
 /** A set gives the Release a new revision after the merge, so what holds or forces its current one does not count. */
@@ -225,7 +254,7 @@ function replaceBase(
   { base }: RenderedSides,
   merged: MergedRender,
 ): RenderFacts | undefined {
-  if (!activeRender(release.status)) return NO_OBJECTS;
+  if (!findCurrentRender(release)) return NO_OBJECTS;
   const isOutage = base instanceof RenderFailure && base.kind === "Unavailable";
   if (!deployed || isOutage || !merged.isExact || hasSecretInputs(release, [deployed])) {
     const cause = isOutage ? `: ${base.message}` : ", and the deployed Render may have Secret data";

@@ -1,5 +1,11 @@
 /** Renders both sides of a change, and determines whether the result with placeholders predicts the real one. @module */
-import { activeRender, type Release, type ReleaseVersion, rendersSecrets } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  type Release,
+  type ReleaseVersion,
+  type RenderRow,
+  rendersSecrets,
+} from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { findSkipMarker } from "../../../shared/cluster/apply/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -266,10 +272,18 @@ function listRegenerated(base: Objects, shown: Objects, next: Objects): Objects 
   );
 }
 
+/** Returns the Render that the Release runs or observes. */
+export function findCurrentRender(
+  { spec, status }: Release,
+): Pick<RenderRow, "renderRef" | "chart" | "inputs"> | undefined {
+  return (spec.observeOnly && status?.observedSince && status.next) || activeRender(status);
+}
+
 /** A stored Render does not record which of its values a chart has generated or looked up. */
-function runsUnknownChart({ metadata, status }: Release, base: Objects | undefined, baseHasCharts: boolean): boolean {
-  const { namespace = "", name } = metadata;
-  const active = activeRender(status);
+function runsUnknownChart(release: Release, base: Objects | undefined, baseHasCharts: boolean): boolean {
+  const { namespace = "", name } = release.metadata;
+  const active = findCurrentRender(release);
+  if (release.spec.observeOnly && active?.chart && !base) return true;
   if (!active || active.inputs?.pure || !(active.inputs || baseHasCharts)) return false;
   return !base || active.renderRef !== computeRenderRef({ namespace, name }, base);
 }

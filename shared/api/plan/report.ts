@@ -31,7 +31,12 @@ export interface Consequence {
   /** The reason, the phase of a hook, or `CONTAINER: OLD -> NEW` for an image. */
   message?: string;
   image?: ChangedVersion;
+  /** Set on a warning that the cluster also gives without the change. */
+  isExisting?: true;
 }
+
+/** The hold of every Release with `spec.observeOnly`. */
+export const OBSERVING_HOLD = "The Release only observes (spec.observeOnly)";
 
 /** The version of a chart, the image of a container or the value of a label. A new or removed one has only one side. */
 export interface ChangedVersion {

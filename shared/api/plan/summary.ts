@@ -1,5 +1,5 @@
 /** Groups and orders a report for people. The terminal, Markdown and the web UI all show this model. @module */
-import { formatObjectRef } from "../../base/format/mod.ts";
+import { formatCount, formatObjectRef } from "../../base/format/mod.ts";
 import { formatHeadline, type PlanOutcome, readPlanOutcome } from "./headline.ts";
 import { combineNotChecked } from "./not_checked.ts";
 import {
@@ -7,6 +7,7 @@ import {
   type GapCause,
   MAX_BRIEF_LENGTH,
   MAX_DIFFS_LENGTH,
+  OBSERVING_HOLD,
   type PlanDiff,
   type PlannedRelease,
   type PlanObject,
@@ -130,11 +131,20 @@ export function summarizePlan(report: PlanReport, { isFull }: SummaryOptions = {
     outcome,
     headline: formatHeadline(report),
     commits: listCommits(report).map((commit) => ({ ...commit, revision: shortenCommit(commit.revision) })),
-    caveat: [describeCommitRanges(report), CAVEATS[report.comparedWith ?? outcome]].filter(Boolean).join(" ") ||
+    caveat:
+      [describeCommitRanges(report), describeObservers(report), CAVEATS[report.comparedWith ?? outcome]].filter(Boolean)
+        .join(" ") ||
       undefined,
     sections,
     diffs,
   };
+}
+
+function describeObservers({ releases }: PlanReport): string | undefined {
+  const { length } = releases.filter(({ holds }) => holds?.includes(OBSERVING_HOLD));
+  if (length === 0) return undefined;
+  const subject = length === releases.length ? "this change" : `this change for ${formatCount(length, "Release")}`;
+  return `Another tool deploys ${subject}, and Convoy only observes. Hooks, recreations and the protection of data depend on that tool.`;
 }
 
 /** A fetch reads only the last commit, which need not be the one that has made the change. */
@@ -207,7 +217,7 @@ function listFindings(report: PlanReport): Finding[] {
     for (const { type, message, object, image } of consequences) {
       add(type, member, image ? `${image.name}: ${formatImageChange(image)}` : message, object);
     }
-    for (const hold of holds) add("Hold", member, hold);
+    for (const hold of holds) if (hold !== OBSERVING_HOLD) add("Hold", member, hold);
   }
   for (const part of combineNotChecked(report)) {
     const { subject, message, object } = part;

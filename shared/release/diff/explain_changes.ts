@@ -99,7 +99,7 @@ export function explainUnreadConfig(
     const messages = [...Map.groupBy(unread, ({ effect }) => effect)].map(([effect, reads]) =>
       `${restarts ? "may restart too early" : "is not restarted"}, so its Pods may keep the old values of ${
         formatNames(reads.map(({ reference }) => reference.replace("/", " ")))
-      }; ${UNREAD_CONFIG[effect] ?? `to restart it, ${fix}`}`
+      }${release.spec.observeOnly ? "" : `; ${UNREAD_CONFIG[effect] ?? `to restart it, ${fix}`}`}`
     );
     return toNotes(workload, messages);
   });

@@ -5,6 +5,7 @@ import { Blocked, isOrphaned } from "../common/mod.ts";
 import { type PendingRollout, planApply } from "../desired/mod.ts";
 import { DELETION_GATES, evaluateGates, RETIREMENT_GATES, ROLLOUT_GATES } from "../gates/gates.ts";
 import { clusterKey, isHubOnly, type Release, SYNC_REQUESTED_AT } from "../../api/mod.ts";
+import { OBSERVING_HOLD } from "../../api/plan/mod.ts";
 import { bindFreeze } from "../gates/freeze.ts";
 import { bindApproval } from "../gates/manual_sync.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -12,7 +13,7 @@ import { findCondition } from "../../kube/controller/mod.ts";
 export type HoldContext = Omit<GateContext, "status">;
 
 const PASSIVE_HOLDS: Readonly<Record<Exclude<Mode, "Manage">, Blocked>> = {
-  Observe: new Blocked("ObserveOnly", "The Release only observes (spec.observeOnly)"),
+  Observe: new Blocked("ObserveOnly", OBSERVING_HOLD),
   Retire: new Blocked("Retired", "The Release is retired"),
   Delete: new Blocked("Deleting", "The Release is being deleted"),
 };

@@ -99,7 +99,7 @@ Deno.test("a held Release lists its holds, and the consequences of the commits t
   assert.match((await planChange(system, UPGRADE)).releases[0]!.holds!.join(), /paused.*pinned/);
   await system.addRelease("web", { spec: { observeOnly: true } });
   const observed = await planChange(system, UPGRADE);
-  assertPlan(observed, "Changed", []);
+  assertPlan(observed, "Changed", UPGRADED);
   assert.match(readText(observed), /only observes/);
 });
 

@@ -20,8 +20,21 @@ export interface Rollout {
   before: Release | undefined;
   base: BaseRender | undefined;
   merged: MergedRender;
-  /** The active Render. */
+  /** The active Render, or the one that the Release observes. */
   deployed: StoredRender | undefined;
   /** Returns `merged.applied` with other placeholders and generated values. */
   probe(): Promise<readonly Unstructured[]>;
+}
+
+/** Returns the objects that another tool deploys without the change, or undefined if Convoy deploys the Release. */
+export function listObserved(
+  { release }: Uses<"release">,
+  { before, base, deployed }: Rollout,
+): readonly Unstructured[] | undefined {
+  if (!release.spec.observeOnly) return undefined;
+  const objects = base?.shown ?? deployed?.objects ?? [];
+  const { targetNamespace } = (before ?? release).spec.render;
+  if (targetNamespace === release.spec.render.targetNamespace) return objects;
+  const namespace = targetNamespace || "default";
+  return objects.map((object) => ({ ...object, metadata: { namespace, ...object.metadata } }));
 }

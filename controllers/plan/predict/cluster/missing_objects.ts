@@ -1,7 +1,7 @@
 /** Finds the objects that a dry run misses, but that exist by the time of the rollout. @module */
 import { parseKubeMessage, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { findCustomKinds } from "../../../../shared/release/desired/mod.ts";
-import { isPassive } from "../../../../shared/release/common/mod.ts";
+import { isDeletedOrRetired } from "../../../../shared/release/common/mod.ts";
 import type { ObjectPreview } from "../../../../shared/release/preview/object_preview.ts";
 import type { Release } from "../../../../shared/api/mod.ts";
 import { resolveObjectNamespace } from "../../../../shared/cluster/apply/mod.ts";
@@ -45,7 +45,7 @@ export function findMissing({ key, cause }: ObjectPreview): MissingObject | unde
 
 /** Lists the objects of the Release that others can miss, each as `KIND NAME`. */
 export function listProvided(release: Release, objects: readonly Unstructured[]): string[] {
-  if (isPassive(release)) return [];
+  if (isDeletedOrRetired(release)) return [];
   const ids = [...findCustomKinds(objects).keys()].map((name) => `API ${name}`);
   if (release.spec.createNamespace) ids.push(`Namespace ${release.spec.render.targetNamespace}`);
   for (const object of objects) {

@@ -34,7 +34,7 @@ import {
 } from "../../../../shared/release/preview/object_preview.ts";
 import { previewObjects } from "../../../../shared/release/preview/preview_rollout.ts";
 import { decideWithheld } from "../../../../shared/release/gates/withheld.ts";
-import type { ClusterContext, Rollout } from "./cluster_context.ts";
+import { type ClusterContext, listObserved, type Rollout } from "./cluster_context.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
 import { type Edit, listEdits } from "../diff.ts";
 import { hasNewOverrides, listGuesses } from "../guesses.ts";
@@ -48,12 +48,15 @@ import { createRenderRedactor } from "../../../../shared/masking/mod.ts";
 import { awaitsNamespace, previewInNewNamespace } from "./new_namespaces.ts";
 import { checkPodSecurity, previewPods, startsPods } from "./pods.ts";
 import { checkPodReferences } from "./pod_references.ts";
+import { isDryRunDenied, predictObservedRestarts, previewObservedRemovals, withoutConfigDigest } from "./observed.ts";
 import { checkQuotas } from "./resource_quotas.ts";
 
 type Objects = readonly Unstructured[];
 
 /** The name of a Render that is not stored. */
 export const NEW_RENDER = "planned";
+const DRY_RUNS_DENIED =
+  "its changes had no dry run, because Convoy may not send one: the Cluster's user needs create and patch on its objects";
 
 export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Promise<void> {
   const { release, target, findings, peers } = ctx;
@@ -66,14 +69,15 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     );
   }
   const input = await createInput(ctx, rollout);
+  const observed = listObserved(ctx, rollout);
   const preview = await tryPreview(input);
   if (typeof preview === "string") return await reportBlocked(ctx, rollout, input, preview);
   if (preview.warning) findings.addGap("Limitation", undefined, preview.warning);
   findings.prediction.holds.push(...preview.holds);
-  await reportWithheld(ctx, input, preview);
+  if (!observed) await reportWithheld(ctx, input, preview);
 
   findings.addHold(await findBrokenParent(ctx));
-  const hooks = await listHooks(ctx, input, merged);
+  const hooks = await listHooks(ctx, input, observed?.length ? { ...merged, action: "Upgrade" } : merged);
   const started = hooks.filter(({ phase }) => phase !== "OnFailure");
   for (const { object, phase } of started) findings.add("Hook", await locateManifest(ctx, object), phase);
   const ids = new Set(preview.items.map(({ id }) => id));
@@ -86,8 +90,9 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     (manifest) => previewCreation(ctx, manifest),
   );
   const results = (await withholdGuesses(ctx, rollout, preview.results)).map((result) =>
-    ids.has(entryId(result.key)) ? checkClaim(ctx, result) : result
+    ids.has(entryId(result.key)) && !observed ? checkClaim(ctx, result) : result
   );
+  if (observed) results.push(...await previewObservedRemovals(ctx, observed, merged.shown));
 
   const edits = listOwnEdits(ctx, rollout, preview.results.filter(({ key }) => !ids.has(entryId(key))));
   await reportNewRules(ctx, results, created, { edits, objects: merged.shown });
@@ -97,12 +102,19 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     hooks: true,
   });
   const requests = [...results, ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key))];
+  const denied = new Set(observed && requests.filter((result) => isDryRunDenied(ctx, result)));
+  if (denied.size > 0) findings.addGap("Limitation", undefined, DRY_RUNS_DENIED);
+  const findObserved = createManifestFinder(observed ?? [], release);
+  const findShown = createManifestFinder(merged.shown, release, { hooks: true });
+  const editsPods = ({ key }: ObjectPreview): boolean =>
+    !observed || startsPods({ key, live: findObserved(key), desired: findShown(key) });
   const checked = await mapLimit(requests, async (result): Promise<CheckedPreview[]> => {
+    if (denied.has(result)) return [];
     const manifest = findManifest(result.key);
     if (manifest && await awaitsNamespace(report, result)) {
       return [await previewInNewNamespace(report, result, manifest)];
     }
-    return startsPods(result, findHidden(result.key) !== undefined)
+    return startsPods(result, findHidden(result.key) !== undefined) && editsPods(result)
       ? [result, await previewPods(report, result)]
       : [result];
   });
@@ -111,6 +123,17 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   const weighed = await checkQuotas(report, checked.flat(), withheld);
   const unresolved = await checkPodReferences(report, rollout, checked.flat());
   await reportPreviews(report, [...weighed, ...unresolved, ...await checkWithheldPods(report, withheld)]);
+  if (observed) {
+    const restarts = await predictObservedRestarts(ctx, observed, merged, results.filter((one) => !denied.has(one)));
+    findings.prediction.consequences.push(...restarts);
+    const notes = explainUnreadConfig(
+      observed.map(withoutConfigDigest),
+      merged.shown.map(withoutConfigDigest),
+      release,
+    );
+    for (const note of notes) findings.add("Note", note, note.message);
+    return;
+  }
   for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
     if (result.effect || result.note) continue;
     findings.prediction.consequences.push(...predictRestart(result, findHidden(result.key) !== undefined));
@@ -175,6 +198,8 @@ async function createInput(ctx: ClusterContext, rollout: Rollout): Promise<Requi
   const now = ctx.clock.now();
   const active = activeRender(status)?.renderRef;
   const isInstalled = installState(status) === "Installed";
+  const observed = listObserved(ctx, rollout);
+  const isEdited = observed && createEditCheck(observed, rollout.merged.shown);
   const isApplied = isInstalled && status.renderRef === active && status.applyingGeneration === undefined &&
     !status.observedSince &&
     (status.appliedSettings ?? settingsDigest(before ?? release)) === settingsDigest(release);
@@ -191,12 +216,13 @@ async function createInput(ctx: ClusterContext, rollout: Rollout): Promise<Requi
   ];
   const mask = createRenderRedactor(release, renders);
   return {
-    release,
+    // The preview of a takeover would estimate the result of a dry run that it may not send.
+    release: observed ? { ...release, status: { ...status, observedSince: undefined } } : release,
     client,
     target,
     signal,
     now,
-    inventory: ctx.inventory(),
+    inventory: observed ? undefined : ctx.inventory(),
     rendered: {
       renderRef: isActive ? active : NEW_RENDER,
       revision,
@@ -208,12 +234,19 @@ async function createInput(ctx: ClusterContext, rollout: Rollout): Promise<Requi
     },
     deployed: deployed?.objects ?? [],
     plan: {
-      isChanged: (object) => findHidden(object) !== undefined || !equalJson(findCurrent(object), object),
+      isChanged: (object) =>
+        findHidden(object) !== undefined || (isEdited?.(object) ?? !equalJson(findCurrent(object), object)),
       peers: await peers.read(target),
       artifacts: ctx.artifacts,
       findGiver: (owner, object) => peers.findGiver(owner, object),
     },
   };
+}
+
+/** Returns a function that tells whether the manifests of an object differ, apart from generated values. */
+function createEditCheck(before: Objects, after: Objects): (object: Unstructured) => boolean {
+  const findEdited = createCounterpartFinder(listEdits(before, after).flatMap(({ to }) => to ?? []));
+  return (object) => findEdited(object) !== undefined;
 }
 
 /**
@@ -231,11 +264,14 @@ function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): 
 
 /** Lists the edits up to the base separately, so that the change is not compared with real values. */
 function listOwnEdits(
-  { release }: ClusterContext,
-  { base, merged, deployed }: Rollout,
+  ctx: ClusterContext,
+  rollout: Rollout,
   prerequisites: readonly ObjectPreview[],
 ): Edit[] {
-  const previous = installState(release.status) === "Installed" && deployed?.objects || [];
+  const { base, merged, deployed } = rollout;
+  const observed = listObserved(ctx, rollout);
+  if (observed) return listEdits(observed, merged.shown);
+  const previous = installState(ctx.release.status) === "Installed" && deployed?.objects || [];
   return [
     ...base ? listEdits(previous, base.real) : [],
     ...listEdits(base?.shown ?? previous, merged.shown),

@@ -1,5 +1,5 @@
 /** Predicts what deleting or retiring a Release does to its cluster. @module */
-import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import { keyOf, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { isHook, type StoredRender, tryGetRender } from "../../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../../../../shared/release/common/mod.ts";
 import { findDeleteHookRender } from "../../../../shared/release/changes/delete_hooks.ts";
@@ -7,6 +7,7 @@ import type { ObjectPreview } from "../../../../shared/release/preview/object_pr
 import { locateManifest, previewCreation } from "./creations.ts";
 import { listEffectiveEdits, reportNewRules } from "./new_rules.ts";
 import type { ClusterContext } from "./cluster_context.ts";
+import { previewObservedRemovals } from "./observed.ts";
 import { reportPreviews } from "./report_previews.ts";
 import {
   previewUninstall,
@@ -31,16 +32,29 @@ export async function predictUninstall(
   const previews = await toObjectPreviews(ctx, uninstall.changes, true);
   const hooks = await reportDeleteHooks(ctx, uninstall.hooks);
   await reportNewRules(ctx, previews, hooks);
-  await reportPreviews({
+  await reportRemovals(ctx, deployed, [...previews, ...hooks]);
+}
+
+/** Predicts what the tool that deploys the objects deletes together with its application. */
+export async function predictObservedUninstall(ctx: ClusterContext, objects: readonly Unstructured[]): Promise<void> {
+  await reportRemovals(ctx, undefined, await previewObservedRemovals(ctx, objects, undefined));
+}
+
+function reportRemovals(
+  ctx: ClusterContext,
+  deployed: StoredRender | undefined,
+  previews: ObjectPreview[],
+): Promise<void> {
+  return reportPreviews({
     ...ctx,
-    mask: createRenderRedactor(release, [deployed ?? { objects: [], secretInputs: true }]),
+    mask: createRenderRedactor(ctx.release, [deployed ?? { objects: [], secretInputs: true }]),
     shown: [],
     reviewed: [],
     hasHiddenValues: false,
     listEdits: () => [...deployed?.objects.filter(isHook) ?? [], ...listEffectiveEdits(ctx.peers.listChanges())],
     isUnedited: () => false,
     isApproximate: () => Promise.resolve(false),
-  }, [...previews, ...hooks]);
+  }, previews);
 }
 
 function reportNamespace(ctx: ClusterContext, { name, denial }: NonNullable<UninstallPreview["namespace"]>): void {

@@ -15,6 +15,7 @@ import {
   type Unstructured,
 } from "../../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../../shared/status/inventory/mod.ts";
+import { createManifestFinder } from "../../../../shared/hub/mod.ts";
 import { findLive, isTransient } from "../../../../shared/release/changes/live.ts";
 import type { ObjectPreview } from "../../../../shared/release/preview/object_preview.ts";
 import { findEditedParameter } from "./new_rules.ts";
@@ -50,6 +51,10 @@ export interface ReportContext extends ClusterContext, Omit<Surroundings, "delet
   isApproximate(key: EntryKey, field?: string): Promise<boolean>;
   /** Whether the base sends the same request, and so meets the same rejection. */
   isUnedited(key: EntryKey): boolean;
+  /** Returns the warnings for the same request without the change. */
+  listBaseWarnings?(preview: CheckedPreview): Promise<string[]>;
+  /** Returns the rejection of the base's manifest, if another tool may have deployed something else. It is not redacted. */
+  findBaseError?(preview: CheckedPreview): Promise<string | undefined>;
 }
 
 /** What the change does to the cluster before, or together with, the request that failed. */
@@ -92,7 +97,7 @@ export async function reportPreviews(ctx: ReportContext, previews: readonly Chec
     await reportWarnings(ctx, preview);
     if (preview.limitation) findings.addGap("Limitation", key, preview.limitation);
     else if (preview.error || preview.cause) await reportFailure(ctx, preview, deleted);
-    else if (effect === "Delete") findings.add("Delete", key);
+    else if (effect === "Delete") findings.add("Delete", key, release.spec.observeOnly ? note : undefined);
     else if (effect === "HandOver" && release.spec.pruneHandover !== "Wait" && peers.findRival(key)) {
       findings.addGap(
         "Limitation",
@@ -119,11 +124,17 @@ export async function reportPreviews(ctx: ReportContext, previews: readonly Chec
   }
 }
 
-async function reportWarnings(ctx: ReportContext, { key, desired, warnings }: ObjectPreview): Promise<void> {
-  for (const warning of new Set(warnings)) {
-    if (desired && isSafeWarning(warning, desired)) {
-      ctx.findings.add("Note", key, `the cluster warns: ${await redact(ctx, key, warning)}`);
-    }
+async function reportWarnings(ctx: ReportContext, preview: CheckedPreview): Promise<void> {
+  const { key, desired } = preview;
+  const warnings = [...new Set(preview.warnings)].filter((warning) => desired && isSafeWarning(warning, desired));
+  if (warnings.length === 0) return;
+  // A new list item shifts the indexes of the later ones.
+  const omitIndexes = (text: string): string => text.replace(/\[\d+\]/g, "");
+  const known = (await ctx.listBaseWarnings?.(preview) ?? []).map(omitIndexes);
+  for (const warning of warnings) {
+    const index = known.indexOf(omitIndexes(warning));
+    if (index >= 0) known.splice(index, 1);
+    ctx.findings.addWarning(key, `the cluster warns: ${await redact(ctx, key, warning)}`, index >= 0);
   }
 }
 
@@ -138,7 +149,10 @@ async function reportFailure(ctx: ReportContext, preview: CheckedPreview, delete
   const message = templatePath ? `its Pods are refused: ${text}` : text;
   const doubt = await findDoubt(around, preview);
   if (doubt) findings.addGap("Limitation", key, `the dry run fails, but ${doubt}: ${message}`);
-  else findings.addRejection(key, message, { hasSameInputs: ctx.isUnedited(key) });
+  else {
+    const isKnown = ctx.isUnedited(key) || await ctx.findBaseError?.(preview) === (error ?? note!);
+    findings.addRejection(key, message, { hasSameInputs: isKnown });
+  }
 }
 
 async function findDoubt(ctx: ReportContext & Surroundings, preview: CheckedPreview): Promise<string | undefined> {
@@ -178,7 +192,9 @@ async function redact(ctx: ReportContext, key: EntryKey, text: string, isTyping 
   const found = await findLive(ctx, key).catch((error) =>
     error instanceof StatusError ? undefined : Promise.reject(error)
   );
-  const isForeign = found !== undefined && checkOwnership(found.live, release) !== "own";
+  const ownership = found && checkOwnership(found.live, release);
+  const isObserved = ownership === "none" && release.spec.observeOnly && createManifestFinder(reviewed, release)(key);
+  const isForeign = found !== undefined && ownership !== "own" && !isObserved;
   if (!isForeign && !hasHiddenValues && !/\{\s*"?\w+"?:/.test(text)) return mask(text);
   const keepWords = (objects: readonly Unstructured[]) => createRedactor({ hasSecretInputs: true, objects })(text);
   // A typing error quotes only the fields that the change has written.

@@ -73,8 +73,10 @@ export async function withholdGuesses(
       return { key, live, desired: merged };
     }
     let versions: Versions = { merged, shown: [findShown(key), findDeployed(key)], real: findReal(key) };
-    if (ownership === "other") {
-      const { shown, real = live } = peers.findBase(formatOwner(live), key);
+    const isArriving = release.spec.observeOnly && !versions.shown.some(Boolean);
+    if (ownership === "other" || isArriving) {
+      const owner = ownership === "other" ? formatOwner(live) : peers.findObserver(key);
+      const { shown, real = live } = peers.findBase(owner, key);
       // The new owner has none of the real values, so even an unchanged placeholder counts as an edit.
       versions = { merged, shown: [listGuesses(real, shown, real).length > 0 ? undefined : shown], real };
     }
@@ -84,7 +86,8 @@ export async function withholdGuesses(
       const shown = [...versions.shown, ...renders.map((objects) => createManifestFinder(objects, release)(key))];
       if (!hasGuess({ ...versions, shown }, live)) return preview;
     }
-    return ownership === "none"
+    if (isArriving) return "it exists, and a plan compares a change only with the objects that the Release already has";
+    return ownership === "none" && !release.spec.observeOnly
       ? "it exists and would be adopted, and a plan does not compare a change with an object that Convoy does not manage"
       : "the change edits a field whose live value may be secret, so it may be rejected, recreated or restarted";
   });

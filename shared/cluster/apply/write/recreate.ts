@@ -53,6 +53,7 @@ export function mayRecreate(desired: Unstructured, release: Release): true | str
   const own = annotations?.[RECREATE_ANNOTATION];
   const warning = dataLossWarning(desired);
   const fix = `annotate its manifest ${RECREATE_ANNOTATION}: Enabled to have it deleted and recreated` +
+    (release.spec.observeOnly ? " once Convoy deploys it; until then, the other tool must be told to replace it" : "") +
     (warning ? ` (${warning}), or revert the change` : "");
   if (own !== undefined && own !== "Enabled") {
     return `${RECREATE_ANNOTATION} is ${JSON.stringify(own)}, not Enabled: ${fix}`;

@@ -165,7 +165,7 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   const before = isNew ? {} : renderDraft(app, undefined, release.cluster);
   const after = renderDraft(app, draft, release.cluster);
   const isInvalid = after?.["widget"] === "rejected" && before?.["widget"] !== "rejected";
-  if (before && (!after || isInvalid && !app.currentSettings.observeOnly)) {
+  if (before && (!after || isInvalid)) {
     const isReported = isRejected(planned) || report.notChecked.some(({ subject }) => subject?.name === name);
     if (!isReported) fail("accepted", "fails after the merge, but the plan has");
   }

@@ -1,0 +1,110 @@
+/**
+ * Predicts what the tool that deploys an observing Release's objects does. The live objects also differ from the base by
+ * that tool's metadata and generated values, so only what the change itself edits counts.
+ * @module
+ */
+import { goesToHub, type Release } from "../../../../shared/api/mod.ts";
+import type { Consequence } from "../../../../shared/api/plan/mod.ts";
+import { equalJson } from "../../../../shared/base/json/mod.ts";
+import { getField } from "../../../../shared/base/json_fields/mod.ts";
+import { mapLimit } from "../../../../shared/base/runtime/mod.ts";
+import { impersonation, withDigest } from "../../../../shared/cluster/apply/mod.ts";
+import {
+  dataLossWarning,
+  findKeepMarker,
+  isContainerKind,
+  isStorage,
+} from "../../../../shared/cluster/deletion/mod.ts";
+import { createManifestFinder } from "../../../../shared/hub/mod.ts";
+import { isKubeMessage, keyOf, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { findLive } from "../../../../shared/release/changes/live.ts";
+import { predictRestart } from "../../../../shared/release/diff/mod.ts";
+import { type ObjectPreview, orUnknown } from "../../../../shared/release/preview/object_preview.ts";
+import { selectManagedObjects } from "../../../../shared/render/pipeline/mod.ts";
+import { entryId } from "../../../../shared/status/inventory/mod.ts";
+import type { ClusterContext } from "./cluster_context.ts";
+import { locateManifest } from "./creations.ts";
+
+type Objects = readonly Unstructured[];
+
+const TOOL = "the tool that deploys it";
+
+/**
+ * Previews the objects that the other tool no longer needs. It sends no dry run, because that tool deletes with its own
+ * permissions and protections.
+ * @param after unset if the Release is removed
+ */
+export async function previewObservedRemovals(
+  ctx: ClusterContext,
+  before: Objects,
+  after: Objects | undefined,
+): Promise<ObjectPreview[]> {
+  const { release, peers } = ctx;
+  const findKept = createManifestFinder(after ?? [], release, { hooks: true });
+  const cause = after ? "prune" : "uninstall";
+  const previews = await mapLimit(selectManagedObjects(before), async (manifest) => {
+    const key = await locateManifest(ctx, manifest);
+    if (findKept(key) || goesToHub(release, key.group)) return [];
+    return await orUnknown(key, async () => {
+      const { live } = await findLive(ctx, key) ?? {};
+      if (!live) return {};
+      const successor = peers.findRenderer(key);
+      const reason = explainSetting(release, cause) ?? findKeepMarker(live, cause) ??
+        (successor && `it moves to Release ${keyOf(successor)}; whether it is deleted first depends on ${TOOL}`);
+      if (reason) return { effect: "Keep", reason };
+      const warning = (isStorage(live) || isContainerKind(live)) && dataLossWarning(live);
+      return {
+        live,
+        effect: "Delete",
+        note: warning ? `${warning}; whether it is protected depends on ${TOOL}` : undefined,
+      };
+    });
+  });
+  return previews.flat();
+}
+
+function explainSetting({ spec }: Release, cause: "prune" | "uninstall"): string | undefined {
+  if (cause === "prune") return spec.prune ? undefined : "spec.prune is false";
+  return spec.deletionPolicy === "Orphan" ? "the deletion policy is Orphan" : undefined;
+}
+
+/**
+ * Lists the workloads whose Pod template the change edits, also if they have had no dry run.
+ * @param merged `candidate` has new generated values, and `shown` has those of `before`
+ */
+export async function predictObservedRestarts(
+  ctx: ClusterContext,
+  before: Objects,
+  merged: Record<"shown" | "candidate", Objects>,
+  previews: readonly ObjectPreview[],
+): Promise<Consequence[]> {
+  const findBase = createManifestFinder(before, ctx.release);
+  const findNext = createManifestFinder(merged.candidate, ctx.release);
+  const results = new Map(previews.map((preview) => [entryId(preview.key), preview]));
+  const workloads = selectManagedObjects(merged.shown).filter((object) => getField(object, "spec", "template", "spec"));
+  const found = await mapLimit(workloads, async (manifest): Promise<Consequence[]> => {
+    const key = await locateManifest(ctx, manifest);
+    const [live, desired, next] = [findBase(key), manifest, findNext(key)].map(withoutConfigDigest);
+    const result = results.get(entryId(key));
+    if (result?.cause || result?.effect || result?.note) return [];
+    const edited = predictRestart({ key, live, desired });
+    // The cluster may already have the new template, or a rule may ignore the edit.
+    if (edited.length > 0) return result?.desired ? predictRestart(result) : edited;
+    if (!live || equalJson(getField(desired, "spec", "template"), getField(next, "spec", "template"))) return [];
+    const message = `its Pod template has a generated value, so whether it restarts depends on ${TOOL}`;
+    return [{ type: "Note", object: key, message }];
+  });
+  return found.flat();
+}
+
+/** Only Convoy writes the annotation of `restartOnConfigChange`. */
+export function withoutConfigDigest<T extends Unstructured | undefined>(object: T): T | Unstructured {
+  return object && withDigest(object, "");
+}
+
+/** Whether Convoy's credentials may not send the dry run. A ServiceAccount that the Release names is the other tool's too. */
+export function isDryRunDenied({ release, target }: ClusterContext, { cause }: ObjectPreview): boolean {
+  if (!(cause instanceof StatusError) || !isKubeMessage(cause.message, "NeedsRole")) return false;
+  const user = target.grant ? undefined : impersonation(release).impersonate?.user;
+  return !user || !cause.message.includes(user);
+}
