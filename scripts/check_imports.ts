@@ -21,6 +21,7 @@ const LAYERS: Record<string, string[]> = {
     "hub",
     "releaseset",
     "relations",
+    "convert",
     "release",
   ],
   "apiserver": ["storage", "generic", "serving", "builtin"],

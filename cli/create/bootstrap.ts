@@ -3,7 +3,8 @@ import { GROUP, HUB_CLUSTER, HUB_SERVICE_ACCOUNT } from "../../shared/api/mod.ts
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { OWNER_ANNOTATION } from "../../shared/cluster/target/mod.ts";
 import { apiVersionOf, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
-import { buildRelease, type NewObject, parseReference, type ReleaseFlags } from "./objects.ts";
+import { buildRelease, type NewObject, type ReleaseFlags } from "./objects.ts";
+import { parseReference } from "../../shared/hub/mod.ts";
 
 export interface BootstrapFlags extends Omit<ReleaseFlags, "values"> {
   cluster?: string;

@@ -50,12 +50,6 @@ interface Reference {
   name: string;
 }
 
-/** Parses `NAME` or `NAMESPACE/NAME`. */
-export function parseReference(text: string): Reference {
-  const at = text.indexOf("/");
-  return at < 0 ? { name: text } : { namespace: text.slice(0, at), name: text.slice(at + 1) };
-}
-
 /** Returns the source to create, or undefined if `--source` names an existing one. @throws UsageError */
 export function buildSource(flags: ReleaseFlags, namespace: string | undefined): NewSource | undefined {
   checkFlags(flags);

@@ -5,57 +5,33 @@ import { SECRETS } from "../../shared/api/mod.ts";
 import { unlessRejected } from "../../shared/base/errors/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import {
-  apiVersionOf,
-  createRestMapper,
-  type ListOptions,
-  parseApiVersion,
-  StatusError,
-  TransportError,
-} from "../../shared/kube/client/mod.ts";
+import { apiVersionOf, createRestMapper, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import type { Engines } from "../../shared/render/pipeline/mod.ts";
 import { kubectlKubeconfigFiles, loadKubeconfig } from "../common/kubeconfig.ts";
 import { listAll } from "../common/list_all.ts";
 import { readObjectFiles } from "../local/object_files.ts";
 import { formatError } from "../common/format_error.ts";
 import { UsageError } from "../common/output.ts";
-import { Checkout, describePath, type InputObject } from "./checkout.ts";
+import { describePath, DiskCheckout } from "./disk_checkout.ts";
+import type { GroupKind, InputObject } from "../../shared/convert/objects.ts";
 import type { UnreadableFile } from "./unreadable.ts";
 import { createClient } from "../common/connect.ts";
 
 /** A kustomization may omit these fields. */
 const KUSTOMIZATION_TYPE = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization" };
 
-export interface GroupKind {
-  group: string;
-  kind: string;
-  /** Limits which objects are listed in a cluster. */
-  selector?: Pick<ListOptions, "labelSelector" | "fieldSelector">;
-}
-
 export interface Input {
   /** From files, every object of any kind, as it is written. From a cluster, the objects of the requested kinds. */
   objects: InputObject[];
   /** The repositories that contain the files. Empty for a cluster. */
-  checkouts: Checkout[];
+  checkouts: DiskCheckout[];
   /** One message for each named file, folder or kind that could not be read. */
   errors: string[];
   /** The files inside the folders that could not be parsed. */
   unreadable: UnreadableFile[];
   isLive: boolean;
   /** Opens a folder of a checkout as the root of another source. Unset for a cluster. */
-  openFolder?(root: string): Checkout;
-}
-
-/** Returns `GROUP/KIND`, which identifies a kind in all its versions. */
-export function getGroupKind(object: JsonObject): string {
-  return `${parseApiVersion(String(object.apiVersion)).group}/${object.kind}`;
-}
-
-/** Returns the name and namespace of an object. Each is "" if it is unset. */
-export function getNamespacedName({ metadata }: JsonObject): { namespace: string; name: string } {
-  const { namespace, name } = isObject(metadata) ? metadata : {} as JsonObject;
-  return { namespace: String(namespace ?? ""), name: String(name ?? "") };
+  openFolder?(root: string): DiskCheckout;
 }
 
 /** Reads files, folders and `-` for standard input. @throws UsageError if a path does not exist */
@@ -94,7 +70,7 @@ export async function readInputFiles(paths: readonly string[], engines: () => En
     }
   }
   const roots = new Set([...folders].map((folder) => selectRoot(folder, objects)));
-  const openFolder = (root: string): Checkout => new Checkout(root, engines);
+  const openFolder = (root: string): DiskCheckout => new DiskCheckout(root, engines);
   return { objects, checkouts: [...roots].map(openFolder), errors, unreadable, isLive: false, openFolder };
 }
 
@@ -107,7 +83,7 @@ function selectRoot(folder: string, objects: readonly InputObject[]): string {
     .map(({ object: { spec } }) => isObject(spec) && (isObject(spec.source) ? spec.source : spec).path)
     .filter((path) => typeof path === "string");
   const countFolders = (root: string): number => paths.filter((path) => existsSync(join(root, path))).length;
-  const root = Checkout.findRoot(folder);
+  const root = DiskCheckout.findRoot(folder);
   const nearby = [".", "..", "../..", "../../.."].map((up) => resolve(folder, up));
   const candidates = existsSync(join(root, ".git")) ? nearby.filter((at) => at.startsWith(`${root}/`)) : nearby;
   return candidates.reduce((best, at) => at !== dirname(at) && countFolders(at) > countFolders(best) ? at : best, root);

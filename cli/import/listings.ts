@@ -2,7 +2,9 @@
 import { dirname, resolve } from "../../shared/base/paths/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { readFileStart, tryDecodeText } from "../../shared/base/text/mod.ts";
-import { describePath, type InputObject, isWithin } from "./checkout.ts";
+import { isWithin } from "../../shared/convert/checkout.ts";
+import { describePath } from "./disk_checkout.ts";
+import type { InputObject } from "../../shared/convert/objects.ts";
 
 const COMMENTED_ENTRY = /^[ \t]*#[# \t]*-[ \t]+["']?([^\s"']+)/gm;
 

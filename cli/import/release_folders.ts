@@ -2,9 +2,9 @@
 import { posix } from "node:path";
 import { compilePathPatterns, GlobError } from "../../shared/base/globs/mod.ts";
 import type { RenderSettings } from "../../shared/render/pipeline/mod.ts";
-import { type Checkout, normalizeGitUrl } from "./checkout.ts";
-import type { OutputObject } from "./conversion.ts";
-import { Fields } from "./fields.ts";
+import { type Checkout, normalizeGitUrl } from "../../shared/convert/checkout.ts";
+import type { OutputObject } from "../../shared/convert/conversion.ts";
+import { Fields } from "../../shared/convert/fields.ts";
 
 export interface ReleaseFolder {
   checkout: Checkout;

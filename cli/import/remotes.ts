@@ -9,10 +9,10 @@ import {
   type RemoteSettings,
   RenderError,
 } from "../../shared/render/pipeline/mod.ts";
-import { type Checkout, normalizeGitUrl } from "./checkout.ts";
-import type { OutputObject } from "./conversion.ts";
-import { removeCredentials } from "./credentials.ts";
-import { Fields } from "./fields.ts";
+import { type Checkout, normalizeGitUrl } from "../../shared/convert/checkout.ts";
+import type { OutputObject } from "../../shared/convert/conversion.ts";
+import { removeCredentials } from "../../shared/convert/credentials.ts";
+import { Fields } from "../../shared/convert/fields.ts";
 import type { ReleaseFolders } from "./release_folders.ts";
 
 /** The import uses no network, so it recognizes a private host only by its name. */

@@ -1,15 +1,15 @@
 /** Formats what an import did not carry over. @module */
 import { formatCount } from "../../shared/base/format/mod.ts";
-import type { InputObject } from "./checkout.ts";
-import type { Conversion } from "./conversion.ts";
-import { maskCredentials } from "./credentials.ts";
-import type { Remark } from "./fields.ts";
-import { getNamespacedName } from "./input.ts";
-import { type Finding, type Impact, summarizeFindings } from "./summary.ts";
+import { getNamespacedName, type InputObject } from "../../shared/convert/objects.ts";
+import type { Findings } from "../../shared/convert/collector.ts";
+import type { Conversion } from "../../shared/convert/conversion.ts";
+import { maskCredentials } from "../../shared/convert/credentials.ts";
+import { type Finding, summarizeFindings } from "./summary.ts";
+import type { Impact, Remark } from "../../shared/convert/fields.ts";
 import { createRedactor } from "../../shared/masking/mod.ts";
 
 /** Each finding has a line of the form `LOCATION: KIND NAMESPACE/NAME: CATEGORY: TEXT`. A summary follows them. */
-export class Report {
+export class Report implements Findings {
   readonly counts = { converted: 0, partial: 0, failed: 0, outOfScope: 0, fields: 0, unreadable: 0 };
   readonly #lines: string[] = [];
   readonly #findings: Finding[] = [];

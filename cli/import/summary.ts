@@ -1,15 +1,6 @@
 /** Groups the findings of an import by cause, and ranks them. @module */
 import { formatCount } from "../../shared/base/format/mod.ts";
 
-/**
- * What a finding can lead to.
- * - `DataLoss`: objects or their data can be deleted.
- * - `Deployment`: something else can be deployed, at another time, or without a check.
- * - `Alerts`: a notification can be lost or different.
- * - `Minor`: none of these can happen.
- */
-export type Impact = "DataLoss" | "Deployment" | "Alerts" | "Minor";
-
 export interface Finding {
   section: keyof typeof SECTIONS;
   text: string;

@@ -2,7 +2,7 @@
 import { basename, join, relative } from "../../shared/base/paths/mod.ts";
 import { readFileStart, tryDecodeText } from "../../shared/base/text/mod.ts";
 import { type ManifestFile, prepareRender, RenderError, type SourceFiles } from "../../shared/render/pipeline/mod.ts";
-import type { Checkout } from "./checkout.ts";
+import type { Checkout } from "../../shared/convert/checkout.ts";
 import type { ReleaseFolder } from "./release_folders.ts";
 
 export interface UnreadableFile {

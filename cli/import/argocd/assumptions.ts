@@ -2,12 +2,12 @@
 import { join } from "../../../shared/base/paths/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import type { Conversion } from "../conversion.ts";
-import { isFile, readText } from "./local_files.ts";
-import type { LocalFolders } from "./local_folders.ts";
+import type { Conversion } from "../../../shared/convert/conversion.ts";
+import { isFile, readText } from "../../../shared/convert/argocd/local_files.ts";
+import type { LocalFolders } from "../../../shared/convert/argocd/local_folders.ts";
 import { unsupportedAnnotations } from "../../../shared/cluster/apply/mod.ts";
-import { describePath } from "../checkout.ts";
-import { Fields } from "../fields.ts";
+import { describePath } from "../disk_checkout.ts";
+import { Fields } from "../../../shared/convert/fields.ts";
 
 /**
  * Matches text, because a chart's templates are not YAML. The value can be a block scalar. In a JSON patch, the key is

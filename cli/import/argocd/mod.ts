@@ -1,9 +1,9 @@
 /** Converts Argo CD's objects to Convoy's. @module */
 import type { Tool } from "../importer.ts";
 import { Converter } from "./convert.ts";
-import { GROUP, KINDS, PARAMETERS, SETTINGS } from "./kinds.ts";
-import { UPDATER_GROUP } from "./image_rules.ts";
-import { SECRET_TYPE_LABEL } from "./secret_data.ts";
+import { GROUP, KINDS, PARAMETERS, SETTINGS } from "../../../shared/convert/argocd/kinds.ts";
+import { UPDATER_GROUP } from "../../../shared/convert/argocd/image_rules.ts";
+import { SECRET_TYPE_LABEL } from "../../../shared/convert/argocd/secret_data.ts";
 import { UNREAD_CONFIG_MAPS } from "./unread_objects.ts";
 
 export const argocd: Tool = {

@@ -1,11 +1,11 @@
 /** Converts an AppProject to Grants. @module */
-import { type Conversion, unlessEmpty } from "../conversion.ts";
-import { removeCredentials } from "../credentials.ts";
-import { ConversionError, type Fields } from "../fields.ts";
-import { createName } from "../names.ts";
-import type { Clusters } from "./clusters.ts";
-import { canBlock } from "./sync_windows/mod.ts";
-import { compact, dropIfSet, isSet } from "./values.ts";
+import { type Conversion, unlessEmpty } from "../../../shared/convert/conversion.ts";
+import { removeCredentials } from "../../../shared/convert/credentials.ts";
+import { ConversionError, type Fields } from "../../../shared/convert/fields.ts";
+import { createName } from "../../../shared/convert/names.ts";
+import type { Clusters } from "../../../shared/convert/argocd/clusters.ts";
+import { canBlock } from "../../../shared/convert/argocd/sync_windows/mod.ts";
+import { compact, dropIfSet, isSet } from "../../../shared/convert/argocd/values.ts";
 
 /** A source object that one of the project's Releases uses. */
 export interface UsedSource {

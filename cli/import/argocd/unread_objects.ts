@@ -1,11 +1,10 @@
 /** Reports Argo CD's configuration that is in the input, but is not converted. @module */
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import type { Importer } from "../importer.ts";
-import { getGroupKind, getNamespacedName } from "../input.ts";
-import type { Impact } from "../summary.ts";
-import { SECRET_TYPE_LABEL } from "./secret_data.ts";
-import { isSet } from "./values.ts";
-import { Fields } from "../fields.ts";
+import { getGroupKind, getNamespacedName } from "../../../shared/convert/objects.ts";
+import { Fields, type Impact } from "../../../shared/convert/fields.ts";
+import { SECRET_TYPE_LABEL } from "../../../shared/convert/argocd/secret_data.ts";
+import { isSet } from "../../../shared/convert/argocd/values.ts";
 
 const CONFIG_MAPS = new Map<string, [string, Impact]>([
   ["argocd-tls-certs-cm", ["add each certificate as ca.crt to the Secret of its source", "Deployment"]],

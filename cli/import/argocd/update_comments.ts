@@ -1,9 +1,9 @@
 /** Reports the comments that update tools read, because the output has no comments. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import type { Fields } from "../fields.ts";
+import type { Fields } from "../../../shared/convert/fields.ts";
 import type { Input } from "../input.ts";
 import { isMarkerOf, type Marker, readMarkers } from "../markers.ts";
-import { isReplaced } from "./kinds.ts";
+import { isReplaced } from "../../../shared/convert/argocd/kinds.ts";
 
 /** Returns the markers in the files that define or patch Argo CD's objects. */
 export async function readUpdateComments({ objects }: Input): Promise<Marker[]> {

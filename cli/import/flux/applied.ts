@@ -2,10 +2,15 @@
 import { Buffer } from "node:buffer";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import type { InputObject } from "../checkout.ts";
-import { getNamespacedName } from "../input.ts";
-import { isInstallationId } from "./controllers.ts";
-import { deploys, FLUX_GROUPS, type FluxCluster, type FluxNode, isFluxObject } from "./objects.ts";
+import { getNamespacedName, type InputObject } from "../../../shared/convert/objects.ts";
+import { isInstallationId } from "../../../shared/convert/flux/controllers.ts";
+import {
+  deploys,
+  FLUX_GROUPS,
+  type FluxCluster,
+  type FluxNode,
+  isFluxObject,
+} from "../../../shared/convert/flux/objects.ts";
 
 /** Shorter values occur by chance, and Convoy does not redact them elsewhere either. */
 const MIN_SECRET_LENGTH = 4;

@@ -4,18 +4,26 @@ import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { UsageError } from "../../common/output.ts";
-import { type Checkout, type InputObject, isWithin } from "../checkout.ts";
+import { type Checkout, isWithin } from "../../../shared/convert/checkout.ts";
+import { getGroupKind, getNamespacedName, type InputObject } from "../../../shared/convert/objects.ts";
 import type { Importer } from "../importer.ts";
-import { getGroupKind, getNamespacedName, type Input } from "../input.ts";
+import type { Input } from "../input.ts";
 import { linkAppliedObjects } from "./applied.ts";
-import { buildLikeFlux, findKustomization } from "./build.ts";
-import { readController } from "./controllers.ts";
+import { buildLikeFlux, findKustomization } from "../../../shared/convert/flux/build.ts";
+import { readController } from "../../../shared/convert/flux/controllers.ts";
 import { type EntryPoint, findEntryPoints, getClusterName } from "./entry_points.ts";
-import { createIgnoreCheck } from "./ignore.ts";
-import { toSourcePath } from "./locate.ts";
-import { deploys, FLUX_NAMESPACE, FluxCluster, FluxNode, isFluxObject, OTHER_KINDS } from "./objects.ts";
-import { addConfig } from "./variables.ts";
-import { findProblem, Walker } from "./walker.ts";
+import { createIgnoreCheck } from "../../../shared/convert/flux/ignore.ts";
+import { toSourcePath } from "../../../shared/convert/flux/locate.ts";
+import {
+  deploys,
+  FLUX_NAMESPACE,
+  FluxCluster,
+  FluxNode,
+  isFluxObject,
+  OTHER_KINDS,
+} from "../../../shared/convert/flux/objects.ts";
+import { addConfig } from "../../../shared/convert/flux/variables.ts";
+import { findProblem, Walker } from "../../../shared/convert/flux/walker.ts";
 import { Listings } from "../listings.ts";
 
 /** @throws UsageError if --cluster does not select one of several clusters */
@@ -43,7 +51,7 @@ export async function discover(
     const cluster = new FluxCluster(options.cluster ?? name, entries.length > 1 ? name : undefined);
     addSpareSources(cluster, spare);
     const problem = await findProblem(async () => await walker.walk([await createRoot(entry, cluster)]));
-    if (!input.checkouts.includes(entry.checkout)) {
+    if (!input.checkouts.some((checkout) => checkout === entry.checkout)) {
       const text = `its OCI artifact is taken to have the content of ${entry.checkout.describe("")}`;
       cluster.find(cluster.bootstrap?.source ?? "")?.notes.push(text);
     }

@@ -6,11 +6,12 @@ import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { parseYaml, YamlError } from "../../../shared/base/yaml/mod.ts";
 import { resolvePath } from "../../../shared/render/artifact/mod.ts";
 import { cleanPath } from "../../../shared/render/pipeline/mod.ts";
-import type { Checkout, InputObject } from "../checkout.ts";
-import { getGroupKind, getNamespacedName, type Input } from "../input.ts";
-import { findKustomization } from "./build.ts";
-import { toSourcePath } from "./locate.ts";
-import { FLUX_NAMESPACE, isFluxObject } from "./objects.ts";
+import type { Checkout } from "../../../shared/convert/checkout.ts";
+import { getGroupKind, getNamespacedName, type InputObject } from "../../../shared/convert/objects.ts";
+import type { Input } from "../input.ts";
+import { findKustomization } from "../../../shared/convert/flux/build.ts";
+import { toSourcePath } from "../../../shared/convert/flux/locate.ts";
+import { FLUX_NAMESPACE, isFluxObject } from "../../../shared/convert/flux/objects.ts";
 import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 
 export interface EntryPoint {

@@ -2,13 +2,13 @@
 import { join } from "../../../shared/base/paths/mod.ts";
 import { matchesLabels } from "../../../shared/api/mod.ts";
 import { normalizeImageName } from "../../../shared/render/pipeline/mod.ts";
-import type { Checkout } from "../checkout.ts";
-import type { Conversion, Spec } from "../conversion.ts";
-import { ConversionError, type Fields } from "../fields.ts";
-import { findCheckout, readBranch, readSourcePath, toSourcePath } from "./locate.ts";
-import type { FluxCluster, FluxNode } from "./objects.ts";
-import { readStrings } from "./overlay.ts";
-import { convertCredentials } from "./sources.ts";
+import type { Checkout } from "../../../shared/convert/checkout.ts";
+import type { Conversion, Spec } from "../../../shared/convert/conversion.ts";
+import { ConversionError, type Fields } from "../../../shared/convert/fields.ts";
+import { findCheckout, readBranch, readSourcePath, toSourcePath } from "../../../shared/convert/flux/locate.ts";
+import type { FluxCluster, FluxNode } from "../../../shared/convert/flux/objects.ts";
+import { readStrings } from "../../../shared/convert/flux/overlay.ts";
+import { convertCredentials } from "../../../shared/convert/flux/sources.ts";
 import type { Trace } from "./trace.ts";
 
 export interface Policy {

@@ -2,8 +2,8 @@
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { normalizeImageName } from "../../../shared/render/pipeline/mod.ts";
-import type { Spec } from "../conversion.ts";
-import { ConversionError } from "../fields.ts";
+import type { Spec } from "../../../shared/convert/conversion.ts";
+import { ConversionError } from "../../../shared/convert/fields.ts";
 import { formatMarkerPath, listStrings } from "../markers.ts";
 import type { Policy } from "./image_policies.ts";
 import { type FileMarker, removeVersion, type Tracer, type Use } from "./trace.ts";

@@ -1,13 +1,12 @@
 /** Converts Flux's image automation to `spec.images`, and reports the markers that are not converted. @module */
 import { normalizeImageName } from "../../../shared/render/pipeline/mod.ts";
-import { describePath } from "../checkout.ts";
-import { type Conversion, type Spec, unlessEmpty } from "../conversion.ts";
-import { ConversionError } from "../fields.ts";
+import { describePath } from "../disk_checkout.ts";
+import { type Conversion, type Spec, unlessEmpty } from "../../../shared/convert/conversion.ts";
 import type { Importer } from "../importer.ts";
-import { getNamespacedName } from "../input.ts";
+import { getNamespacedName } from "../../../shared/convert/objects.ts";
 import { formatMarkerPath } from "../markers.ts";
-import { Names } from "../names.ts";
-import type { Impact } from "../summary.ts";
+import { Names } from "../../../shared/convert/names.ts";
+import { ConversionError, type Impact } from "../../../shared/convert/fields.ts";
 import {
   checkAutomations,
   IdleMarkerError,
@@ -18,7 +17,7 @@ import {
   readSelection,
 } from "./image_policies.ts";
 import { findTarget, type Target } from "./image_targets.ts";
-import type { ConvertNode, FluxCluster, FluxNode } from "./objects.ts";
+import type { ConvertNode, FluxCluster, FluxNode } from "../../../shared/convert/flux/objects.ts";
 import { removeVersion, type Trace, type Tracer, type Use } from "./trace.ts";
 
 interface Candidate extends Trace {

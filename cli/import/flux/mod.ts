@@ -2,7 +2,7 @@
 import type { Tool } from "../importer.ts";
 import { listSubstitutedSecrets } from "./applied.ts";
 import { convertFlux } from "./convert.ts";
-import { FLUX_KINDS } from "./objects.ts";
+import { FLUX_KINDS } from "../../../shared/convert/flux/objects.ts";
 
 export const flux: Tool = {
   name: "flux",

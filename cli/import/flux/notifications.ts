@@ -1,11 +1,17 @@
 /** Converts Alerts and their Providers to Notifications. @module */
-import { normalizeGitUrl } from "../checkout.ts";
-import type { Conversion, Spec } from "../conversion.ts";
-import { ConversionError, Fields } from "../fields.ts";
+import { normalizeGitUrl } from "../../../shared/convert/checkout.ts";
+import type { Conversion, Spec } from "../../../shared/convert/conversion.ts";
+import { ConversionError, Fields } from "../../../shared/convert/fields.ts";
 import type { Importer } from "../importer.ts";
-import { isOmitted } from "./kustomization.ts";
-import { type ConvertNode, deploys, FLUX_NAMESPACE, type FluxCluster, type FluxNode } from "./objects.ts";
-import { findProblem } from "./walker.ts";
+import { isOmitted } from "../../../shared/convert/flux/kustomization.ts";
+import {
+  type ConvertNode,
+  deploys,
+  FLUX_NAMESPACE,
+  type FluxCluster,
+  type FluxNode,
+} from "../../../shared/convert/flux/objects.ts";
+import { findProblem } from "../../../shared/convert/flux/walker.ts";
 
 const TYPES = new Map([
   ["slack", "Slack"],

@@ -8,15 +8,16 @@ import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { expandLists } from "../../local/object_files.ts";
-import type { Checkout } from "../checkout.ts";
+import type { Checkout } from "../../../shared/convert/checkout.ts";
 import type { Importer } from "../importer.ts";
-import { getNamespacedName, type Input } from "../input.ts";
+import type { Input } from "../input.ts";
+import { getNamespacedName } from "../../../shared/convert/objects.ts";
 import { type FieldPath, listStrings, type Marker, readMarkedText, replaceMarkedValues } from "../markers.ts";
 import { Report } from "../report.ts";
 import { discover } from "./discover.ts";
-import { isOmitted } from "./kustomization.ts";
-import { findCheckout, toSourcePath } from "./locate.ts";
-import { type FluxCluster, type FluxNode, isFluxObject } from "./objects.ts";
+import { isOmitted } from "../../../shared/convert/flux/kustomization.ts";
+import { findCheckout, toSourcePath } from "../../../shared/convert/flux/locate.ts";
+import { type FluxCluster, type FluxNode, isFluxObject } from "../../../shared/convert/flux/objects.ts";
 
 export interface FileMarker extends Marker {
   /** The absolute path. */

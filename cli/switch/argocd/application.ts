@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
-import { readArgoDestination, STOPPED_DESTINATION } from "../../common/argocd_destination.ts";
+import { readArgoDestination, STOPPED_DESTINATION } from "../../../shared/convert/argocd/destination.ts";
 import { readRecord } from "../record.ts";
 
 const API = { group: "argoproj.io", version: "v1alpha1", namespaced: true };

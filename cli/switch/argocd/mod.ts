@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
 import { formatTitle, ignoreForbidden, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { entryKey } from "../../../shared/status/inventory/mod.ts";
-import { readArgoDestination } from "../../common/argocd_destination.ts";
+import { readArgoDestination } from "../../../shared/convert/argocd/destination.ts";
 import { listAll } from "../../common/list_all.ts";
 import type { Adapter, Deployer } from "../adapter.ts";
 import {

@@ -2,7 +2,7 @@
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { formatTitle, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { listAll } from "../../common/list_all.ts";
-import { createName } from "../../import/names.ts";
+import { createName } from "../../../shared/convert/names.ts";
 import type { Adapter, Deployer } from "../adapter.ts";
 import { Connection, type FluxNode, type FluxObject, HELM_RELEASE, isDeployer, KUSTOMIZATION } from "./objects.ts";
 import { FluxGraph } from "./graph.ts";

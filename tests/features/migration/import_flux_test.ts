@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
-import { Checkout } from "../../../cli/import/checkout.ts";
+import { DiskCheckout } from "../../../cli/import/disk_checkout.ts";
 import { createEngines } from "../../../shared/render/pipeline/mod.ts";
 import { FLUX_DIR } from "../../inputs/mod.ts";
 import { withServer, withTempDir } from "../../support/apiserver/server.ts";
@@ -84,7 +84,7 @@ Deno.test("import flux: follows each cluster's tree, and the Releases render wha
   const engines = createEngines({ workers: 1 });
   try {
     const render = async ({ source, render }: any) =>
-      (await new Checkout(FLUX_DIR, () => engines).build(source.git.path, render)).objects
+      (await new DiskCheckout(FLUX_DIR, () => engines).build(source.git.path, render)).objects
         .map(({ object }: any) => `${object.kind} ${object.metadata.name}`).sort();
     assert.deepEqual(await render(releases["prod-flux-system"]), ["ConfigMap settings"]);
     assert.deepEqual(await render(releases["prod-shop"]), [

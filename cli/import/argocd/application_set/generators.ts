@@ -2,12 +2,12 @@
 import { matchesLabels } from "../../../../shared/api/mod.ts";
 import { canonicalJson, isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
 import { parseYaml } from "../../../../shared/base/yaml/mod.ts";
-import { Fields } from "../../fields.ts";
-import { readSelector, type Selector } from "../selector.ts";
+import { Fields } from "../../../../shared/convert/fields.ts";
+import { readSelector, type Selector } from "../../../../shared/convert/argocd/selector.ts";
 import { generateFromClusters } from "./cluster_generator.ts";
 import { generateFromGit } from "./git_generator.ts";
 import { flatten, lookUp, type Parameters, type SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../../../../shared/convert/argocd/placeholders.ts";
 import { generateFromPullRequests } from "./pull_request_generator.ts";
 import { normalizeName } from "./template.ts";
 

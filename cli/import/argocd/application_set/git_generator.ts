@@ -6,9 +6,9 @@ import { describeReadError, readTextFileSync, TextError } from "../../../../shar
 import { compilePathPatterns, GlobError } from "../../../../shared/base/globs/mod.ts";
 import { isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
 import { parseYaml } from "../../../../shared/base/yaml/mod.ts";
-import { ConversionError, type Fields } from "../../fields.ts";
+import { ConversionError, type Fields } from "../../../../shared/convert/fields.ts";
 import { flatten, type GitItems, type Parameters, type SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, selectKey } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, selectKey } from "../../../../shared/convert/argocd/placeholders.ts";
 
 export function generateFromGit(git: Fields, context: SetContext): Parameters[] {
   const { placeholders, renderer } = context;

@@ -1,20 +1,20 @@
 /** Adjusts a converted ApplicationSet to what its local directories render. @module */
 import { basename, join, relative } from "../../../../shared/base/paths/mod.ts";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
-import { Fields } from "../../fields.ts";
+import { Fields } from "../../../../shared/convert/fields.ts";
 import type { SetContext } from "./parameters.ts";
-import { hasGeneratedValue } from "../placeholders.ts";
+import { hasGeneratedValue } from "../../../../shared/convert/argocd/placeholders.ts";
 import { RenderError } from "../../../../shared/render/pipeline/mod.ts";
-import type { Conversion } from "../../conversion.ts";
-import { removeChildren } from "../app_of_apps.ts";
-import { isReplaced } from "../kinds.ts";
-import { isFile, listEntries } from "../local_files.ts";
+import type { Conversion } from "../../../../shared/convert/conversion.ts";
+import { removeChildren } from "../../../../shared/convert/argocd/app_of_apps.ts";
+import { isReplaced } from "../../../../shared/convert/argocd/kinds.ts";
+import { isFile, listEntries } from "../../../../shared/convert/argocd/local_files.ts";
 import { reportRenderAssumptions } from "../assumptions.ts";
-import { reportDeleteHooks } from "../delete_hooks.ts";
+import { reportDeleteHooks } from "../../../../shared/convert/argocd/delete_hooks.ts";
 import type { Draft } from "./draft.ts";
-import type { BuiltFolder, InputObject } from "../../checkout.ts";
+import type { BuiltFolder } from "../../../../shared/convert/checkout.ts";
+import { getNamespacedName, type InputObject } from "../../../../shared/convert/objects.ts";
 import { listMatches } from "./git_generator.ts";
-import { getNamespacedName } from "../../input.ts";
 
 /** Builds a folder for each generated Application that uses it. `render` has the set's settings, with placeholders. */
 export type SourceBuilder = (folder: string, render: JsonObject) => Promise<(BuiltFolder | RenderError)[]>;

@@ -1,17 +1,17 @@
 /** Converts an ApplicationSet to a ReleaseSet, or to several objects if one cannot express its generators. @module */
 import { cloneJson, isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import type { Conversion } from "../../conversion.ts";
-import { ConversionError, Fields } from "../../fields.ts";
+import type { Conversion } from "../../../../shared/convert/conversion.ts";
+import { ConversionError, Fields } from "../../../../shared/convert/fields.ts";
 import type { ArgoContext } from "../context.ts";
-import { SECRET_TYPE_LABEL } from "../secret_data.ts";
-import { addRelease, convertWindows } from "../sync_windows/mod.ts";
-import { compact, dropIfSet } from "../values.ts";
+import { SECRET_TYPE_LABEL } from "../../../../shared/convert/argocd/secret_data.ts";
+import { addRelease, convertWindows } from "../../../../shared/convert/argocd/sync_windows/mod.ts";
+import { compact, dropIfSet } from "../../../../shared/convert/argocd/values.ts";
 import { createDrafts, type Draft, readTemplate, toVariableName } from "./draft.ts";
 import { generate, toItems } from "./generators.ts";
 import { findIdentity, namesCluster } from "./identity.ts";
 import { adjustToLocalPaths, type SourceBuilder } from "./local_paths.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, Placeholders } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, Placeholders } from "../../../../shared/convert/argocd/placeholders.ts";
 import { reportPullRequests } from "./pull_request_sources.ts";
 import { convertStrategy, findSelectingStep, readSteps, type Step } from "./rolling_sync.ts";
 import { TemplateRenderer } from "./template.ts";

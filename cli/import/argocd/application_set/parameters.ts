@@ -2,9 +2,9 @@
 import type { PullRequestsSpec } from "../../../../shared/api/mod.ts";
 import type { ClusterSelection } from "../../../../shared/api/releaseset/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import type { SecretPart } from "../../conversion.ts";
+import type { SecretPart } from "../../../../shared/convert/conversion.ts";
 import type { ArgoContext } from "../context.ts";
-import type { Placeholders } from "../placeholders.ts";
+import type { Placeholders } from "../../../../shared/convert/argocd/placeholders.ts";
 import type { Lookup, TemplateRenderer } from "./template.ts";
 
 export interface GitItems {

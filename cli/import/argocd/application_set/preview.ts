@@ -1,9 +1,9 @@
 /** Lists the Applications that an ApplicationSet generates now, so that their sources can be built. @module */
 import { unlessThrown } from "../../../../shared/base/errors/mod.ts";
 import { cloneJson, type JsonObject } from "../../../../shared/base/json/mod.ts";
-import { ConversionError, Fields } from "../../fields.ts";
+import { ConversionError, Fields } from "../../../../shared/convert/fields.ts";
 import type { ArgoContext } from "../context.ts";
-import { Placeholders } from "../placeholders.ts";
+import { Placeholders } from "../../../../shared/convert/argocd/placeholders.ts";
 import { readTemplate, renderApplication } from "./draft.ts";
 import { generate } from "./generators.ts";
 import { lookUp, type SetContext } from "./parameters.ts";

@@ -1,10 +1,10 @@
 /** Converts the pull request generator to `spec.items.pullRequests` and the settings of a GitRepository. @module */
 import type { GitHostType } from "../../../../shared/api/mod.ts";
-import { removeCredentials } from "../../credentials.ts";
-import type { Fields } from "../../fields.ts";
-import { dropIfSet } from "../values.ts";
+import { removeCredentials } from "../../../../shared/convert/credentials.ts";
+import type { Fields } from "../../../../shared/convert/fields.ts";
+import { dropIfSet } from "../../../../shared/convert/argocd/values.ts";
 import type { Parameters, PullRequestItems, SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, quote } from "../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, quote } from "../../../../shared/convert/argocd/placeholders.ts";
 
 const HOSTS: Record<string, { type: GitHostType; apiPath: string; origin?: string }> = {
   github: { type: "GitHub", apiPath: "api/v3", origin: "https://github.com" },

@@ -1,8 +1,13 @@
 /** Renders the strings of an ApplicationSet: `{{ name }}` tags, or the common forms of Go templates. @module */
 import { isObject, type JsonValue, stringifyJson } from "../../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../../shared/base/yaml/mod.ts";
-import { ConversionError } from "../../fields.ts";
-import { hasGeneratedValue, NeedsExpansion, type Placeholders, quote } from "../placeholders.ts";
+import { ConversionError } from "../../../../shared/convert/fields.ts";
+import {
+  hasGeneratedValue,
+  NeedsExpansion,
+  type Placeholders,
+  quote,
+} from "../../../../shared/convert/argocd/placeholders.ts";
 
 type Value = JsonValue | undefined;
 

@@ -2,12 +2,16 @@
 import { resolve } from "../../../../shared/base/paths/mod.ts";
 import { asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { canonicalJson, equalJson } from "../../../../shared/base/json/mod.ts";
-import type { InputObject } from "../../checkout.ts";
+import { getGroupKind, getNamespacedName, type InputObject } from "../../../../shared/convert/objects.ts";
 import type { Importer } from "../../importer.ts";
-import { getGroupKind, getNamespacedName } from "../../input.ts";
-import type { Settings } from "../context.ts";
-import { findKustomizationPath, listFilesBelow, readText, readYamlMap } from "../local_files.ts";
-import type { LocalFolders } from "../local_folders.ts";
+import type { Settings } from "../../../../shared/convert/argocd/context.ts";
+import {
+  findKustomizationPath,
+  listFilesBelow,
+  readText,
+  readYamlMap,
+} from "../../../../shared/convert/argocd/local_files.ts";
+import type { LocalFolders } from "../../../../shared/convert/argocd/local_folders.ts";
 import {
   readApplicationValues,
   readHelmCharts,
@@ -17,8 +21,8 @@ import {
 } from "./chart_values.ts";
 import { readKustomization } from "./kustomization.ts";
 import { readOperatorResource } from "./operator.ts";
-import { readParameter, readSetting } from "./settings.ts";
-import { SETTINGS } from "../kinds.ts";
+import { readParameter, readSetting } from "../../../../shared/convert/argocd/settings.ts";
+import { SETTINGS } from "../../../../shared/convert/argocd/kinds.ts";
 import type { SettingsSource } from "./source.ts";
 
 /** Converts the settings, and reports what is assumed without them. */

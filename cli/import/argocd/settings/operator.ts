@@ -1,8 +1,8 @@
 /** Finds Argo CD's settings in the ArgoCD resource of the Argo CD operator and OpenShift GitOps. @module */
 import { asArray, asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { type JsonObject, type JsonValue, stringifyJson } from "../../../../shared/base/json/mod.ts";
-import type { InputObject } from "../../checkout.ts";
-import { PARAMETERS, SETTINGS } from "../kinds.ts";
+import type { InputObject } from "../../../../shared/convert/objects.ts";
+import { PARAMETERS, SETTINGS } from "../../../../shared/convert/argocd/kinds.ts";
 import { readPolicyArgument, type SettingsSource } from "./source.ts";
 
 /** The key of argocd-cm for each field of the spec. */

@@ -1,0 +1,87 @@
+/** Evaluates the ignore rules of a Git source, and converts them to include and exclude patterns. @module */
+import { posix } from "node:path";
+import { fromDiskPath } from "../../base/paths/mod.ts";
+import { compileGlobs, GlobError } from "../../base/globs/mod.ts";
+import { tryDecodeText } from "../../base/text/mod.ts";
+import type { Checkout } from "../checkout.ts";
+import type { Fields } from "../fields.ts";
+
+/** The YAML files among those that Flux omits unless `spec.ignore` is set. */
+const DEFAULT_EXCLUDE = [
+  ".github/",
+  ".circleci/",
+  ".travis.yml",
+  ".gitlab-ci.yml",
+  "appveyor.yml",
+  ".drone.yml",
+  "cloudbuild.yaml",
+  "codeship-services.yml",
+  "codeship-steps.yml",
+  ".goreleaser.yml",
+  ".sops.yaml",
+  ".flux.yaml",
+];
+
+/** Combines `spec.ignore` with the `.sourceignore` at the root. A negation can be converted only after `/*`. */
+export async function readIgnoreRules(
+  spec: Fields,
+  checkout: Checkout | undefined,
+): Promise<{ include: string[]; exclude: string[] }> {
+  const inline = spec.string("ignore");
+  const lines = [...await readSourceIgnore(checkout, ""), ...splitRules(inline)];
+  const include: string[] = [];
+  const exclude = inline === undefined ? [...DEFAULT_EXCLUDE] : [];
+  const excludesAll = lines.includes("/*");
+  for (const line of lines.filter((line) => line !== "/*")) {
+    if (!line.startsWith("!")) exclude.push(line);
+    else if (excludesAll && !exclude.some((rule) => compileRule(rule)(line.replace(/^!\/?/, "")))) {
+      include.push(line.slice(1));
+    } else {
+      const subject = inline === undefined ? ".sourceignore" : "spec.ignore";
+      spec.report(subject, `the negation ${line} has no equivalent, so no file is ignored: set include and exclude`);
+      return { include: [], exclude: [] };
+    }
+  }
+  return { include: include.length > 0 ? include : spec.strings("sparseCheckout").map((dir) => `/${dir}`), exclude };
+}
+
+/** Returns whether the `.sourceignore` files of its checkout exclude an absolute path. The last matching rule decides. */
+export function createIgnoreCheck(checkouts: readonly Checkout[]): (path: string) => Promise<boolean> {
+  const cache = new Map<string, { ignores: boolean; matches(path: string): boolean }[]>();
+  return async (path) => {
+    const checkout = checkouts.find(({ root }) => path.startsWith(`${root}/`));
+    if (!checkout) return false;
+    const relative = posix.relative(`/${fromDiskPath(checkout.root)}`, `/${fromDiskPath(path)}`);
+    const parts = relative.split("/");
+    const suffix = checkout.isFolder(relative) ? "/" : "";
+    for (let depth = parts.length - 1; depth >= 0; depth--) {
+      const folder = parts.slice(0, depth).join("/");
+      const id = posix.join(checkout.root, folder);
+      const rules = cache.get(id) ?? (await readSourceIgnore(checkout, folder))
+        .map((line) => ({ ignores: !line.startsWith("!"), matches: compileRule(line.replace(/^!/, "")) }));
+      cache.set(id, rules);
+      const rule = rules.findLast(({ matches }) => matches(parts.slice(depth).join("/") + suffix));
+      if (rule) return rule.ignores;
+    }
+    return false;
+  };
+}
+
+async function readSourceIgnore(checkout: Checkout | undefined, folder: string): Promise<string[]> {
+  const data = await checkout?.file(posix.join(folder, ".sourceignore"))?.read();
+  return splitRules(data && tryDecodeText(data));
+}
+
+function splitRules(text = ""): string[] {
+  return text.split("\n").map((line) => line.trim()).filter((line) => line !== "" && !line.startsWith("#"));
+}
+
+/** An invalid pattern matches nothing, as in Flux. */
+function compileRule(pattern: string): (path: string) => boolean {
+  try {
+    return compileGlobs(".sourceignore", [pattern]);
+  } catch (error) {
+    if (error instanceof GlobError) return () => false;
+    throw error;
+  }
+}

@@ -1,0 +1,38 @@
+/** Identifies the objects of another tool. @module */
+import { isObject, type JsonObject } from "../base/json/mod.ts";
+import { type ListOptions, parseApiVersion } from "../kube/client/mod.ts";
+
+/** An object of another tool. */
+export interface InputObject {
+  object: JsonObject;
+  /** The file and line, the folder that was built, or "cluster". */
+  location: string;
+  /** The absolute path of the file, if the object was read from one without a build. */
+  file?: string;
+  /** The object that applies or generates it, if that is known. */
+  parent?: InputObject | undefined;
+}
+
+export interface GroupKind {
+  group: string;
+  kind: string;
+  /** Limits which objects are listed in a cluster. */
+  selector?: Pick<ListOptions, "labelSelector" | "fieldSelector">;
+}
+
+/** Returns `GROUP/KIND`, which identifies a kind in all its versions. */
+export function getGroupKind(object: JsonObject): string {
+  return `${parseApiVersion(String(object.apiVersion)).group}/${object.kind}`;
+}
+
+/** Returns the name and namespace of an object. Each is "" if it is unset. */
+export function getNamespacedName({ metadata }: JsonObject): { namespace: string; name: string } {
+  const { namespace, name } = isObject(metadata) ? metadata : {} as JsonObject;
+  return { namespace: String(namespace ?? ""), name: String(name ?? "") };
+}
+
+/** Returns `KIND NAMESPACE/NAME`. */
+export function getObjectKey(object: JsonObject): string {
+  const { namespace, name } = getNamespacedName(object);
+  return `${object.kind} ${namespace || "default"}/${name}`;
+}
