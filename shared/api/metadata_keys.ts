@@ -38,3 +38,5 @@ export const SET_NEXT = "convoy.kumodo.io/release-set-next";
 export const OWNER_LABEL = "convoy.kumodo.io/release-uid";
 /** Holds the `namespace/name` of the owning Release. */
 export const OWNER_ANNOTATION = "convoy.kumodo.io/release";
+/** Annotation of a converted object: JSON that maps each Secret that it needs on the hub to the other tool's Secret. */
+export const SECRETS_FROM = "convoy.kumodo.io/secrets-from";

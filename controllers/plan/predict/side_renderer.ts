@@ -163,11 +163,22 @@ export class SideRenderer {
     const { ctx, shared, side: { release }, source } = this;
     const values = await shared.values.read(release, false, this.#connect, { replace });
     const capabilities = () => ctx.loader.capabilities(release, this.#connect);
-    return await prepareJob(ctx.artifacts, release, source, {
-      ...values,
-      ...getKeys(values.sopsCredentials),
-      capabilities,
-    }, shared.meter);
+    return await prepareJob(
+      ctx.artifacts,
+      release,
+      source,
+      {
+        ...values,
+        ...getKeys(values.sopsCredentials),
+        capabilities,
+      },
+      shared.meter,
+      {
+        engines: this.#getEngines(),
+        clock: ctx.clock,
+        load: (renderRef) => tryGetRender(ctx.client, release.metadata, renderRef),
+      },
+    );
   }
 
   #protect(generated: GeneratedValues): Engines {

@@ -37,7 +37,8 @@ export async function findDependencies(
     if (digest === undefined || reason !== undefined) return undefined;
     return { digest, revision, lastUpdateTime, ...(url === undefined ? {} : { url }) };
   };
-  const subcharts = render.type === "Auto" || render.type === "Helm" ? await cache.get(artifact, path) : [];
+  const mayBeChart = !render.convert && (render.type === "Auto" || render.type === "Helm");
+  const subcharts = mayBeChart ? await cache.get(artifact, path) : [];
   const remotes = await cache.getRemotes(artifact, path, render, findFetched);
   return { subcharts, remotes, findEntry, findFetched };
 }

@@ -26,6 +26,7 @@ import {
 } from "../../render/pipeline/mod.ts";
 import { Blocked } from "../common/mod.ts";
 import { addCharts, resolveDependencies } from "./charts.ts";
+import { type ConvertTools, prepareConvertedJob } from "./converted_job.ts";
 import {
   addContentDigest,
   type ArtifactContext,
@@ -88,12 +89,13 @@ export async function loadSource(
 export async function renderRelease(release: Release, source: Source, options: RenderOptions): Promise<ResolvedRender> {
   const { job } = options;
   const context = { ...options, release, artifactDigest: source.artifact.digest };
-  const hasNewNotes = !equalJson(source.submodules?.absent, release.status?.source?.submodules);
+  const hasNewNotes = release.spec.render.convert !== undefined ||
+    !equalJson(source.submodules?.absent, release.status?.source?.submodules);
   const resolved = await resolveRender(job, { ...context, hasNewNotes }).catch((error) => {
     throw selectUsed(job, source.submodules?.skipped).length > 0 ? withSubmoduleHint(error, source) : error;
   });
   await checkAddedSubmodules(job, source, resolved.objects, context);
-  return resolved;
+  return job.outlines ? { ...resolved, outlines: job.outlines } : resolved;
 }
 
 /** Reads the files of the source that the render needs. @throws ArtifactError, RenderError */
@@ -109,11 +111,13 @@ async function readJob(
   source: Source,
   inputs: Omit<RenderContext, "releaseName">,
   meter: RenderMeter,
+  tools: ConvertTools,
 ): Promise<RenderJob> {
   const context = { ...inputs, ...getRenderDefaults(release) };
   const listed = await listFiles(artifacts, source, release);
   // Git does not store empty folders, so a missing folder has no objects.
   if (!listed) return await prepareRender(new ListedFiles([]), source.path, { type: "Manifests" }, context);
+  if (release.spec.render.convert) return await prepareConvertedJob(release, meter.files(listed), context, tools);
   const mounted = await mountRemotes(listed, source.remotes, artifacts);
   const files = meter.files(addCharts(mounted, source.charts, artifacts));
   const valuesRepository = source.values && meter.files(await listArtifact(artifacts, source.values));

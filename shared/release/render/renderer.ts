@@ -98,6 +98,7 @@ export class Renderer {
   readonly #gate = new RenderGate();
   readonly #artifacts: ArtifactStore;
   readonly #client: KubeClient;
+  readonly #clock: Clock;
   readonly #getDigestKey: () => Promise<string>;
   readonly #sops: SopsProgram | undefined;
   /** The latest result of each Release, by UID. Older results are dropped, because their lookups may be stale. */
@@ -136,6 +137,7 @@ export class Renderer {
     this.#engines = createEngines({ keepsWorker: deps.keepsWorker, onRun: (engine) => runs?.inc({ engine }) });
     this.#artifacts = deps.artifacts;
     this.#client = deps.client;
+    this.#clock = deps.clock;
     this.loader = new RenderInputLoader(deps.client, deps.clock, deps.references);
     this.#sops = deps.sops;
   }
@@ -218,7 +220,7 @@ export class Renderer {
     if (cached?.inputs === inputs) {
       const { outcome } = cached;
       const isValid = isActive(outcome, release, state)
-        ? !(isReapplied && "digests" in outcome)
+        ? !(isReapplied && ("digests" in outcome || release.spec.render.convert))
         : (cached.basis === basis && await new TargetReader(release, target).isUnchanged(cached.reads));
       if (isValid) {
         if (outcome instanceof Blocked) return outcome;
@@ -248,14 +250,21 @@ export class Renderer {
     };
     try {
       const capabilities = () => this.loader.capabilities(release, target);
-      const job = await prepareJob(this.#artifacts, release, source, { ...values, keyService, capabilities }, meter);
+      const engines = meter.engines(this.#engines);
+      const load: RenderOptions["load"] = (renderRef) => this.loadContent(release, renderRef);
+      const context = { ...values, keyService, capabilities };
+      const job = await prepareJob(this.#artifacts, release, source, context, meter, {
+        engines,
+        load,
+        clock: this.#clock,
+      });
       const { size } = job.secrets;
       if (size > 0) this.#secrets.set(inputs, job.secrets, { size: size + inputs.length });
       const { chartOutput, ...result } = await renderRelease(release, source, {
         job,
-        engines: meter.engines(this.#engines),
+        engines,
         reader,
-        load: (renderRef) => this.loadContent(release, renderRef),
+        load,
         getDigestKey: this.#getDigestKey,
         isClusterReplaced,
         isReapplied,
@@ -265,7 +274,7 @@ export class Renderer {
           isReapplied && await readChartRecord(this.#client, { namespace, name: active }, name, digest) === "Missing",
       });
       const resolved = withHiddenSpans(result, job, reader);
-      const { objects, lookedUpSecrets, hiddenSpans, clusterValues, ...outcome } = resolved;
+      const { objects, lookedUpSecrets, hiddenSpans, clusterValues, outlines, ...outcome } = resolved;
       const renderRef = computeRenderRef({ namespace, name }, objects);
       const secretInputs = rendersSecrets(release);
       const chartRecord = chartOutput &&
@@ -275,6 +284,7 @@ export class Renderer {
         lookedUpSecrets,
         hiddenSpans,
         clusterValues,
+        outlines,
         chartRecord,
         inputs: resolved.inputs,
         secretInputs,

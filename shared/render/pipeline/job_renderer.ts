@@ -24,6 +24,8 @@ export interface RenderContent extends RenderFacts {
   inputs?: string | undefined;
   /** Unset if they are unknown, as for a chart that version 0.4.0 has rendered. */
   clusterValues?: readonly ClusterValue[] | undefined;
+  /** What the next conversion of a following root needs if a build fails. */
+  outlines?: string | undefined;
 }
 
 export interface ResolvedRender extends RenderContent {

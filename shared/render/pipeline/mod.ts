@@ -1,6 +1,6 @@
 /** Renders source files into the objects of a Release and stores the result. @module */
 export { type LocatedObject, type ManifestFile, separateDocuments, withListKind } from "./common/documents.ts";
-export { describeProblem, RenderError, type RenderProblem } from "./common/error.ts";
+export { createFileError, createProblem, describeProblem, RenderError, type RenderProblem } from "./common/error.ts";
 export * from "./engine/mod.ts";
 export {
   type Capabilities,
@@ -61,7 +61,7 @@ export {
 } from "./job/input_digest.ts";
 export { selectFileSettings } from "./job/file_settings.ts";
 export { ignoresOverlay, overlayIgnoredGeneration } from "./kustomize/ignored_overlay.ts";
-export { listArtifact } from "./files/read_cache.ts";
+export { listArtifact, ReadMemo } from "./files/read_cache.ts";
 export { listValuesPaths } from "./helm/values_files.ts";
 export { decodeEntry } from "./common/text_encoding.ts";
 export {

@@ -31,13 +31,14 @@ export function definesObject(all: readonly Definition[], { kind, namespace, nam
 
 const TEMPLATE_FILE = /(^|\/)(kustomization\.ya?ml|Kustomization|Chart\.yaml)$|\.tgz$/;
 
-/** Whether Helm, Kustomize, Jsonnet or variables can make the objects differ from the text of these files. */
+/** Whether Helm, Kustomize, Jsonnet, variables or a conversion can make the objects differ from the text of these files. */
 export function hasTemplates(
   render: Partial<ReleaseSpec["render"]> = {},
   files: readonly { path: string }[] = [],
 ): boolean {
-  const { helm, kustomize, jsonnet, substitute } = render;
+  const { helm, kustomize, jsonnet, substitute, convert } = render;
   // A set names the Helm release of each of its Releases, whatever they render, and `includeCRDs` has a default.
   const isChart = Object.keys(helm ?? {}).some((field) => field !== "releaseName" && field !== "includeCRDs");
-  return Boolean(isChart || kustomize || jsonnet || substitute) || files.some(({ path }) => TEMPLATE_FILE.test(path));
+  return Boolean(isChart || kustomize || jsonnet || substitute || convert) ||
+    files.some(({ path }) => TEMPLATE_FILE.test(path));
 }

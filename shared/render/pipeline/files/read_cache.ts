@@ -87,6 +87,30 @@ export class ReadCache<T> {
   }
 }
 
+/** Like {@link ReadCache}, for any view of the files, and for results that are large. */
+export class ReadMemo<T> {
+  /** The latest results of each key. A plan alternates between two commits. */
+  readonly #results: LRUCache<string, { reads: Reads; digest: string; value: T }[]>;
+
+  constructor(maxSize: number, measure: (value: T) => number) {
+    this.#results = new LRUCache({
+      maxSize,
+      sizeCalculation: (all) =>
+        all.reduce((sum, { reads, value }) => sum + measure(value) + 100 * reads.file.size, 1000),
+    });
+  }
+
+  /** An error is not cached. @param key identifies everything that `compute` depends on, other than its argument */
+  async get(key: string, files: SourceFiles, compute: (files: SourceFiles) => Promise<T>): Promise<T> {
+    const known = this.#results.get(key) ?? [];
+    for (const { reads, digest, value } of known) if (await digestReads(files, reads) === digest) return value;
+    const reads: Reads = { file: new Set(), isFolder: new Set(), listFiles: new Set() };
+    const value = await compute(recordReads(files, reads));
+    this.#results.set(key, [{ reads, digest: await digestReads(files, reads), value }, ...known.slice(0, 2)]);
+    return value;
+  }
+}
+
 function recordReads(files: SourceFiles, reads: Reads): SourceFiles {
   return {
     file: (path) => (reads.file.add(path), files.file(path)),

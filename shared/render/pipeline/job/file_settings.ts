@@ -5,7 +5,7 @@ type Render = ReleaseSpec["render"];
 
 /** The settings that determine which files are read. */
 export type FileSettings =
-  & { [K in "type" | "include" | "exclude" | "recurse" | "jsonnet" | "kustomize"]?: Render[K] | undefined }
+  & { [K in "type" | "include" | "exclude" | "recurse" | "jsonnet" | "kustomize" | "convert"]?: Render[K] | undefined }
   & { helm?: ValuesFileSettings | undefined };
 
 /** Drops the settings that refer to no file, so that Releases which differ only in those share their record. */

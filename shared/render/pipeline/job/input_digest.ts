@@ -68,6 +68,10 @@ export function recordSourceReads(
   render: FileSettings,
   tenant?: string,
 ): Promise<Recording> {
+  // Only the builds of a conversion show which files it reads.
+  if (render.convert) {
+    return record(artifacts, artifact, { isConverted: true }, tenant, () => Promise.resolve("Unknown"));
+  }
   const folder = cleanPath(path);
   const settings = selectFileSettings(render);
   return record(artifacts, artifact, [folder, settings], tenant, async (files) => {

@@ -9,7 +9,7 @@ import { collectFiles, type PlainFolder } from "./collect_files.ts";
 import type { DecryptionKeys } from "../../sops/mod.ts";
 import { Decryptor } from "../secrets/decryption.ts";
 import type { EngineFile, HelmJob, KustomizeJob } from "../engine/contract.ts";
-import { RenderError, type RenderProblem } from "../common/error.ts";
+import { createFileError, RenderError, type RenderProblem } from "../common/error.ts";
 import { findIgnoredSettings } from "./ignored_settings.ts";
 import { ignoresOverlay } from "../kustomize/ignored_overlay.ts";
 import { cleanPath, type SourceFiles } from "../files/source_files.ts";
@@ -89,6 +89,8 @@ export type RenderJob =
     plainInputs: readonly (EngineFile | string)[];
     /** The problems of variables whose values are not text, by name. */
     unreadable: ReadonlyMap<string, string | undefined>;
+    /** What a following root stores with its Render. */
+    outlines?: string | undefined;
   }
   & (
     | ({ type: "Manifests" } & Omit<PlainFolder, "notes">)
@@ -139,6 +141,9 @@ async function createJob(
   context: RenderContext,
   secrets: SecretTexts,
 ): Promise<RenderJob> {
+  if (settings.convert) {
+    throw createFileError(folder, "render.convert works only in the Release controller and in plans: use convoy plan");
+  }
   const path = cleanPath(folder);
   const namespace = settings.targetNamespace ?? context.namespace ?? "default";
   const decryption = new Decryptor(context, secrets);

@@ -8,14 +8,16 @@ import type { MissingDependency } from "../helm/missing_dependencies.ts";
 import { cleanPath, type SourceFiles } from "../files/source_files.ts";
 
 /** The settings that determine which kustomizations are built. */
-export type RemoteSettings = Pick<RenderSettings, "type" | "include" | "exclude" | "recurse"> & {
+export type RemoteSettings = Pick<RenderSettings, "type" | "include" | "exclude" | "recurse" | "convert"> & {
   kustomize?: { components?: string[] | undefined } | undefined;
 };
 
 /** Returns only the settings that {@link findRemotes} reads, so that equal results can be shared. */
 export function getRemoteSettings(
-  { type = "Auto", include, exclude, recurse, kustomize }: RemoteSettings,
+  { type = "Auto", include, exclude, recurse, kustomize, convert }: RemoteSettings,
 ): RemoteSettings {
+  // A conversion skips remotes.
+  if (convert) return { type: "Manifests", recurse: false };
   const { components = [] } = kustomize ?? {};
   return {
     type,

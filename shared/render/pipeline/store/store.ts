@@ -33,6 +33,8 @@ const CACHE_BYTES = 32 * 2 ** 20;
 const HIDDEN_SPANS = "convoy.kumodo.io/hidden-spans";
 /** The annotation of chunk 0 that holds `clusterValues` as JSON. */
 const CLUSTER_VALUES = "convoy.kumodo.io/cluster-values";
+/** The annotation of chunk 0 that holds the outlines of a conversion. */
+const OUTLINES = "convoy.kumodo.io/outlines";
 
 /** A stored render. The objects are shared and frozen. */
 export interface StoredRender extends RenderFacts {
@@ -41,9 +43,11 @@ export interface StoredRender extends RenderFacts {
   /** The digest of the job that produced the Render, if it was recorded. */
   inputs?: string | undefined;
   clusterValues?: readonly ClusterValue[] | undefined;
+  outlines?: string | undefined;
 }
 
-interface RenderDetails extends Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans" | "clusterValues"> {
+interface RenderDetails
+  extends Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans" | "clusterValues" | "outlines"> {
   /** The result of `encodeChartRecord`. */
   chartRecord?: string | undefined;
 }
@@ -79,7 +83,7 @@ export async function putRender(
   release: Pick<Release, "metadata"> & Partial<Pick<Release, "kind" | "spec" | "status">>,
   revision: string,
   objects: readonly Unstructured[],
-  { inputs, lookedUpSecrets, hiddenSpans, chartRecord, clusterValues }: RenderDetails = {},
+  { inputs, lookedUpSecrets, hiddenSpans, chartRecord, clusterValues, outlines }: RenderDetails = {},
 ): Promise<{ renderRef: string; size: number; objects: number }> {
   const namespace = release.metadata.namespace ?? "";
   const text = canonicalJson(objects);
@@ -108,6 +112,7 @@ export async function putRender(
     ...hiddenSpans !== undefined && { [HIDDEN_SPANS]: hiddenSpans },
     ...chartRecord && { [CHART_RECORD]: chartRecord },
     ...clusterValues && { [CLUSTER_VALUES]: JSON.stringify(clusterValues) },
+    ...outlines && { [OUTLINES]: outlines },
   };
   if (Object.keys(annotations).length > 0) renders[0]!.metadata.annotations = annotations;
   for (const render of renders.toReversed()) await createOrAdopt(client, render, owner);
@@ -304,7 +309,9 @@ async function readRender(
   const secrets = masked === undefined ? {} : { lookedUpSecrets: extractTexts(text, masked) };
   const hiddenSpans = first.metadata.annotations?.[HIDDEN_SPANS];
   const clusterValues = first.metadata.annotations?.[CLUSTER_VALUES];
+  const outlines = first.metadata.annotations?.[OUTLINES];
   const recorded = {
+    ...outlines && { outlines },
     ...clusterValues && { clusterValues: JSON.parse(clusterValues) as ClusterValue[] },
     ...(hiddenSpans === undefined ? {} : { hiddenSpans }),
     ...(inputs === undefined ? {} : { inputs }),

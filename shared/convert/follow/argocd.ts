@@ -1,0 +1,168 @@
+/** Converts the Applications that Argo CD reaches, each to its own Releases. @module */
+import { cloneJson, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
+import { getWave, WAVE_ANNOTATION } from "../argocd/app_of_apps.ts";
+import { convertApplication } from "../argocd/application/application.ts";
+import { type ClusterReference, Clusters } from "../argocd/clusters.ts";
+import type { ProjectContext, Settings } from "../argocd/context.ts";
+import { getConfigurationType, GROUP, KINDS, SETTINGS } from "../argocd/kinds.ts";
+import { Repositories } from "../argocd/repositories.ts";
+import { readParameter, readSetting } from "../argocd/settings.ts";
+import { convertWindows } from "../argocd/sync_windows/mod.ts";
+import { compact } from "../argocd/values.ts";
+import type { Conversion, OutputObject } from "../conversion.ts";
+import { ConversionError } from "../fields.ts";
+import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
+import { type ArgoTree, type Entry, findTree } from "./argocd_tree.ts";
+import { listLastReleases, type NameRelease } from "./assemble.ts";
+import type { Following } from "./following.ts";
+
+const MAX_DEPENDENCIES = 100;
+/** The children of an app of apps have their own Releases. */
+const DROP_CHILDREN = {
+  target: { group: GROUP, kind: KINDS.join("|") },
+  patch: stringifyJson({ $patch: "delete", apiVersion: "v1", kind: "Any", metadata: { name: "any" } }),
+};
+
+export async function followArgoCd(following: Following): Promise<NameRelease> {
+  const tree = await findTree(following);
+  const converter = new TreeConverter(following, tree);
+  await converter.run();
+  return (from) =>
+    ["Application", "ApplicationSet"].includes(String(from.object.kind)) ? converter.nameRelease(from) : undefined;
+}
+
+class TreeConverter {
+  readonly #settings: Settings = { ignore: [] };
+  readonly #repositories = new Repositories();
+  readonly #clusters: Clusters;
+  readonly #projects: JsonObject[];
+  /** The namespace of Argo CD. */
+  readonly #namespace: string;
+
+  constructor(private readonly following: Following, private readonly tree: ArgoTree) {
+    this.#clusters = new Clusters(following.options.cluster);
+    this.#projects = tree.entries.map(({ object }) => object).filter(({ kind }) => kind === "AppProject");
+    const [settings] = following.external.filter(({ object }) => getConfigurationType(object) === "settings");
+    this.#namespace = (settings && getNamespacedName(settings.object).namespace) || "argocd";
+  }
+
+  async run(): Promise<void> {
+    for (const input of this.tree.configuration) {
+      await this.following.convert(input, (conversion) => this.#configure(input.object, conversion));
+    }
+    for (const entry of this.tree.roots) await this.#convertTree(entry, []);
+  }
+
+  /** The cluster is part of the name, because that of a Release cannot change. */
+  nameRelease({ object }: InputObject, cluster: ClusterReference = this.#clusters.local, suffix = ""): string {
+    const { namespace, name } = getNamespacedName(object);
+    return this.following.createName(
+      name,
+      namespace === this.#namespace ? undefined : namespace || undefined,
+      object.kind === "ApplicationSet" ? "appset" : undefined,
+      suffix ? `source${suffix}` : undefined,
+      cluster.name === this.#clusters.local.name ? undefined : `on-${cluster.name}`,
+    );
+  }
+
+  #configure(object: JsonObject, conversion: Conversion): void {
+    const type = getConfigurationType(object);
+    const { fields } = conversion;
+    if (type === "cluster") {
+      // Its notes are about a Cluster, which a following root does not render.
+      this.#clusters.convert(conversion.createDraft());
+    } else if (type === "settings") {
+      const read = getNamespacedName(object).name === SETTINGS ? readSetting : readParameter;
+      for (const [key, value] of Object.entries(fields.object("data") ?? {})) {
+        if (value !== null && value !== "") read(key, fields.at("data").key(key), this.#settings);
+      }
+    } else if (type !== "updater") this.#repositories.read(fields, type === "repo-creds");
+    fields.ignore("");
+  }
+
+  /**
+   * Returns the Releases of the entry and of its descendants.
+   * @param earlier the Releases of the parent's previous sync wave
+   */
+  async #convertTree(entry: Entry, earlier: readonly OutputObject[]): Promise<OutputObject[]> {
+    if (entry.object.kind === "AppProject") return [];
+    const { following } = this;
+    const waves = Map.groupBy(entry.children, (child) => entry.object.kind === "Application" ? getWave(child) : 0);
+    const releases: OutputObject[] = [];
+    let previous = earlier;
+    for (const [, wave] of [...waves].sort(([a], [b]) => a - b)) {
+      const converted: OutputObject[] = [];
+      for (const child of wave) converted.push(...await this.#convertTree(child, previous));
+      releases.push(...converted);
+      // A Release that is paused or waits for a manual sync would block the next wave in every rollout.
+      const automatic = converted.filter(({ kind, spec }) => {
+        const { syncPolicy, suspend } = spec as JsonObject;
+        return kind === "Release" && syncPolicy !== "Manual" && !suspend;
+      });
+      if (automatic.length > 0) previous = automatic;
+    }
+    const isConverted = !entry.isKept &&
+      await following.convert({ ...entry, object: cloneJson(entry.object) }, (conversion) => {
+        if (entry.problem) throw new ConversionError(entry.problem);
+        for (
+          const note of [...entry.notes, ...entry.parent?.object.kind === "ApplicationSet" ? entry.parent.notes : []]
+        ) {
+          conversion.note(note);
+        }
+        if (entry.object.kind === "Application") this.#convertApplication(entry, conversion, earlier);
+        else conversion.fields.ignore("");
+      });
+    const own = isConverted
+      ? following.report.all.get(getObjectKey(entry.object))!.outputs
+      : listLastReleases(following.root, entry);
+    return [...releases, ...own.filter((object) => object.kind === "Release" && !isPlaceholder(entry, isConverted))];
+  }
+
+  #convertApplication(entry: Entry, conversion: Conversion, earlier: readonly OutputObject[]): void {
+    const { fields } = conversion;
+    const context = this.#createContext(conversion);
+    const application = convertApplication(fields, context);
+    // These instruct the parent, or configure what keeps running next to Argo CD.
+    fields.ignore("metadata.labels", "metadata.annotations");
+    const cluster = this.#clusters.resolve(application.destination, fields.at("spec.destination"));
+    const until = this.#settings.assessesApplications ? undefined : "Applied";
+    const dependsOn = earlier.slice(0, MAX_DEPENDENCIES).map(({ metadata: { name } }) => compact({ name, until }));
+    if (earlier.length > MAX_DEPENDENCIES) {
+      fields.report(WAVE_ANNOTATION, `it waits for only ${MAX_DEPENDENCIES} Releases of the previous wave`);
+    }
+    for (const { suffix, spec } of application.releases) {
+      const holder = entry.holders.get(suffix);
+      if (holder && !holder.hasOthers) continue;
+      if (holder) {
+        const kustomize = ((spec.render as JsonObject).kustomize ??= {}) as JsonObject;
+        kustomize.patches = [...kustomize.patches as JsonObject[] ?? [], DROP_CHILDREN];
+      }
+      convertWindows(conversion, application, spec, context, "a Release cannot wait for a sync window");
+      conversion.add("Release", this.nameRelease(entry, cluster, suffix), {
+        cluster,
+        ...spec,
+        ...compact({ dependsOn }),
+      });
+    }
+  }
+
+  #createContext(conversion: Conversion): ProjectContext {
+    const project = String(conversion.fields.peek("spec.project") || "default");
+    return {
+      clusters: this.#clusters,
+      settings: this.#settings,
+      projects: this.#projects,
+      leavesImages: true,
+      findFolder: () => undefined,
+      addSource: (kind, source, repoURL = source.url) => {
+        const access = this.#repositories.configure(conversion, kind, repoURL, project);
+        return conversion.addSource(kind, { ...source, ...access, interval: this.#settings.interval });
+      },
+    };
+  }
+}
+
+/** An app of apps without other objects has a Release only while it fails, which later waves must not depend on. */
+function isPlaceholder(entry: Entry, isConverted: boolean): boolean {
+  return !isConverted && entry.children.length > 0;
+}

@@ -1,0 +1,267 @@
+/** Finds what Argo CD reaches from its first Applications and ApplicationSets. @module */
+import { cloneJson, isObject, type JsonObject } from "../../base/json/mod.ts";
+import { RenderError, type RenderSettings } from "../../render/pipeline/mod.ts";
+import { convertApplication, PluginError } from "../argocd/application/application.ts";
+import { generateApplications } from "../argocd/application_set/generate.ts";
+import { Clusters } from "../argocd/clusters.ts";
+import { getConfigurationType, isReplaced } from "../argocd/kinds.ts";
+import type { BuiltFolder } from "../checkout.ts";
+import { Conversion, type Spec } from "../conversion.ts";
+import { describeRenderError } from "../credentials.ts";
+import { ConversionError, Fields } from "../fields.ts";
+import { Names } from "../names.ts";
+import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
+import type { Following } from "./following.ts";
+
+/** An Application, ApplicationSet or AppProject. */
+export interface Entry extends InputObject {
+  parent?: Entry | undefined;
+  children: Entry[];
+  /** For each source that renders Argo CD's objects, by the suffix of its Release, whether it renders others too. */
+  holders: Map<string, { hasOthers: boolean }>;
+  notes: string[];
+  /** Why its children are unknown. */
+  problem?: string;
+  /** Whether only its name is known, because its parent has a problem. Its Releases stay as they are. */
+  isKept?: boolean;
+}
+
+export interface ArgoTree {
+  roots: Entry[];
+  entries: Entry[];
+  /** The ConfigMaps with settings, and the Secrets of repositories and clusters. */
+  configuration: InputObject[];
+}
+
+/** Stops a tree in which each level generates new names. */
+const MAX_DEPTH = 32;
+const MAX_ENTRIES = 20_000;
+/** Only a source with such a text can render an object that configures Argo CD. */
+const MENTIONS_ARGO = /argoproj\.io\/(v1alpha1|secret-type)|\bargocd-cm\b/;
+/** The entries of Argo CD's Secrets that are no credentials. */
+const PUBLIC_KEYS = ["name", "server", "url", "type", "project", "namespaces", "enableOCI", "insecureOCIForceHttp"];
+
+export async function findTree(following: Following): Promise<ArgoTree> {
+  return await new TreeWalker(following).walk();
+}
+
+class TreeWalker {
+  readonly #entries = new Map<string, Entry>();
+  readonly #configuration = new Map<string, InputObject>();
+  /** The configuration that each entry has rendered. */
+  readonly #configured = new Map<Entry, InputObject[]>();
+
+  constructor(private readonly following: Following) {}
+
+  async walk(): Promise<ArgoTree> {
+    const roots = this.#add(this.following.external, undefined);
+    const queue = [...roots];
+    while (queue.length > 0) {
+      // A generator may read a cluster Secret that an Application applies.
+      const [entry] = queue.splice(Math.max(0, queue.findIndex((one) => !isSet(one))), 1) as [Entry];
+      if (entry.object.kind === "AppProject" || entry.isKept) continue;
+      await this.#expand(entry);
+      queue.push(...entry.children);
+    }
+    const entries = [...this.#entries.values()];
+    for (const entry of entries.filter((one) => isHolder(one) && !one.problem)) this.#remember(entry);
+    return { roots, entries, configuration: [...this.#configuration.values()] };
+  }
+
+  async #expand(entry: Entry): Promise<void> {
+    let found = await this.#find(entry);
+    // An Application that applies itself is taken from its own render.
+    const own = entry.parent
+      ? undefined
+      : found.find(({ object }) => getObjectKey(object) === getObjectKey(entry.object));
+    if (own) {
+      Object.assign(entry, { object: own.object, location: own.location });
+      if (!entry.problem) found = await this.#find(entry);
+    }
+    entry.children = this.#add(found, entry);
+  }
+
+  /** Returns Argo CD's objects that the entry applies or generates, or else those of its last successful build. */
+  async #find(entry: Entry): Promise<readonly InputObject[]> {
+    try {
+      if (countAncestors(entry) > MAX_DEPTH) {
+        throw new ConversionError(`it is nested more than ${MAX_DEPTH} levels deep`);
+      }
+      const found = await (isSet(entry) ? this.#generate(entry) : this.#build(entry));
+      if (this.#entries.size + found.length > MAX_ENTRIES) {
+        throw new ConversionError(`the root would have more than ${MAX_ENTRIES} applications`);
+      }
+      return found;
+    } catch (error) {
+      if (!(error instanceof ConversionError || error instanceof RenderError)) throw error;
+      entry.problem = error instanceof RenderError ? describeRenderError(error) : error.message;
+      const outline = this.following.recall(entry);
+      if (outline) this.following.remember(entry, outline);
+      return outline?.objects ?? [];
+    }
+  }
+
+  async #generate(entry: Entry): Promise<InputObject[]> {
+    const { following } = this;
+    const { applications, notes } = await generateApplications(entry.object, {
+      findFiles: (url, revision) => following.isFollowed(url, revision) ? following.checkout : undefined,
+      clusterSecrets: [...this.#configuration.values()].map(({ object }) => object)
+        .filter((object) => getConfigurationType(object) === "cluster"),
+    });
+    entry.notes.push(...notes);
+    return applications.map((object) => withNamespace({ object, location: entry.location }, entry.object));
+  }
+
+  async #build(entry: Entry): Promise<InputObject[]> {
+    const found: InputObject[] = [];
+    entry.holders.clear();
+    for (const { suffix, path, render } of this.#listOwnSources(entry)) {
+      const built = await this.following.checkout.build(path, render, {}, { mentions: MENTIONS_ARGO })
+        .catch((error) => this.#ignoreLeafError(entry, path, error));
+      const objects = built.objects.map((input) => withNamespace(input, entry.object));
+      const replaced = objects.filter(({ object }) => isReplaced(object));
+      found.push(...replaced, ...objects.filter(({ object }) => getConfigurationType(object)));
+      if (replaced.length === 0) continue;
+      entry.holders.set(suffix, { hasOthers: built.skipped.length > 0 || objects.length > replaced.length });
+      if (built.skipped.length > 0) {
+        entry.notes.push(`remote resources were not searched for Applications: ${built.skipped[0]}`);
+      }
+    }
+    return found;
+  }
+
+  /** The Release of a source without Applications reports its own errors. */
+  async #ignoreLeafError(entry: Entry, path: string, error: unknown): Promise<BuiltFolder> {
+    if (!(error instanceof RenderError) || this.following.recall(entry)) throw error;
+    for (
+      const file of this.following.checkout.listFiles(path).filter((file) => /\.(ya?ml|json|tpl)$/.test(file.path))
+    ) {
+      const text = new TextDecoder().decode(await file.read());
+      if (MENTIONS_ARGO.test(text) && /\bkind"?:\s*["']?Application(Set)?\b/.test(text)) throw error;
+    }
+    return { objects: [], skipped: [] };
+  }
+
+  /** Returns the sources that deploy a folder of the followed branch to Argo CD's own cluster. */
+  #listOwnSources({ object }: Entry): { suffix: string; path: string; render: RenderSettings }[] {
+    const { following } = this;
+    const nameSource = (_kind: string, { url, ref }: Spec & { url: string }): string => {
+      const { branch, name = ref ? undefined : "HEAD" } = (ref ?? {}) as { branch?: string; name?: string };
+      return following.isFollowed(url, branch ?? name ?? "") ? "own" : "other";
+    };
+    try {
+      const fields = new Fields(cloneJson(object));
+      const context = {
+        addSource: nameSource,
+        findFolder: () => undefined,
+        settings: { ignore: [] },
+        leavesImages: true,
+      };
+      const { destination, releases } = convertApplication(fields, context);
+      const clusters = this.#readClusters();
+      if (clusters.resolve(destination, fields).name !== clusters.local.name) return [];
+      return releases.flatMap(({ suffix, spec }) => {
+        const git = new Fields(spec).at("source.git");
+        const path = git.string("path") ?? ".";
+        return git.peek("repository") === "own" ? [{ suffix, path, render: withLocalValues(path, spec.render) }] : [];
+      });
+    } catch (error) {
+      throw error instanceof PluginError ? new ConversionError(error.message) : error;
+    }
+  }
+
+  #readClusters(): Clusters {
+    const clusters = new Clusters(this.following.options.cluster);
+    for (const { object } of this.#configuration.values()) {
+      try {
+        if (getConfigurationType(object) === "cluster") {
+          clusters.convert(new Conversion(object, undefined, new Names()));
+        }
+      } catch (error) {
+        // The conversion of the Secret reports it.
+        if (!(error instanceof ConversionError)) throw error;
+      }
+    }
+    return clusters;
+  }
+
+  /** Returns the new entries. The repository's configuration replaces that from the cluster. */
+  #add(objects: readonly InputObject[], parent: Entry | undefined): Entry[] {
+    const added: Entry[] = [];
+    for (const input of objects) {
+      const key = getObjectKey(input.object);
+      const existing = this.#entries.get(key);
+      if (getConfigurationType(input.object)) {
+        this.#configuration.set(key, input);
+        if (parent) this.#configured.getOrInsert(parent, []).push(input);
+      } else if (existing?.object.kind === "AppProject" && !existing.parent) Object.assign(existing, input);
+      else if (existing && existing !== parent) {
+        existing.notes.push(
+          `${parent ? getObjectKey(parent.object) : "the root"} has another copy, which is not converted`,
+        );
+      } else if (!existing && isReplaced(input.object)) {
+        const isKept = Boolean(parent?.problem) && !input.object.spec;
+        added.push(
+          this.#entries.getOrInsert(key, { ...input, parent, children: [], holders: new Map(), notes: [], isKept }),
+        );
+      }
+    }
+    return added;
+  }
+
+  /** Keeps the children that lead to others, and the names and waves of the rest. */
+  #remember(entry: Entry): void {
+    const children = entry.children.map((child) => {
+      const { apiVersion, kind, metadata } = child.object;
+      const isNeeded = isHolder(child) || kind === "AppProject";
+      return {
+        location: child.location,
+        object: isNeeded ? child.object : { apiVersion, kind, metadata } as JsonObject,
+      };
+    });
+    const own = entry.parent || !entry.location ? [] : [{ location: entry.location, object: entry.object }];
+    const configuration = (this.#configured.get(entry) ?? []).map(withoutCredentials);
+    this.following.remember(entry, { objects: [...own, ...children, ...configuration], skipped: [] });
+  }
+}
+
+function isSet({ object }: InputObject): boolean {
+  return object.kind === "ApplicationSet";
+}
+
+function isHolder(entry: Entry): boolean {
+  return isSet(entry) || entry.holders.size > 0 || entry.children.length > 0;
+}
+
+function countAncestors({ parent }: Entry): number {
+  return parent ? 1 + countAncestors(parent) : 0;
+}
+
+/** Puts a child without a namespace where its parent deploys or generates it. */
+function withNamespace(child: InputObject, parent: JsonObject): InputObject {
+  const namespace = getNamespacedName(child.object).namespace ||
+    (parent.kind === "Application" && new Fields(parent).string("spec.destination.namespace")) ||
+    getNamespacedName(parent).namespace;
+  return { ...child, object: { ...child.object, metadata: { ...child.object.metadata as JsonObject, namespace } } };
+}
+
+/** Rewrites the `$values/` paths that are on the followed branch, because a build reads only one repository. */
+function withLocalValues(path: string, render: unknown): RenderSettings {
+  const settings = render as RenderSettings;
+  const { valuesRepository, valuesFiles = [], ...helm } = settings.helm ?? {};
+  if (valuesRepository !== "own") return settings;
+  const toRoot = path.split("/").filter((part) => part && part !== ".").map(() => "../").join("");
+  const local = valuesFiles.map((file) => file.replace(/^\$values\//, toRoot));
+  return { ...settings, helm: { ...helm, valuesFiles: local } } as RenderSettings;
+}
+
+function withoutCredentials({ object, location }: InputObject): InputObject {
+  if (object.kind !== "Secret") return { object, location };
+  const mask = (data: unknown): JsonObject =>
+    Object.fromEntries(
+      Object.entries(isObject(data) ? data : {}).map((
+        [key, value],
+      ) => [key, PUBLIC_KEYS.includes(key) ? value : "set"]),
+    );
+  return { object: { ...object, data: mask(object.data), stringData: mask(object.stringData) }, location };
+}

@@ -1,0 +1,96 @@
+/** Builds the folders of a fetched commit within a render's limits, and reuses the builds of other commits. @module */
+import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
+import type { Clock } from "../../base/runtime/mod.ts";
+import { sha256 } from "../../hub/mod.ts";
+import { deepFreeze } from "../../kube/client/mod.ts";
+import {
+  cleanPath,
+  EngineFailure,
+  type Engines,
+  type ManifestFile,
+  ReadMemo,
+  type RenderContext,
+  RenderError,
+  type RenderSettings,
+  type SourceFiles,
+} from "../../render/pipeline/mod.ts";
+import { type BuiltFolder, Checkout, type FolderView, normalizeGitUrl } from "../checkout.ts";
+import { ConversionError } from "../fields.ts";
+
+/** The limits of one conversion. Each build also has those of a render. */
+const MAX_BUILDS = 20_000;
+const MAX_BUILT_BYTES = 256 * 2 ** 20;
+const MAX_TIME_MS = 600_000;
+
+interface Build {
+  result: BuiltFolder | RenderError;
+  bytes: number;
+}
+
+/** A caller only receives what it could build from its own files, so all roots of the process share it. */
+const builds = new ReadMemo<Build>(64 * 2 ** 20, ({ bytes }) => bytes);
+
+export class ArtifactCheckout extends Checkout {
+  readonly root = "/";
+  readonly remotes: readonly string[];
+  readonly url = undefined;
+  readonly branch = undefined;
+  readonly #deadline: number;
+  #builds = 0;
+  #bytes = 0;
+
+  constructor(
+    private readonly files: SourceFiles,
+    urls: readonly string[],
+    engines: Engines,
+    private readonly clock: Clock,
+  ) {
+    super(() => ({ engines }));
+    this.remotes = urls.map(normalizeGitUrl);
+    this.#deadline = clock.monotonic() + MAX_TIME_MS;
+  }
+
+  file(path: string): ManifestFile | undefined {
+    return this.files.file(cleanPath(path));
+  }
+
+  isFolder(path: string): boolean {
+    return this.files.isFolder(path);
+  }
+
+  listFiles(path: string): ManifestFile[] {
+    return this.files.listFiles(path);
+  }
+
+  describe(path: string): string {
+    return cleanPath(path) || ".";
+  }
+
+  /** The result is shared and frozen. @throws RenderError, or ConversionError beyond the limits */
+  override async build(
+    path: string,
+    settings: RenderSettings,
+    context: Partial<RenderContext> = {},
+    view: FolderView = {},
+  ): Promise<BuiltFolder> {
+    await this.clock.awaitTimeSlice?.();
+    if (++this.#builds > MAX_BUILDS || this.#bytes > MAX_BUILT_BYTES || this.clock.monotonic() > this.#deadline) {
+      const limits = `${MAX_BUILDS} builds, ${MAX_BUILT_BYTES / 2 ** 20} MiB or ${MAX_TIME_MS / 60_000} minutes`;
+      throw new ConversionError(`the conversion has exceeded ${limits}: divide the repository among several roots`);
+    }
+    const key = sha256(canonicalJson([path, settings, context, [...view.replaced ?? []], view.mentions?.source ?? ""]));
+    const { result, bytes } = await builds.get(key, this.select(view), async (files) => {
+      try {
+        const built = await this.buildFrom(files, path, settings, context, view);
+        return { result: { ...built, objects: deepFreeze(built.objects) }, bytes: stringifyJson(built.objects).length };
+      } catch (error) {
+        // An engine that exceeded a limit may succeed when the process is less busy.
+        if (!(error instanceof RenderError) || error.cause instanceof EngineFailure) throw error;
+        return { result: error, bytes: error.message.length };
+      }
+    });
+    this.#bytes += bytes;
+    if (result instanceof RenderError) throw result;
+    return result;
+  }
+}

@@ -1,0 +1,173 @@
+/** Combines the outcomes of a conversion with the root's last Render, so that a failure removes and changes nothing. @module */
+import { API_VERSION, CONVERTED_LIMITS, type ConvertedFrom, SECRETS_FROM } from "../../api/mod.ts";
+import { cloneJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../base/json/mod.ts";
+import { getId } from "../collector.ts";
+import type { OutputObject } from "../conversion.ts";
+import { maskCredentials } from "../credentials.ts";
+import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
+import type { Following, Root } from "./following.ts";
+import type { Outcome } from "./outcomes.ts";
+
+const SOURCE_KINDS = ["GitRepository", "HelmRegistry", "OCIRegistry"];
+/** The only annotation that is passed on. A commit must not instruct the root or the hub through others. */
+const HOOKS = "convoy.kumodo.io/hooks";
+/** The fields of a Release or a ReleaseSet that name a source. */
+const SOURCE_REFERENCE = /"(?:repository|registry|valuesRepository)":"([^"]+)"/g;
+
+/** Returns the name of an object's Release, or undefined for a kind that deploys nothing. */
+export type NameRelease = (from: InputObject) => string | undefined;
+
+export interface Assembled {
+  objects: OutputObject[];
+  /** What concerns no single Release. */
+  notes: string[];
+}
+
+export function assemble(following: Following, nameRelease: NameRelease): Assembled {
+  const { root, report } = following;
+  const outcomes = [...report.all.values()];
+  const result = new Map<string, OutputObject>();
+  const add = (object: OutputObject): void => void result.getOrInsert(getId(object), object);
+  const notes: string[] = [];
+  const sourceNotes = new Map<string, string[]>();
+  for (const { from, outputs, differences, error } of outcomes.filter(({ outputs }) => !outputs.some(isRelease))) {
+    if (error !== undefined && nameRelease(from)) continue;
+    const texts = (error === undefined ? differences : [error]).map((text) => `${describe(from)}: ${text}`);
+    const source = outputs.find(({ kind }) => SOURCE_KINDS.includes(kind));
+    (source ? sourceNotes.getOrInsert(source.metadata.name, []) : notes).push(...texts);
+  }
+  for (const { from, outputs, differences } of outcomes) {
+    for (const release of outputs.filter(isRelease)) {
+      const inherited = listSourceNames(release).flatMap((name) => sourceNotes.get(name) ?? []);
+      add(withOrigin(withoutInstructions(release), describeOrigin(root, from, [...differences, ...inherited])));
+    }
+  }
+  const kept = new Set<Outcome | undefined>();
+  for (const release of root.previous.objects.filter(isRelease)) {
+    const origin = readOrigin(release);
+    const own = report.all.get(getOriginKey(origin));
+    // The closest object that this conversion has reached decides whether the Release is gone.
+    const closest = own ?? origin.parents?.map((key) => report.all.get(key)).find(Boolean);
+    if (closest?.error === undefined) continue;
+    kept.add(own);
+    add(own ? withOrigin(release, { ...origin, error: describeError(own) }) : release);
+  }
+  for (const outcome of outcomes.filter((one) => one.error !== undefined && !kept.has(one))) {
+    const name = nameRelease(outcome.from);
+    if (!name) continue;
+    const isTaken = result.has(`Release/${name}`);
+    add(createPlaceholder(root, isTaken ? following.createName(getObjectKey(outcome.from.object)) : name, outcome));
+  }
+  const used = new Set([...result.values()].flatMap(listSourceNames));
+  for (const source of [...following.listOutputs(), ...root.previous.objects]) {
+    if (SOURCE_KINDS.includes(source.kind) && used.has(source.metadata.name)) add(source);
+  }
+  return {
+    objects: [...result.values()].map((object) => withSecretOrigins(object, following)),
+    notes: notes.map(limit),
+  };
+}
+
+/** Returns the Releases that an object had in the last Render. */
+export function listLastReleases({ previous }: Root, { object }: InputObject): OutputObject[] {
+  const key = getObjectKey(object);
+  return previous.objects.filter((one) => isRelease(one) && getOriginKey(readOrigin(one)) === key);
+}
+
+function isRelease({ kind }: OutputObject): boolean {
+  return kind === "Release" || kind === "ReleaseSet";
+}
+
+function getReleaseSpec({ kind, spec }: OutputObject): JsonObject {
+  return (kind === "Release" ? spec : ((spec as JsonObject).template as JsonObject).spec) as JsonObject;
+}
+
+/** A root that rendered plain manifests before has Releases without an origin. */
+function readOrigin(release: OutputObject): ConvertedFrom {
+  return (getReleaseSpec(release).convertedFrom ?? {}) as ConvertedFrom;
+}
+
+function getOriginKey({ kind, namespace, name }: ConvertedFrom): string {
+  return `${kind} ${namespace}/${name}`;
+}
+
+function withOrigin(release: OutputObject, origin: ConvertedFrom): OutputObject {
+  const copy = cloneJson(release);
+  getReleaseSpec(copy).convertedFrom = origin as JsonObject;
+  return copy;
+}
+
+function withoutInstructions({ metadata: { name, namespace, annotations }, ...release }: OutputObject): OutputObject {
+  const hooks = isObject(annotations) && annotations[HOOKS];
+  return { ...release, metadata: { name, namespace, ...hooks && { annotations: { [HOOKS]: hooks } } } } as OutputObject;
+}
+
+function describeOrigin({ settings: { tool } }: Root, from: InputObject, all: readonly string[]): ConvertedFrom {
+  const { namespace, name } = getNamespacedName(from.object);
+  const parents: string[] = [];
+  for (let at = from.parent; at && parents.length < CONVERTED_LIMITS.parents; at = at.parent) {
+    parents.push(getObjectKey(at.object).slice(0, 600));
+  }
+  const differences = [...new Set(all.map(limit))];
+  const omitted = differences.splice(CONVERTED_LIMITS.differences - 1);
+  if (omitted.length > 0) differences.push(omitted.length === 1 ? omitted[0]! : `and ${omitted.length} more`);
+  const file = getFile(from);
+  return {
+    tool,
+    kind: String(from.object.kind).slice(0, 63),
+    namespace: namespace.slice(0, 253) || "default",
+    name: name.slice(0, 253),
+    ...file && { file: limit(file) },
+    ...parents.length > 0 && { parents },
+    ...differences.length > 0 && { differences },
+  };
+}
+
+/** Omits the line, which an edit of another object would change. */
+function getFile({ location }: InputObject): string {
+  return location.replace(/:\d+$/, "");
+}
+
+function describe(from: InputObject): string {
+  return `${getObjectKey(from.object)}${from.location && ` in ${getFile(from)}`}`;
+}
+
+function describeError({ from, error }: Outcome): string {
+  return limit(`Cannot convert ${describe(from)}: ${error}`);
+}
+
+function limit(text: string): string {
+  return maskCredentials(text).replace(/\s*\n\s*/g, " ").slice(0, CONVERTED_LIMITS.text).toWellFormed();
+}
+
+/** Returns the Release that reports the error of an object that has no other. It never renders. */
+function createPlaceholder(root: Root, name: string, outcome: Outcome): OutputObject {
+  const spec = {
+    cluster: root.settings.cluster,
+    source: { git: { repository: root.repository, path: "." } },
+    render: { type: "Manifests", recurse: false },
+    observeOnly: true,
+    deletionPolicy: "Orphan",
+    convertedFrom: { ...describeOrigin(root, outcome.from, []), error: describeError(outcome) },
+  };
+  const metadata = { name, namespace: root.namespace };
+  return { apiVersion: API_VERSION, kind: "Release", metadata, spec: spec as JsonValue };
+}
+
+function listSourceNames(release: OutputObject): string[] {
+  const { source, render } = getReleaseSpec(release) as { source: JsonObject; render?: { helm?: JsonObject } };
+  const references = [source, (release.spec as JsonObject).items, { ...render?.helm, values: null }];
+  return [...stringifyJson(references).matchAll(SOURCE_REFERENCE)].map(([, name]) => name!);
+}
+
+function withSecretOrigins(object: OutputObject, { report }: Following): OutputObject {
+  const text = report.secrets.size > 0 ? stringifyJson(object.spec) : "";
+  const entries = [...report.secrets].filter(([copy]) => text.includes(`"${copy}"`)).sort()
+    .map(([copy, { namespace, name, keys }]) => [copy, { namespace, name, keys }]);
+  if (entries.length === 0) return object;
+  const annotations = {
+    ...object.metadata.annotations as JsonObject,
+    [SECRETS_FROM]: JSON.stringify(Object.fromEntries(entries)),
+  };
+  return { ...object, metadata: { ...object.metadata, annotations } };
+}

@@ -1,0 +1,48 @@
+/** Records what became of each of the other tool's objects in one conversion. @module */
+import type { Findings } from "../collector.ts";
+import type { Conversion, OutputObject, SecretOrigin } from "../conversion.ts";
+import type { Impact } from "../fields.ts";
+import { getObjectKey, type InputObject } from "../objects.ts";
+
+export interface Outcome {
+  from: InputObject;
+  outputs: readonly OutputObject[];
+  differences: string[];
+  /** Set if the object was not converted. */
+  error?: string;
+}
+
+export class Outcomes implements Findings {
+  /** By `KIND NAMESPACE/NAME`. */
+  readonly all = new Map<string, Outcome>();
+  /** The Secrets that the output needs, by the name of their copy. */
+  readonly secrets = new Map<string, SecretOrigin>();
+  readonly #notes = new Map<string, string[]>();
+
+  addConversion(from: InputObject, { fields, notes, outputs, secretOrigins }: Conversion): void {
+    const differences = this.#listDifferences(from);
+    for (const { path, reason, impact } of [...fields.listDropped(), ...fields.notes, ...notes]) {
+      if (impact !== "Minor") differences.push(path ? `${path}: ${reason}` : reason);
+    }
+    this.all.set(getObjectKey(from.object), { from, outputs, differences });
+    for (const [name, origin] of secretOrigins) this.secrets.set(name, origin);
+  }
+
+  addFailure(from: InputObject, error: string): void {
+    this.all.set(getObjectKey(from.object), { from, outputs: [], differences: [], error });
+  }
+
+  addNote(from: InputObject, text: string, _cluster?: string, impact: Impact = "Deployment"): void {
+    if (impact !== "Minor") this.#listDifferences(from).push(text);
+  }
+
+  /** The other tool keeps running, and so do its webhooks and notifications. */
+  addOutOfScope(): void {}
+
+  /** What holds for every application is in the manual. */
+  addReminder(): void {}
+
+  #listDifferences({ object }: InputObject): string[] {
+    return this.#notes.getOrInsert(getObjectKey(object), []);
+  }
+}

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
+import { ARGO_REPOSITORY, FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
+import { FollowingRoot, testFollowing } from "../../support/following/root.ts";
+
+async function readTags(root: FollowingRoot): Promise<Record<string, unknown>> {
+  const specs = Object.entries(await root.listSpecs());
+  return Object.fromEntries(specs.map(([name, spec]) => [name, spec.render.helm?.values?.["tag"] ?? "-"]));
+}
+
+testFollowing("a root follows the chart that generates Applications", ARGO_REPOSITORY, async (root) => {
+  const { fleet } = root;
+  assert.deepEqual(await readTags(root), { "cart.c1": "1", "pay.c1": "1" });
+  const { observeOnly, convertedFrom, source } = (await root.get("cart.c1")).spec;
+  assert.deepEqual({ observeOnly, convertedFrom, source }, {
+    observeOnly: true,
+    source: { git: { repository: "apps", path: "charts/app" } },
+    convertedFrom: {
+      tool: "ArgoCD",
+      kind: "Application",
+      namespace: "argocd",
+      name: "cart",
+      file: "root",
+      parents: ["Application argocd/root"],
+    },
+  });
+  await root.push({ "root/tags/cart": "2", "root/tags/ship": "1" });
+  assert.deepEqual(await readTags(root), { "cart.c1": "2", "pay.c1": "1", "ship.c1": "1" });
+  assert.match(await fleet.describe(RELEASES, "ship.c1", "Applied"), /^ObserveOnly/);
+  await fleet.expect({ cart: "- -", ship: "- -" });
+
+  const before = await root.listSpecs();
+  await FollowingRoot.create(fleet, ARGO_REPOSITORY, "c2");
+  assert.deepEqual(await root.listSpecs(), before);
+  assert.equal((await root.get("cart.c2")).spec.cluster.name, "c2");
+  assert.equal((await fleet.convoy.client.list(GIT_REPOSITORIES, {})).items.length, 1);
+});
+
+testFollowing("a broken app of apps is named, and its Releases stay as they are", ARGO_REPOSITORY, async (root) => {
+  const before = await root.listSpecs();
+  await root.push({ "root/templates/broken.yaml": "{{ end }}" });
+  const { "root.c1": placeholder, ...rest } = await root.listSpecs();
+  assert.deepEqual(rest, before);
+  assert.match(placeholder!.convertedFrom!.error!, /^Cannot convert Application argocd\/root: .*broken\.yaml/);
+  assert.match(await root.fleet.describe(RELEASES, "root.c1", "Applied"), /^RenderFailed: Cannot convert/);
+});
+
+testFollowing("Kustomizations below a broken one keep following their folders", FLUX_REPOSITORY, async (root) => {
+  const expected = { "cart.c1": "-", "cart.default.c1": "1", "pay.default.c1": "1" };
+  assert.deepEqual(await readTags(root), expected);
+  const before = await root.listSpecs();
+  await root.push({ "apps/kustomization.yaml": "resources: [cart.yaml, pay.yaml, missing.yaml]" });
+  const { "apps.c1": placeholder, ...rest } = await root.listSpecs();
+  assert.deepEqual(rest, before);
+  assert.match(placeholder!.convertedFrom!.error!, /flux-system\/apps in clusters\/prod\/apps\.yaml: .*missing\.yaml/);
+
+  await root.push({ "pay/release.yaml": fluxChart("pay", "2"), "cart/bad.yaml": "a: [" });
+  assert.deepEqual(await readTags(root), { ...expected, "apps.c1": "-", "pay.default.c1": "2" });
+  const specs = await root.listSpecs();
+  const { error, ...origin } = specs["cart.c1"]!.convertedFrom!;
+  assert.match(error!, /bad\.yaml/);
+  assert.deepEqual({ ...specs["cart.c1"], convertedFrom: origin }, before["cart.c1"]);
+  assert.deepEqual(specs["cart.default.c1"], before["cart.default.c1"]);
+  assert.deepEqual(specs["pay.default.c1"]!.dependsOn, before["pay.default.c1"]!.dependsOn);
+});
