@@ -42,8 +42,27 @@ const FLEET_RULES: JsonObject[] = [
   { apiGroups: [RBAC], resources: ["clusterroles"], resourceNames: ["view", "edit", "admin"], verbs: ["bind"] },
 ];
 
+/** A root that follows another tool writes only these kinds. A source may name only a Secret that its writer can get. */
+const FOLLOWING_RULES: JsonObject[] = [
+  { apiGroups: [GROUP], resources: ["releases", "releasesets", ...SOURCES], verbs: MANAGE },
+  { apiGroups: [""], resources: ["secrets"], verbs: ["get"] },
+];
+
+export type Access = { resource: Resource; object: KubeObject }[];
+
 /** Returns the hub ServiceAccount, its role and its binding. */
-export function buildAccess(namespace: string, allNamespaces = false): { resource: Resource; object: KubeObject }[] {
+export function buildAccess(namespace: string, allNamespaces = false): Access {
+  return allNamespaces
+    ? buildBoundRole(namespace, "ClusterRole", `${HUB_SERVICE_ACCOUNT}:${namespace}`, FLEET_RULES)
+    : buildBoundRole(namespace, "Role", HUB_SERVICE_ACCOUNT, NAMESPACE_RULES);
+}
+
+/** The role has its own name, so that a later root of the usual kind still gets the wider one. */
+export function buildFollowingAccess(namespace: string): Access {
+  return buildBoundRole(namespace, "Role", `${HUB_SERVICE_ACCOUNT}-follow`, FOLLOWING_RULES);
+}
+
+function buildBoundRole(namespace: string, kind: string, name: string, rules: JsonObject[]): Access {
   const build = (group: string, kind: string, name: string, fields: object = {}) => {
     const namespaced = !kind.startsWith("Cluster");
     const resource = { group, version: "v1", plural: `${kind.toLowerCase()}s`, kind, namespaced };
@@ -51,11 +70,9 @@ export function buildAccess(namespace: string, allNamespaces = false): { resourc
     const metadata = { name, ...(namespaced && { namespace }), annotations: { "argocd.argoproj.io/hook": "Skip" } };
     return { resource, object: { apiVersion: apiVersionOf(resource), kind, metadata, ...fields } };
   };
-  const kind = allNamespaces ? "ClusterRole" : "Role";
-  const name = allNamespaces ? `${HUB_SERVICE_ACCOUNT}:${namespace}` : HUB_SERVICE_ACCOUNT;
   return [
     build("", "ServiceAccount", HUB_SERVICE_ACCOUNT),
-    build(RBAC, kind, name, { rules: allNamespaces ? FLEET_RULES : NAMESPACE_RULES }),
+    build(RBAC, kind, name, { rules }),
     build(RBAC, `${kind}Binding`, name, {
       roleRef: { apiGroup: RBAC, kind, name },
       subjects: [{ kind: "ServiceAccount", namespace, name: HUB_SERVICE_ACCOUNT }],

@@ -33,6 +33,9 @@ const PUBLIC_HOSTS: [RegExp, GitHostType[]][] = [
 ];
 const NO_PLANS = "To continue without plans on pull requests, pass --no-plans";
 
+/** No API for plans was found at the repository's address. */
+export class UnknownHostError extends Error {}
+
 const repositorySchema = z.object({ id: z.number() });
 
 /** Returns the APIs that the host of an HTTP(S) URL may have. @throws Error if there is none */
@@ -44,7 +47,7 @@ function listCandidates(url: string): GitHost[] {
     return address ? [{ type, ...address }] : [];
   });
   if (hosts.length > 0) return hosts;
-  throw new Error(`Cannot post plans for ${url}: that needs GitHub, GitLab or Gitea. ${NO_PLANS}`);
+  throw new UnknownHostError(`Cannot post plans for ${url}: that needs GitHub, GitLab or Gitea. ${NO_PLANS}`);
 }
 
 /** Returns the host that has the repository. @throws Error with the permissions that the token needs */
@@ -87,7 +90,7 @@ export async function checkToken(url: string, secret: Secret | undefined, clock:
     reason ||= result.reason;
   }
   if (rejecting.length > 0) throw fail(`the token is invalid, or may not read the repository${reason}`, rejecting);
-  throw fail("the host's API does not find the repository with this token", candidates);
+  throw new UnknownHostError(fail("the host's API does not find the repository with this token", candidates).message);
 }
 
 async function probeHost(

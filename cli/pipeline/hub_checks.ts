@@ -30,6 +30,9 @@ const TRIAL_LABEL = "convoy.kumodo.io/trial-until";
 const TIMEOUT_MS = 90_000;
 const LIFETIME_MS = 3 * TIMEOUT_MS;
 
+/** The Git server has rejected the credentials, or wants some. */
+export class LoginError extends Error {}
+
 /** Temporary objects of one name. They deploy and post nothing, and leave the objects that are in use unchanged. */
 class Trial {
   readonly name = `convoy-trial-${randomBytes(4).toString("hex")}`;
@@ -96,7 +99,7 @@ export async function tryRepository(
     const fix = secret && !/^https?:/.test(spec.url)
       ? `Give the SSH key in Secret "${secret.metadata.name}" read access to the repository`
       : `Set ${TOKEN_VARIABLE} to a token that may read the repository, or pass --secret NAME`;
-    throw new Error(`Convoy cannot fetch ${spec.url}: ${fetched.message}\n${fix}`);
+    throw new LoginError(`Convoy cannot fetch ${spec.url}: ${fetched.message}\n${fix}`);
   }
   if (fetched.status === "False" && fetched.reason !== "RefNotFound") {
     throw new Error(`Convoy cannot fetch ${spec.url}: ${fetched.reason}: ${fetched.message}`);

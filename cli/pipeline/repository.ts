@@ -23,7 +23,7 @@ export interface RepositoryFlags {
   dryRun?: boolean;
 }
 
-interface RepositoryRequest {
+export interface RepositoryRequest {
   checkout: Checkout;
   /** The URL of `--git` or of the remote. It can contain credentials. */
   remote: string;
@@ -48,17 +48,23 @@ export interface Repository {
   host: GitHost | undefined;
 }
 
-/** Leaves no change behind. @throws Error if the credentials are insufficient */
-export async function checkRepository(api: ApiConnection, request: RepositoryRequest): Promise<Repository> {
-  const { checkout, known, flags, report } = request;
-  const { secret, secretChange } = await selectSecret(api, request);
+export interface Access {
+  url: string;
+  host: GitHost | undefined;
+  /** Unset in a dry run. */
+  fetched: GitRepository["status"];
+}
+
+/** Checks the token, and lets the hub fetch a branch, or else the default one. Leaves no change behind. @throws Error */
+export async function checkAccess(
+  api: ApiConnection,
+  request: RepositoryRequest,
+  secret: Secret | undefined,
+  branch: string | undefined,
+): Promise<Access> {
+  const { flags, report } = request;
   let url = await selectUrl(request, secret);
-  if (known?.ref && !known.ref.branch && Object.keys(known.ref).length > 0) {
-    throw new Error("Cannot write the files: the root's GitRepository follows no branch. Pass --git without --write");
-  }
-  const named = flags.branch ?? known?.ref?.branch;
-  const { spec } =
-    buildSource({ git: url, ...named !== undefined && { branch: named }, values: [] }, undefined)!.object;
+  const { spec } = buildSource({ git: url, ...branch !== undefined && { branch }, values: [] }, undefined)!.object;
   if (secret && url.startsWith("http:")) report(`warning: the credentials are sent to ${url} without encryption`);
   const host = flags.plans ? await checkToken(toTokenUrl(url), secret, api.clock) : undefined;
   // GitLab redirects git from the address in the browser to this one, and the hub sends no credentials after a redirect.
@@ -70,7 +76,18 @@ export async function checkRepository(api: ApiConnection, request: RepositoryReq
     url = suffixed;
     return check().catch(() => Promise.reject(error));
   });
+  return { url, host, fetched };
+}
 
+/** Leaves no change behind. @throws Error if the credentials are insufficient */
+export async function checkRepository(api: ApiConnection, request: RepositoryRequest): Promise<Repository> {
+  const { checkout, known, flags } = request;
+  const { secret, secretChange } = await selectSecret(api, request);
+  if (known?.ref && !known.ref.branch && Object.keys(known.ref).length > 0) {
+    throw new Error("Cannot write the files: the root's GitRepository follows no branch. Pass --git without --write");
+  }
+  const named = flags.branch ?? known?.ref?.branch;
+  const { url, host, fetched } = await checkAccess(api, request, secret, named);
   const current = await checkout.read("branch", "--show-current");
   const head = fetched ? fetched.observedRef : await readRemoteHead(checkout);
   const branch = named ?? head?.match(/^refs\/(?:heads|remotes\/origin)\/(.+)/)?.[1] ?? current;
@@ -97,12 +114,12 @@ async function selectUrl(
   return usesSsh ? address : toTokenUrl(address);
 }
 
-function readRemoteHead(checkout: Checkout): Promise<string | undefined> {
+export function readRemoteHead(checkout: Checkout): Promise<string | undefined> {
   return checkout.read("symbolic-ref", "refs/remotes/origin/HEAD").catch(() => undefined);
 }
 
 /** The login in a remote's URL is the user's own, so it is never copied. */
-async function selectSecret(
+export async function selectSecret(
   { client, namespace }: ApiConnection,
   { remote, defaultSecret, known, flags, report }: RepositoryRequest,
 ): Promise<{ secret: Secret | undefined; secretChange?: Change }> {

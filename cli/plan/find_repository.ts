@@ -2,8 +2,10 @@
 import { GIT_REPOSITORIES, type GitRepository, ORIGINAL_REPOSITORY_ANNOTATION } from "../../shared/api/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
+import { getOwner } from "../../shared/cluster/target/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { listAll } from "../common/list_all.ts";
+import { isFollowedSource } from "../common/followed_source.ts";
 import { Checkout } from "./checkout.ts";
 import { isSameRepository, listRemotes } from "./remotes.ts";
 
@@ -24,7 +26,12 @@ export async function findRepository(
   }
   if (all.length === 1) return all[0]!;
   const checkout = await Checkout.open(folder, signal).catch(() => undefined);
-  const matches = checkout ? await filterByRemotes(checkout, all) : [];
+  const clones = checkout ? await filterByRemotes(checkout, all) : [];
+  // A root that follows another tool also renders sources for the tags and branches that applications are pinned to.
+  const followed = clones.filter(isFollowedSource);
+  const matches = followed.length > 0 && clones.every((one) => isFollowedSource(one) || getOwner(one))
+    ? followed
+    : clones;
   // A plan covers all GitRepositories that follow the same branch.
   const [first] = matches;
   if (first && matches.every(({ spec }) => spec.url === first.spec.url && equalJson(spec.ref, first.spec.ref))) {

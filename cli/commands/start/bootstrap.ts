@@ -8,7 +8,7 @@ import {
   RELEASES,
   releaseSpec,
 } from "../../../shared/api/mod.ts";
-import { hasReason, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
+import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { type ApiConnection, withConnection } from "../../common/connect.ts";
 import { findDeployed } from "../../cluster/deployed.ts";
@@ -16,26 +16,31 @@ import { buildAccess, buildRoot, markAdoptable } from "../../create/bootstrap.ts
 import { buildSource, type NewSource } from "../../create/objects.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { serializeManifests, UsageError } from "../../common/output.ts";
-import { addChangeOptions, type ChangeOptions, sendPatch } from "../common/change.ts";
-import { createRelease, FIELD_MANAGER, type NewRelease, waitForCreated } from "./create_release.ts";
-import { addConnectOptions, type CommandIo, type Print } from "../common/shared.ts";
+import { addChangeOptions, sendPatch } from "../common/change.ts";
+import { createRelease, type NewRelease, waitForCreated } from "./create_release.ts";
+import { addConnectOptions, type CommandIo } from "../common/shared.ts";
 import { TOKEN_VARIABLE } from "../../pipeline/git_token.ts";
 import { checkRole } from "../../pipeline/hub_checks.ts";
-import { isPushed, planRoot, type RootFlags } from "../../pipeline/root_files.ts";
+import { isPushed, planRoot } from "../../pipeline/root_files.ts";
 import { openCheckout, selectHub } from "../../pipeline/workspace.ts";
 import type { Checkout } from "../../plan/checkout.ts";
 import { deleteUnusedSource, findOwnSource } from "../../create/adopt_source.ts";
+import { formatFlag } from "../../common/flags.ts";
+import { applyAccess } from "./bootstrap_access.ts";
+import { bootstrapFrom, type FromOptions } from "./bootstrap_from.ts";
 
-interface BootstrapOptions extends ChangeOptions, RootFlags {
+const FROM_FLAGS = ["copySecrets", "targetContext", "targetKubeconfig"] as const;
+
+interface BootstrapOptions extends FromOptions {
   write?: boolean;
-  export?: boolean;
 }
 
 const HELP: CommandHelp = {
   group: "start",
-  summary: "Keep Convoy's own objects in a Git directory",
+  summary: "Connect a Git repository, also one of Argo CD or Flux",
   examples: {
     "Set up this checkout, with the access token in $CONVOY_GIT_TOKEN": "convoy bootstrap",
+    "Get plans for this checkout of an Argo CD repository": "convoy bootstrap --from argocd --cluster prod",
     "Apply the Releases and sources in a directory":
       "convoy bootstrap --git https://git.example.com/fleet.git --path hub",
     "Manage all namespaces, with encrypted Secrets":
@@ -50,24 +55,43 @@ export function addBootstrap(program: Command, io: CommandIo): void {
         `the ServiceAccount ${HUB_SERVICE_ACCOUNT} that it acts as. Without --git, use the repository of this checkout: ` +
         `check the access token in $${TOKEN_VARIABLE}, store it in a Secret, and write the manifests for you to push, ` +
         "including a Notification for plans on pull requests. With --git, use a directory that is already pushed. " +
+        "With --from, the root instead converts an Argo CD or Flux repository at every commit, to Releases that only " +
+        "observe. It reads the entry point from the cluster, and writes nothing there or into the checkout. " +
         "The command can be run again. It never commits or overwrites a file.",
     )
-    .argument("[name]", "name of the root Release", "fleet")
+    .argument("[name]", "name of the root Release (default: fleet, or with --from the Cluster's name)")
+    .addOption(
+      new Option("--from <tool>", "tool whose repository to follow as it is; needs --cluster").choices([
+        "argocd",
+        "flux",
+      ])
+        .conflicts(["write", "decryptionSecret", "targetNamespace", "allNamespaces"]),
+    )
     .option("--git <url>", "URL of a Git repository (default: the remote of this checkout)")
     .option("--write", "write the manifests into this checkout (default without --git)")
-    .option("--no-plans", "write no manifests for plans on pull requests and commit statuses")
-    .option("--branch <name>", "branch to follow (default: the repository's default branch)")
-    .option("--path <dir>", "directory in the Git repository (default: hub when writing, and otherwise its root)")
+    .option("--no-plans", "set up no plans on pull requests and no commit statuses")
+    .option(
+      "--branch <name>",
+      "branch to follow (default: the repository's default branch, or with --from the entry point's)",
+    )
+    .option(
+      "--path <dir>",
+      "directory in the Git repository (default: hub when writing, and otherwise its root). With --from, the folder of the entry point (default: found on the cluster)",
+    )
     .option("--secret <name>", "Secret with the credentials for the repository")
     .option("--decryption-secret <name>", "Secret with the keys for files that SOPS encrypted")
     .option(
       "--cluster <name>",
-      "Cluster for all objects outside Convoy's API group, as NAME or NAMESPACE/NAME (default: they go to the hub too)",
+      "Cluster for all objects outside Convoy's API group, as NAME or NAMESPACE/NAME (default: they go to the hub too). With --from, the Cluster on which the tool runs",
     )
     .option("--target-namespace <name>", "namespace on --cluster for objects that do not specify one")
     .addOption(
       new Option("--all-namespaces", "let the directory manage every namespace of the hub, including its Secrets")
         .conflicts("rbac"),
+    )
+    .addOption(
+      new Option("--copy-secrets", "with --from, copy the Secrets that the sources need from the cluster to the hub")
+        .conflicts("export"),
     )
     .option("--no-rbac", "do not create the ServiceAccount and its role, because an administrator provides them")
     .addOption(
@@ -77,12 +101,22 @@ export function addBootstrap(program: Command, io: CommandIo): void {
         "write",
       ]),
     );
+  command
+    .option(
+      "--target-context <name>",
+      "with --from, your own kubeconfig context for the cluster (default: use the Cluster's credentials)",
+    )
+    .option("--target-kubeconfig <file>", "with --from, your own kubeconfig for the cluster");
   addChangeOptions(command, {
     wait:
       "wait until the directory is rolled out (default, unless its files have yet to be pushed, or only the token or the branch changes)",
   })
     .option("--no-wait", "do not wait until the directory is rolled out")
-    .action(async (name: string, options: BootstrapOptions) => {
+    .action(async (argument: string | undefined, options: BootstrapOptions) => {
+      if (options.from) return await bootstrapFrom(argument, options, io);
+      const misplaced = FROM_FLAGS.find((flag) => options[flag] !== undefined);
+      if (misplaced) throw new UsageError(`Cannot use ${formatFlag(misplaced)} without --from`);
+      const name = argument ?? "fleet";
       if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(name)) {
         throw new UsageError('Cannot use this name: a Release takes lowercase letters, digits, "-" and "."');
       }
@@ -227,35 +261,5 @@ async function prepareHub(api: ApiConnection, name: string, options: BootstrapOp
   if (deployed && !options.dryRun && io.confirm && !await io.confirm("Deploy what is in Git now?")) {
     throw new Error("Bootstrap was canceled, and nothing was changed");
   }
-  if (options.rbac) await applyAccess(api, options, io.print);
-}
-
-/** Creates what is missing. An existing role is not changed, because an administrator may have narrowed it. */
-async function applyAccess(
-  api: ApiConnection,
-  { allNamespaces, dryRun = false }: BootstrapOptions,
-  print: Print,
-): Promise<void> {
-  const { client, namespace } = api;
-  for (const { resource, object } of buildAccess(namespace, allNamespaces)) {
-    const title = `${resource.kind.toLowerCase()} "${object.metadata.name}"`;
-    try {
-      const live = await ignoreNotFound(client.get(resource, object.metadata));
-      // The server checks a binding against its role, which a dry run has not created.
-      const isCheckable = !dryRun || !resource.kind.endsWith("Binding");
-      if (!live && isCheckable) await client.create(resource, object, { fieldManager: FIELD_MANAGER, dryRun });
-      print(`${title} ${live ? "unchanged" : "created"}${dryRun ? " (dry run)" : ""}`);
-    } catch (error) {
-      // A concurrent command may have created it.
-      if (hasReason(error, "AlreadyExists")) {
-        print(`${title} unchanged`);
-        continue;
-      }
-      if (!hasReason(error, "Forbidden")) throw error;
-      throw new Error(
-        `Cannot create ${title}: ${(error as Error).message}. An administrator must run this command, or provide ` +
-          `the ServiceAccount ${HUB_SERVICE_ACCOUNT} with its permissions, after which you can pass --no-rbac`,
-      );
-    }
-  }
+  if (options.rbac) await applyAccess(api, buildAccess(namespace, options.allNamespaces), options, io.print);
 }

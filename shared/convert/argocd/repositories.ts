@@ -5,7 +5,7 @@ import type { Fields } from "../fields.ts";
 import { findSecretKey, ignoreSecretType, readEntry } from "./secret_data.ts";
 
 /** Convoy's key for each of Argo CD's. */
-const CREDENTIAL_KEYS = Object.entries({
+export const CREDENTIAL_KEYS = Object.entries({
   username: "username",
   password: "password",
   bearerToken: "bearerToken",

@@ -29,12 +29,12 @@ import { runConvoy, runWithClock } from "../../harness/run_convoy.ts";
 import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
 import { DEFINITIONS, WIDGET_DEFINITION } from "../../random/whole/model/fixtures.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { FakeGitHost } from "../../support/git_host/fake_git_host.ts";
+import type { FakeGitHost } from "../../support/git_host/fake_git_host.ts";
+import { serveHost, TOKEN } from "../../support/git_host/serve_host.ts";
 import { canRunSsh } from "../../support/git/ssh.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { startGitHttp } from "../../support/sources/git_http.ts";
 
-const TOKEN = "dummy-access-token";
 const APP = "{apiVersion: v1, kind: ConfigMap, metadata: {name: app}, data: {value: VALUE}}";
 const CHART = { "templates/app.yaml": APP.replace("VALUE", '"{{ .Values.value }}"') };
 
@@ -54,35 +54,6 @@ function write(files: Record<string, string>): void {
 
 function push(): void {
   for (const line of ["add .", "commit -m Change", "push ../team/apps.git HEAD"]) git(line);
-}
-
-/** Serves Git and the API at one address. Only `access.writes` may be posted to. */
-function serveHost(type: FakeGitHost["type"], gitUrl: string, access: { writes: RegExp; level: number }): FakeGitHost {
-  const host = new FakeGitHost(type).listen();
-  host.token = TOKEN;
-  host.intercept = async (request, respond) => {
-    const { method, headers, url } = request;
-    const reply = (status: number): Response => Response.json({}, { status });
-    if (url.includes(".git/")) {
-      if (headers.get("authorization") !== `Basic ${btoa(`x-access-token:${host.token}`)}`) {
-        return new Response(null, { status: 401, headers: { "www-authenticate": "Basic" } });
-      }
-      return await fetch(url.replace(host.origin, gitUrl), { method, headers, body: request.body });
-    }
-    if (!url.startsWith(host.apiURL)) return reply(404);
-    if (url.endsWith("/access_tokens")) return Response.json({ token: host.token }, { status: 201 });
-    if (headers.get("authorization") !== `Bearer ${host.token}`) return reply(401);
-    // GitLab shows no role that comes from a shared group.
-    const roles = { project_access: null, group_access: null };
-    if (url.endsWith("apps")) return Response.json({ id: 1, permissions: type === "GitLab" ? roles : { push: true } });
-    if (method !== "POST") return await respond();
-    if (!access.writes.test(url)) return reply(403);
-    const isInvalid = typeof (await request.clone().json()).state === "object";
-    if (isInvalid) return reply(type === "GitLab" ? 400 : 422);
-    if (access.level < 30) return reply(403);
-    return url.endsWith("0".repeat(40)) ? reply(404) : await respond();
-  };
-  return host;
 }
 
 /** Starts Convoy, and enters a checkout of an empty private repository. */

@@ -1,0 +1,282 @@
+/** Implements `convoy bootstrap --from`, which creates a root that follows an Argo CD or Flux repository. @module */
+import { createHash } from "node:crypto";
+import { CHANGE_REASON } from "../../../shared/api/history/mod.ts";
+import {
+  type Cluster,
+  CLUSTERS,
+  type ConvertSettings,
+  HUB_CLUSTER,
+  type Release,
+  RELEASES,
+  releaseSpec,
+} from "../../../shared/api/mod.ts";
+import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { getString } from "../../../shared/base/json_fields/mod.ts";
+import { getObjectKey } from "../../../shared/convert/objects.ts";
+import { parseReference } from "../../../shared/hub/mod.ts";
+import { hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { planWrite } from "../../cluster/changes.ts";
+import { type ApiConnection, withConnection } from "../../common/connect.ts";
+import { serializeManifests, UsageError } from "../../common/output.ts";
+import { buildFollowingAccess } from "../../create/bootstrap.ts";
+import { describeClustersElsewhere } from "../../create/existing.ts";
+import { buildSource, type NewObject, toObject } from "../../create/objects.ts";
+import { argocd } from "../../follow/argocd.ts";
+import { type ClusterObjects, normalizePath } from "../../follow/entry.ts";
+import { flux } from "../../follow/flux.ts";
+import { formatApplications } from "../../follow/outcome.ts";
+import { REDACTED_FIELDS } from "../../follow/redact.ts";
+import { EntryPoints, type EntryRequest, normalizeUrl } from "../../follow/settings.ts";
+import { buildSharedSource, deriveSourceNames, planSource } from "../../follow/source.ts";
+import { connectAsUser, connectToTool, readToolObjects } from "../../follow/tool_cluster.ts";
+import { waitForApplications } from "../../follow/wait.ts";
+import { removeCredentials } from "../../../shared/convert/credentials.ts";
+import { readRemoteHead } from "../../pipeline/repository.ts";
+import type { RootFlags } from "../../pipeline/root_files.ts";
+import { openCheckout, readRemoteUrl, resolveCheckoutPath, selectHub, toTokenUrl } from "../../pipeline/workspace.ts";
+import type { Checkout } from "../../plan/checkout.ts";
+import { listRemotes } from "../../plan/remotes.ts";
+import { isAccessError, type TargetOptions } from "../../target/connection.ts";
+import { parseTimeout } from "../../wait/poll.ts";
+import { type ChangeOptions, sendAction } from "../common/change.ts";
+import { type CommandIo, releasePath } from "../common/shared.ts";
+import { applyAccess } from "./bootstrap_access.ts";
+
+export interface FromOptions extends ChangeOptions, RootFlags, TargetOptions {
+  from?: "argocd" | "flux";
+  copySecrets?: boolean;
+  export?: boolean;
+}
+
+/** The root's name ends the name of each of its Releases. */
+const MAX_NAME = 24;
+/** Records `--path`, so that a later run selects the same entry point. */
+const ENTRY_PATH = "convoy.kumodo.io/entry-path";
+const NO_OBJECTS: ClusterObjects = { objects: [], unreadable: new Map() };
+
+interface Request extends EntryRequest {
+  name: string;
+  /** Unset with `--git`. */
+  checkout: Checkout | undefined;
+  /** It can contain credentials. */
+  remote: string;
+}
+
+export async function bootstrapFrom(name: string | undefined, options: FromOptions, io: CommandIo): Promise<void> {
+  const request = await readRequest(name, options);
+  if (options.export) return io.print(await exportObjects(request, options, io));
+  const hub = request.checkout ? selectHub(request.checkout, options) : options;
+  await withConnection(hub, io.clock, (api) => follow(api, request, options, io));
+}
+
+async function readRequest(argument: string | undefined, options: FromOptions): Promise<Request> {
+  const cluster = parseReference(options.cluster ?? "");
+  if (!cluster.name || cluster.name === HUB_CLUSTER) {
+    throw new UsageError("Cannot use --from without --cluster NAME, the Cluster on which the tool runs");
+  }
+  const name = argument ?? deriveRootName(cluster.name);
+  if (!/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(name) || name.length > MAX_NAME) {
+    throw new UsageError(
+      `Cannot name the root "${name}": use up to ${MAX_NAME} lowercase letters, digits and "-", ` +
+        "because it ends the name of each application",
+    );
+  }
+  if (options.copySecrets && options.wait === false) {
+    throw new UsageError(
+      "Cannot use --copy-secrets with --no-wait: only the conversion shows which Secrets are needed",
+    );
+  }
+  // This rejects empty flags, and credentials in --git.
+  buildSource({ git: "https://host/path", ...options, values: [] }, undefined);
+  const checkout = options.git === undefined ? await openCheckout("pass --git URL") : undefined;
+  const remote = options.git ?? await readRemoteUrl(checkout!);
+  const remotes = checkout ? await listRemotes(checkout) : [];
+  const remoteName = remotes.find(({ url }) => url === remote)?.name;
+  const aliases = remotes.filter(({ name, url }) => name === remoteName && url.includes(":")).map(({ url }) => url);
+  const path = options.path &&
+    normalizePath(checkout ? resolveCheckoutPath(checkout, "--path", options.path) : options.path);
+  const urls = [...new Set([remote, ...aliases].map(removeCredentials))];
+  return { name, tool: options.from === "flux" ? flux : argocd, cluster, checkout, remote, urls, path };
+}
+
+function deriveRootName(cluster: string): string {
+  const name = cluster.replaceAll(".", "-");
+  if (name.length <= MAX_NAME) return name;
+  return `${name.slice(0, MAX_NAME - 5).replace(/-+$/, "")}-${
+    createHash("sha256").update(cluster).digest("hex").slice(0, 4)
+  }`;
+}
+
+async function follow(api: ApiConnection, request: Request, options: FromOptions, io: CommandIo): Promise<void> {
+  const { client, namespace, clock } = api;
+  const { name, tool, checkout, remote } = request;
+  const { dryRun = false, reason } = options;
+  const existing = await ignoreNotFound(client.get<Release>(RELEASES, { namespace, name }));
+  if (existing) checkExisting(existing, request);
+  const cluster = await readCluster(api, request.cluster);
+  using stack = new DisposableStack();
+  let target: KubeClient | undefined;
+  let live = NO_OBJECTS;
+  try {
+    const connection = stack.adopt(await connectToTool(api, cluster, options), (connection) => connection.close());
+    live = await readToolObjects(connection.client, tool, clock);
+    if (options.copySecrets) target = connection.client;
+  } catch (error) {
+    if (!isAccessError(error)) throw error;
+    const problem = `Cluster "${request.cluster.name}" cannot be read from here: ${error.message}`;
+    if (!request.path || options.copySecrets) {
+      const alternative = options.copySecrets ? "" : ", or the entry point's folder with --path";
+      throw new Error(`${problem}. Pass your own credentials with --target-context${alternative}`);
+    }
+    io.printError(`warning: ${problem}`);
+  }
+  const path = request.path ?? existing?.metadata.annotations?.[ENTRY_PATH];
+  const entries = new EntryPoints({ ...request, path }, live);
+  warnAboutUnreadable(live, io);
+  const hasSubmodules = tool === argocd;
+  const source = await planSource(api, {
+    checkout,
+    remote,
+    entries,
+    target,
+    hasSubmodules,
+    flags: options,
+    report: io.printError,
+  });
+  const settings = entries.buildSettings(source.url, source.branch, source.isDefault);
+  const root = buildRoot({ ...request, path }, namespace, source.name, settings, io);
+  const isChanged = !existing || !equalJson(existing.spec.render.convert, settings);
+  if (reason && isChanged) root.metadata.annotations = { ...root.metadata.annotations, [CHANGE_REASON]: reason };
+  // An existing root keeps the settings that a user has added.
+  const { hub: _, ...refreshed } = root.spec;
+  const rootChange = planWrite(client, RELEASES, { ...root, spec: existing ? refreshed : root.spec }, existing);
+  if (!dryRun) await rootChange.send(true);
+
+  io.print(
+    `repository: ${source.url}, ${source.branch ? `branch ${source.branch}` : "default branch"}, ${source.plans}`,
+  );
+  io.print(`entry point: ${entries.describe()}`);
+  if (options.rbac) await applyAccess(api, buildFollowingAccess(namespace), options, io.print);
+  for (const change of [...source.changes, rootChange]) {
+    await change.send(dryRun);
+    io.print(`${change.summary}${dryRun ? " (dry run)" : ""}`);
+  }
+  if (dryRun) return;
+  const suffix = options.namespace ? ` -n ${namespace}` : "";
+  if (options.wait === false) {
+    return io.printError(`Next: "convoy status${suffix}" shows the applications as they are compared.`);
+  }
+  // An existing source may not have fetched the newest commit.
+  if (existing) {
+    await sendAction(client, { method: "POST", path: `${releasePath(namespace, name)}/sync`, body: {} }, {});
+  }
+  const created = await client.get<Release>(RELEASES, { namespace, name });
+  const timeoutMs = parseTimeout(options.timeout);
+  const applications = await waitForApplications(api, created, {
+    timeoutMs,
+    target,
+    print: io.print,
+    report: io.printError,
+  });
+  io.print(`\n${formatApplications(applications)}\n`);
+  const troubled = applications.find(({ findings }) => findings.length > 0);
+  if (troubled) io.printError(`For the details of an application, run "convoy status ${troubled.name}${suffix}".`);
+  io.printError(`Next: change a file${checkout ? "" : " in a clone"}, and run "convoy plan${suffix}".`);
+}
+
+function checkExisting({ metadata, spec }: Release, { name, tool, cluster, urls }: Request): void {
+  if (metadata.deletionTimestamp) throw new Error(`Release "${name}" is being deleted; retry when it is gone`);
+  const { convert } = spec.render;
+  const locate = ({ namespace = metadata.namespace, name }: Request["cluster"]): string => `${namespace}/${name}`;
+  const difference = !convert
+    ? "follows no other tool"
+    : convert.tool !== tool.tool
+    ? "follows another tool"
+    : locate(convert.cluster) !== locate(cluster)
+    ? `follows Cluster "${convert.cluster.name}"`
+    : !convert.urls.some((url) => urls.map(normalizeUrl).includes(normalizeUrl(url))) && `follows ${convert.urls[0]}`;
+  if (!difference) return;
+  throw new Error(
+    `Release "${name}" already exists, and ${difference}. Name the new root: convoy bootstrap NAME --from …`,
+  );
+}
+
+/** Returns undefined for a shared Cluster that the user may not read. */
+async function readCluster(api: ApiConnection, { namespace, name }: Request["cluster"]): Promise<Cluster | undefined> {
+  try {
+    return await api.client.get<Cluster>(CLUSTERS, { namespace: namespace ?? api.namespace, name });
+  } catch (error) {
+    if (hasReason(error, "Forbidden")) return undefined;
+    if (!hasReason(error, "NotFound")) throw error;
+    const elsewhere = await describeClustersElsewhere(api, name);
+    throw new Error(
+      `Cluster "${name}" does not exist: correct --cluster, or run "convoy cluster add"${
+        elsewhere ? `. ${elsewhere}` : ""
+      }`,
+    );
+  }
+}
+
+function warnAboutUnreadable({ unreadable }: ClusterObjects, io: CommandIo): void {
+  if (unreadable.size === 0) return;
+  io.printError(
+    `warning: the conversion may be incomplete, because these may not be read: ${[...unreadable.keys()].join(", ")}. ` +
+      "Pass other credentials with --target-context",
+  );
+}
+
+function buildRoot(
+  { name, path }: Request,
+  namespace: string,
+  source: string,
+  convert: ConvertSettings,
+  io: CommandIo,
+): NewObject {
+  for (const object of convert.objects as JsonObject[]) {
+    const fields = getString(object, "metadata", "annotations", REDACTED_FIELDS);
+    if (fields) {
+      io.printError(`warning: ${getObjectKey(object)} is stored without what may be credentials: ${fields}`);
+    }
+  }
+  const spec = {
+    cluster: { name: HUB_CLUSTER },
+    hub: { scope: "Fleet" },
+    source: { git: { repository: source, path: "." } },
+    render: { convert },
+  };
+  const issue = releaseSpec.safeParse(spec).error?.issues[0];
+  if (issue) throw new Error(`Cannot create Release "${name}": spec.${issue.path.join(".")} ${issue.message}`);
+  const root = toObject("Release", name, namespace, spec as unknown as JsonObject);
+  if (path) root.metadata.annotations = { [ENTRY_PATH]: path };
+  return root;
+}
+
+/** The objects have no token and no Notification, because only the Git host's API shows what those need. */
+async function exportObjects(request: Request, options: FromOptions, io: CommandIo): Promise<string> {
+  const { namespace, git, secret } = options;
+  const { checkout, remote, tool } = request;
+  if (!namespace) throw new UsageError("Cannot export without --namespace NAME, which the objects refer to");
+  let live = NO_OBJECTS;
+  if (options.targetContext || options.targetKubeconfig) {
+    const { client, close } = await connectAsUser(options, io.clock);
+    live = await readToolObjects(client, tool, io.clock).finally(close);
+  } else if (!request.path) {
+    throw new UsageError(
+      "Cannot export without an entry point: pass its folder with --path, or its cluster with --target-context",
+    );
+  }
+  const entries = new EntryPoints(request, live);
+  warnAboutUnreadable(live, io);
+  const head = (checkout && await readRemoteHead(checkout))?.replace("refs/remotes/origin/", "");
+  const [named = "HEAD"] = entries.listBranches(options.branch, head);
+  const branch = named === "HEAD" ? head : named;
+  if (!branch) throw new UsageError("Cannot export without the name of the branch to follow: pass --branch NAME");
+  const url = git ?? (secret ? removeCredentials(remote) : toTokenUrl(remote));
+  const [, name] = deriveSourceNames(url, branch);
+  return serializeManifests([
+    ...options.rbac ? buildFollowingAccess(namespace).map(({ object }) => object) : [],
+    buildSharedSource({ namespace, name }, { url, branch, secret, hasSubmodules: tool === argocd }),
+    // Without a checkout, the default branch is not known. The named one is then the best reading of HEAD.
+    buildRoot(request, namespace, name, entries.buildSettings(url, branch, branch === (head ?? branch)), io),
+  ], "yaml");
+}
