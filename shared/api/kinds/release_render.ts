@@ -155,9 +155,13 @@ export const render = withRules(
       ),
     }).optional().describe("Settings for rendering a Helm chart."),
     kustomize: z.object({
+      mode: z.enum(["Overlay", "Edit"]).optional().describe(
+        "How the settings reach a kustomization: in an overlay (the default), or by editing it, as Argo CD and Flux do.",
+      ),
       components: atomicList(text(1024), 50).optional().describe(
         "Directories of Kustomize components, relative to the source path.",
       ),
+      ignoreMissingComponents: z.boolean().optional().describe("Skips the components that do not exist."),
       patches: atomicList(patch, 200).optional().describe("Patches, as in a kustomization. They are applied in order."),
       namespace: label().optional().describe("Namespace to move all objects to, as in a kustomization."),
       labels: atomicList(

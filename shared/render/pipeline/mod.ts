@@ -90,6 +90,7 @@ export {
 } from "./helm/missing_dependencies.ts";
 export { MissingDependencyCache } from "./job/missing_dependency_cache.ts";
 export { KUSTOMIZATION_NAMES } from "./kustomize/kustomization_file.ts";
+export { editKustomization } from "./kustomize/edit.ts";
 export { MissingRemoteError } from "./kustomize/localizer.ts";
 export { findRemotes, getRemoteSettings, type RemoteSettings } from "./job/remote_finder.ts";
 export { type FetchedRemote, getDownloadPath, mountRemotes } from "./kustomize/remote_mounts.ts";

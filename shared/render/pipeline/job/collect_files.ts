@@ -5,7 +5,7 @@ import type { EngineFile, JsonnetJob, KustomizeJob } from "../engine/contract.ts
 import { createFileError, createProblem, RenderError, type RenderProblem } from "../common/error.ts";
 import type { FileSettings } from "./file_settings.ts";
 import { KUSTOMIZATION_NAMES, parseText } from "../kustomize/kustomization_file.ts";
-import { createKustomizeJob, createPostRenderJob, hasChanges } from "../kustomize/overlay.ts";
+import { createKustomizeJob, createPostRenderJob, hasChanges, withoutMissingComponents } from "../kustomize/overlay.ts";
 import type { ChartValues } from "../secrets/secret_texts.ts";
 import { type FileDecryptor, readFiles, type SourceFiles } from "../files/source_files.ts";
 import { readValuesFiles } from "../helm/values_files.ts";
@@ -55,6 +55,7 @@ export async function collectFiles(
   { decryption, valuesRepository, ignoresOverlay }: CollectContext,
 ): Promise<CollectedFiles> {
   const type = resolveRenderType(files, path, settings);
+  settings = { ...settings, kustomize: withoutMissingComponents(files, path, settings.kustomize) };
   if (type === "Manifests") {
     return { type, ...await readPlainFolder(files, path, settings, decryption, ignoresOverlay) };
   }

@@ -21,7 +21,11 @@ export function selectFileSettings(render: FileSettings): FileSettings {
       externalVariables: jsonnet.externalVariables?.filter(({ code }) => code),
       topLevelArguments: jsonnet.topLevelArguments?.filter(({ code }) => code),
     },
-    kustomize: { components: kustomize?.components },
+    kustomize: {
+      components: kustomize?.components,
+      ...(kustomize?.mode && { mode: kustomize.mode }),
+      ...(kustomize?.ignoreMissingComponents && { ignoreMissingComponents: true }),
+    },
     helm: { valuesFiles: helm?.valuesFiles, ignoreMissingValuesFiles: true },
   };
 }

@@ -1,5 +1,6 @@
 /** Finds the patches of `render.kustomize` whose target selects nothing, which Kustomize accepts silently. @module */
 import { Buffer } from "node:buffer";
+import { posix } from "node:path";
 import type { ReleaseSpec } from "../../../api/mod.ts";
 import type { JsonValue } from "../../../base/json/mod.ts";
 import { getField } from "../../../base/json_fields/mod.ts";
@@ -7,6 +8,7 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 import { getGroupVersionKind } from "../annotations/hooks.ts";
 import type { RenderProblem } from "../common/error.ts";
 import type { EngineFile, KustomizeJob } from "../engine/contract.ts";
+import { KUSTOMIZATION_NAMES } from "../kustomize/kustomization_file.ts";
 import { createNote } from "./ignored_settings.ts";
 
 type Overlay = NonNullable<ReleaseSpec["render"]["kustomize"]>;
@@ -25,7 +27,7 @@ export async function findUnmatchedPatches(
   build: (files: EngineFile[]) => Promise<readonly JsonValue[] | undefined>,
 ): Promise<RenderProblem[]> {
   const { patches = [] } = overlay;
-  const file = files.find((one) => one.path === `${path}/kustomization.yaml`);
+  const file = files.find((one) => KUSTOMIZATION_NAMES.some((name) => one.path === posix.join(path, name)));
   let open = patches.keys().filter((i) => !isEvident(patches[i]!, overlay, output)).toArray();
   // A patch can delete its target, and an earlier one can produce it.
   for (const withOthers of [false, true]) {
@@ -33,7 +35,10 @@ export async function findUnmatchedPatches(
     const probes = patches.flatMap((patch, i) =>
       [open.includes(i) ? createMarker(patch, i) : [], withOthers ? patch : []].flat()
     );
-    const data = Buffer.from(JSON.stringify({ ...JSON.parse(new TextDecoder().decode(file.data)), patches: probes }));
+    const kustomization = JSON.parse(new TextDecoder().decode(file.data));
+    // An edited kustomization starts with patches of its own.
+    const own = kustomization.patches.slice(0, -patches.length);
+    const data = Buffer.from(JSON.stringify({ ...kustomization, patches: [...own, ...probes] }));
     const objects = await build(files.map((one) => one === file ? { ...file, data } : one));
     open = open.filter((i) => objects?.every((one) => !getField(one, "metadata", "annotations", MARKER + i)));
   }

@@ -4,6 +4,7 @@ import { stringifyJson } from "../../../base/json/mod.ts";
 import { resolvePath } from "../../artifact/mod.ts";
 import type { KustomizeJob } from "../engine/contract.ts";
 import { createFileError } from "../common/error.ts";
+import { editKustomization, withKustomization } from "./edit.ts";
 import { collectKustomization } from "./kustomization.ts";
 import type { FileDecryptor, SourceFiles } from "../files/source_files.ts";
 
@@ -23,7 +24,8 @@ export async function createKustomizeJob(
   overlay: Overlay,
   decryption: FileDecryptor,
 ): Promise<KustomizeJob> {
-  if (hasChanges(overlay)) return await createOverlayJob(files, path, overlay, decryption, { bases: [path] });
+  if (overlay?.mode === "Edit") files = await withKustomization(files, path, (own) => editKustomization(own, overlay));
+  else if (hasChanges(overlay)) return await createOverlayJob(files, path, overlay, decryption, { bases: [path] });
   return { files: await collectKustomization(files, [path], decryption), path: path || "." };
 }
 
@@ -43,7 +45,16 @@ export async function createPostRenderJob(
 }
 
 export function hasChanges(overlay: Overlay): boolean {
-  return Object.values(overlay ?? {}).some((setting) => Object.keys(setting ?? {}).length > 0);
+  const { mode: _mode, ignoreMissingComponents: _ignores, ...settings } = overlay ?? {};
+  return Object.values(settings).some((setting) => Object.keys(setting ?? {}).length > 0);
+}
+
+/** Applies `ignoreMissingComponents`, and removes that field. */
+export function withoutMissingComponents(files: SourceFiles, path: string, overlay: Overlay): Overlay {
+  if (overlay?.ignoreMissingComponents === undefined) return overlay;
+  const { ignoreMissingComponents, components = [], ...rest } = overlay;
+  const exists = (component: string): boolean => files.isFolder(resolveComponent(path, component));
+  return { ...rest, components: ignoreMissingComponents ? components.filter(exists) : components };
 }
 
 async function createOverlayJob(
@@ -53,7 +64,7 @@ async function createOverlayJob(
   decryption: FileDecryptor,
   { bases, rendered = [] }: { bases: readonly string[]; rendered?: readonly string[] },
 ): Promise<KustomizeJob> {
-  const { namePrefix, nameSuffix, patches, images = [], components: _, ...rest } = overlay ?? {};
+  const { namePrefix, nameSuffix, patches, images = [], components: _, mode: _mode, ...rest } = overlay ?? {};
   const components = (overlay?.components ?? []).map((component) => resolveComponent(path, component));
   const inSource = (folder: string) => `../${SOURCE_DIR}/${folder}`;
   // The text of this kustomization is part of the digests in stored Renders.
