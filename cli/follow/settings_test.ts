@@ -3,7 +3,7 @@ import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { getField } from "../../shared/base/json_fields/mod.ts";
 import { getObjectKey } from "../../shared/convert/objects.ts";
 import { argocd } from "./argocd.ts";
-import { type FollowedTool } from "./entry.ts";
+import type { FollowedTool } from "./entry.ts";
 import { flux } from "./flux.ts";
 import { REDACTED_FIELDS } from "./redact.ts";
 import { EntryPoints } from "./settings.ts";
