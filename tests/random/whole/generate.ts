@@ -38,6 +38,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   twin: 0.12,
   relay: 0.06,
   neighbor: 0.2,
+  followed: 0.1,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {

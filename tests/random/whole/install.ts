@@ -15,6 +15,7 @@ import {
 import type { KubeClient, Resource } from "../../../shared/kube/client/mod.ts";
 import { applyInputs } from "./actions/changes.ts";
 import { GRANT } from "./actions/fleet.ts";
+import { installFollowing } from "./actions/follow.ts";
 import { installRelay } from "./actions/relay.ts";
 import { buildListing, installPreviews } from "./install_previews.ts";
 import type { App, Content } from "./model/app.ts";
@@ -146,6 +147,7 @@ export async function install(world: World): Promise<void> {
   }
   for (const app of apps.filter((app) => app.has("annex"))) await installAnnex(world, app);
   for (const app of apps.filter((app) => app.has("relay"))) await installRelay(world, app);
+  for (const app of apps.filter((app) => app.has("followed"))) await installFollowing(world, app);
   // A later cluster wave waits for a broken Release on purpose.
   for (const name of new Set(apps.flatMap((app) => app.has("neighbor") && !world.has("wave") ? app.clusters : []))) {
     const source = { git: { repository: SOURCE, path: "neighbor" } };

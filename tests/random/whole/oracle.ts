@@ -1,5 +1,6 @@
 /** Collects what happens in a run, and applies the checks to it. @module */
 import type { StorageEvent } from "../../../apiserver/storage/mod.ts";
+import { checkFollowing } from "./actions/follow.ts";
 import { checkRelayStatus } from "./actions/relay.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { type FinishedSpan, setSpanSink } from "../../../shared/base/tracing/mod.ts";
@@ -198,6 +199,7 @@ export class Oracle {
     for (const app of world.apps) {
       if (world.readSet(app) && (isLast || world.step % 4 === 0)) await probeSet(world, app);
     }
+    await checkFollowing(world);
     if (isLast || world.step % 8 === 0) await checkSubresources(world);
     for (const [index, release] of probed.entries()) {
       // These reads are expensive, so the Releases take turns, except while they have something to show.

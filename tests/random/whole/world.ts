@@ -119,7 +119,7 @@ export class World {
   }
 
   get hasRoot(): boolean {
-    return this.apps.some((app) => app.has("child") || app.has("sibling") || app.has("relay"));
+    return (["child", "sibling", "relay", "followed"] as const).some((trait) => this.has(trait));
   }
 
   /** Whether any application has the trait. */

@@ -13,6 +13,7 @@ import { FLEET } from "./fleet.ts";
 import { MEMBERS } from "./members.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { REVIEWS } from "./reviews.ts";
+import { FOLLOW } from "./follow.ts";
 import { RELAY } from "./relay.ts";
 import { REQUESTS } from "./requests.ts";
 import { SETUP } from "./setup.ts";
@@ -25,6 +26,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...CLUSTER_ACTIONS,
   ...FLEET,
   ...RELAY,
+  ...FOLLOW,
   ...SETS,
   ...MEMBERS,
   ...PROGRESS,

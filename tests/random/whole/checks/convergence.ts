@@ -1,5 +1,6 @@
 /** When the faults and holds end, everything converges. @module */
 import { findCondition } from "../../../../shared/kube/controller/mod.ts";
+import { listUnconvergedFollowers } from "../actions/follow.ts";
 import { ACTIONS } from "../actions/mod.ts";
 import { formatObjects } from "../model/expected.ts";
 import { isMutated, type ReleaseModel } from "../model/release.ts";
@@ -84,8 +85,9 @@ function listViolations(world: World): Violation[] {
 /** Lets each action end what it started, as a user would, until all Releases run their newest version. */
 export async function converge(world: World, runStep: (words: readonly string[]) => Promise<void>): Promise<void> {
   for (const end of world.faults.values()) end();
+  const listOthers = (): Violation[] => [...listUnconvergedEnvironments(world), ...listUnconvergedFollowers(world)];
   const isConverged = (): boolean =>
-    world.releases.every((release) => !findProblem(world, release)) && listUnconvergedEnvironments(world).length === 0;
+    world.releases.every((release) => !findProblem(world, release)) && listOthers().length === 0;
   const end = world.now + LIMIT_MS + world.apps.filter((app) => app.has("set")).length * STEPS_MS;
   do {
     for (const action of Object.values(ACTIONS)) {
@@ -93,5 +95,5 @@ export async function converge(world: World, runStep: (words: readonly string[])
     }
     await world.runUntil(isConverged, ROUND_MS);
   } while (world.now < end && !isConverged());
-  for (const violation of [...listViolations(world), ...listUnconvergedEnvironments(world)]) world.report(violation);
+  for (const violation of [...listViolations(world), ...listOthers()]) world.report(violation);
 }

@@ -1,4 +1,5 @@
 /** The applications of a script, and what the oracle knows about their sources and inputs. @module */
+import type { Followed } from "./followed.ts";
 
 /** The optional properties of an application. A script lists them after the application's name. */
 export const TRAITS = {
@@ -68,6 +69,7 @@ export const TRAITS = {
   tenant: "is in another namespace and needs a Grant",
   neighbor: "shares its clusters with a chart of another target namespace that never renders",
   annex: "has two more Releases, between which a commit can move an object",
+  followed: "shares its branch with an Argo CD repository, or with kustomize a Flux one, that a root follows",
   relay: "has nested parents, whose set gets commits only through an optional ConfigMap",
   previews: "is in a repository whose labeled pull requests get environments on another cluster",
   prefiltered: "is in such a repository, which lists only the labeled pull requests",
@@ -165,6 +167,7 @@ export interface Content {
   setting?: string | undefined;
   /** The value in the optional ConfigMap of the relay. */
   relayed?: string | undefined;
+  followed?: Followed | undefined;
   hasExtra: boolean;
   /** The replicas of a second Deployment, which only unmerged branches have. */
   load?: number;
@@ -260,9 +263,9 @@ export class App {
     if (traits.has("tested")) traits.add("hook").add("helm");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");
     if (traits.has("prefiltered")) traits.add("previews");
-    exclude("chart", "oci", "annex", "neighbor", "relay");
-    exclude("oci", "neighbor", "annex", "relay");
-    exclude("tenant", "relay");
+    exclude("chart", "oci", "annex", "neighbor", "relay", "followed");
+    exclude("oci", "neighbor", "annex", "relay", "followed");
+    exclude("tenant", "relay", "followed");
     exclude("helm", "kustomize", "jsonnet");
     exclude("kustomize", "jsonnet");
     exclude("set", "c2", "manual", "observe");

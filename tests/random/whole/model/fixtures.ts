@@ -4,6 +4,7 @@ import type { KubeObject, Resource } from "../../../../shared/kube/client/mod.ts
 import { createOversizedPointer } from "../../../../shared/render/artifact/mod.ts";
 import { type App, type Content, type Draft, getFolder, type Settings } from "./app.ts";
 import { DEFECT_TAGS } from "./expected.ts";
+import { buildFollowed } from "./followed.ts";
 import { buildRelay } from "./relay.ts";
 import { buildSetSpec } from "./set_spec.ts";
 
@@ -222,6 +223,7 @@ export function buildRepository(apps: readonly App[], draft: Partial<Draft>): Fi
     const content = draft.contents?.get(app) ?? app.head.value;
     Object.assign(files, buildFiles(app, content), app.has("annex") && buildAnnex(app, content));
     if (app.has("neighbor")) Object.assign(files, BROKEN_CHART);
+    if (app.has("followed")) Object.assign(files, buildFollowed(app, content.followed));
     if (app.has("relay")) Object.assign(files, buildRelay(app, content, SOURCE));
     if (app.has("filed")) files[`items/${app.name}/excluded/Chart.yaml`] = json({ name: "excluded" });
     const { settings, setting } = content;

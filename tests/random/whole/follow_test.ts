@@ -1,0 +1,16 @@
+/** A following root in the whole-system test. */
+import assert from "node:assert/strict";
+import { runScript } from "./run.ts";
+import { parseScript } from "./script.ts";
+import { assertPassed } from "./testing.ts";
+
+for (const [tool, traits] of [["Argo CD", "followed"], ["Flux", "followed kustomize"]]) {
+  Deno.test(`a root follows a repository of ${tool} through a broken commit and a restart`, async () => {
+    const result = await runScript(parseScript(`
+      app a ${traits}; sleep 18; follow a toggle; sleep 8; follow a break; follow a edit; sleep 8; kill manager 5
+      sleep 18; commit a:own; sleep 8; follow a repair late; plan a:own; follow a toggle
+    `));
+    assertPassed(result);
+    assert.ok(result.counts["followed commits"]! >= 5);
+  });
+}
