@@ -144,7 +144,9 @@ async function writeSet(
 async function findRoot({ client, namespace }: ApiConnection, checkout: Checkout, name?: string): Promise<Release> {
   const parents: Release[] = [];
   for await (const release of listAll<Release>(client, RELEASES, { namespace, labelSelector: `!${RELEASE_SET}` })) {
-    const { hub, source } = release.spec;
+    const { hub, source, render } = release.spec;
+    // A following root applies no manifests from the repository.
+    if (render.convert) continue;
     if (hub?.scope === "Fleet" && source.git && getSourceRef(release).namespace === namespace) parents.push(release);
   }
   async function isSelected(parent: Release): Promise<boolean> {

@@ -44,6 +44,9 @@ export const convertedFrom = z.object({
   error: text(CONVERTED_LIMITS.text).optional().describe(
     "Why the object cannot be converted. The rest of the spec is that of its last conversion, and no new revision is rendered.",
   ),
+  inputs: text(64).optional().describe(
+    "With error, a digest of the files of its last successful build. A commit that edits one of them thereby changes this Release.",
+  ),
 }).describe("The Argo CD or Flux object that the Release stands for. Set by a root with render.convert.");
 
 export type ConvertSettings = z.output<typeof convert>;

@@ -13,7 +13,7 @@ import type { Conversion, OutputObject } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
 import { type ArgoTree, type Entry, findTree } from "./argocd_tree.ts";
-import { listLastReleases, type NameRelease } from "./assemble.ts";
+import { isPlaceholder, listLastReleases, type NameRelease } from "./assemble.ts";
 import type { Following } from "./following.ts";
 
 const MAX_DEPENDENCIES = 100;
@@ -115,7 +115,7 @@ class TreeConverter {
     const own = isConverted
       ? following.report.all.get(getObjectKey(entry.object))!.outputs
       : listLastReleases(following.root, entry);
-    return [...releases, ...own.filter((object) => object.kind === "Release" && !isPlaceholder(entry, isConverted))];
+    return [...releases, ...own.filter((object) => object.kind === "Release" && !isPlaceholder(object))];
   }
 
   #convertApplication(entry: Entry, conversion: Conversion, earlier: readonly OutputObject[]): void {
@@ -160,9 +160,4 @@ class TreeConverter {
       },
     };
   }
-}
-
-/** An app of apps without other objects has a Release only while it fails, which later waves must not depend on. */
-function isPlaceholder(entry: Entry, isConverted: boolean): boolean {
-  return !isConverted && entry.children.length > 0;
 }

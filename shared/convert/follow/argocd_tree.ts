@@ -5,7 +5,7 @@ import { convertApplication, PluginError } from "../argocd/application/applicati
 import { generateApplications } from "../argocd/application_set/generate.ts";
 import { Clusters } from "../argocd/clusters.ts";
 import { getConfigurationType, isReplaced } from "../argocd/kinds.ts";
-import type { BuiltFolder } from "../checkout.ts";
+import { type BuiltFolder, isWithin } from "../checkout.ts";
 import { Conversion, type Spec } from "../conversion.ts";
 import { describeRenderError } from "../credentials.ts";
 import { ConversionError, Fields } from "../fields.ts";
@@ -50,6 +50,7 @@ class TreeWalker {
   readonly #configuration = new Map<string, InputObject>();
   /** The configuration that each entry has rendered. */
   readonly #configured = new Map<Entry, InputObject[]>();
+  readonly #paths = new Map<Entry, string[]>();
 
   constructor(private readonly following: Following) {}
 
@@ -122,6 +123,10 @@ class TreeWalker {
       const replaced = objects.filter(({ object }) => isReplaced(object));
       found.push(...replaced, ...objects.filter(({ object }) => getConfigurationType(object)));
       if (replaced.length === 0) continue;
+      this.#paths.getOrInsert(entry, []).push(
+        path,
+        ...[...built.files ?? []].filter((file) => !isWithin(file, `/${path}`)),
+      );
       entry.holders.set(suffix, { hasOthers: built.skipped.length > 0 || objects.length > replaced.length });
       if (built.skipped.length > 0) {
         entry.notes.push(`remote resources were not searched for Applications: ${built.skipped[0]}`);
@@ -221,7 +226,11 @@ class TreeWalker {
     });
     const own = entry.parent || !entry.location ? [] : [{ location: entry.location, object: entry.object }];
     const configuration = (this.#configured.get(entry) ?? []).map(withoutCredentials);
-    this.following.remember(entry, { objects: [...own, ...children, ...configuration], skipped: [] });
+    this.following.remember(entry, {
+      objects: [...own, ...children, ...configuration],
+      skipped: [],
+      paths: this.#paths.get(entry) ?? [],
+    });
   }
 }
 

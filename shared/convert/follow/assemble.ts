@@ -1,6 +1,7 @@
 /** Combines the outcomes of a conversion with the root's last Render, so that a failure removes and changes nothing. @module */
 import { API_VERSION, CONVERTED_LIMITS, type ConvertedFrom, SECRETS_FROM } from "../../api/mod.ts";
 import { cloneJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
 import { getId } from "../collector.ts";
 import type { OutputObject } from "../conversion.ts";
 import { maskCredentials } from "../credentials.ts";
@@ -13,6 +14,9 @@ const SOURCE_KINDS = ["GitRepository", "HelmRegistry", "OCIRegistry"];
 const HOOKS = "convoy.kumodo.io/hooks";
 /** The fields of a Release or a ReleaseSet that name a source. */
 const SOURCE_REFERENCE = /"(?:repository|registry|valuesRepository)":"([^"]+)"/g;
+
+/** No commit changes this path, so a placeholder fails only the commits that change its spec. */
+const PLACEHOLDER_PATH = ".not-converted";
 
 /** Returns the name of an object's Release, or undefined for a kind that deploys nothing. */
 export type NameRelease = (from: InputObject) => string | undefined;
@@ -50,13 +54,15 @@ export function assemble(following: Following, nameRelease: NameRelease): Assemb
     const closest = own ?? origin.parents?.map((key) => report.all.get(key)).find(Boolean);
     if (closest?.error === undefined) continue;
     kept.add(own);
-    add(own ? withOrigin(release, { ...origin, error: describeError(own) }) : release);
+    add(own ? withOrigin(release, { ...origin, ...describeFailure(following, own) }) : release);
   }
   for (const outcome of outcomes.filter((one) => one.error !== undefined && !kept.has(one))) {
     const name = nameRelease(outcome.from);
     if (!name) continue;
     const isTaken = result.has(`Release/${name}`);
-    add(createPlaceholder(root, isTaken ? following.createName(getObjectKey(outcome.from.object)) : name, outcome));
+    add(
+      createPlaceholder(following, isTaken ? following.createName(getObjectKey(outcome.from.object)) : name, outcome),
+    );
   }
   const used = new Set([...result.values()].flatMap(listSourceNames));
   for (const source of [...following.listOutputs(), ...root.previous.objects]) {
@@ -72,6 +78,10 @@ export function assemble(following: Following, nameRelease: NameRelease): Assemb
 export function listLastReleases({ previous }: Root, { object }: InputObject): OutputObject[] {
   const key = getObjectKey(object);
   return previous.objects.filter((one) => isRelease(one) && getOriginKey(readOrigin(one)) === key);
+}
+
+export function isPlaceholder({ spec }: OutputObject): boolean {
+  return getField(spec, "source", "git", "path") === PLACEHOLDER_PATH;
 }
 
 function isRelease({ kind }: OutputObject): boolean {
@@ -132,8 +142,9 @@ function describe(from: InputObject): string {
   return `${getObjectKey(from.object)}${from.location && ` in ${getFile(from)}`}`;
 }
 
-function describeError({ from, error }: Outcome): string {
-  return limit(`Cannot convert ${describe(from)}: ${error}`);
+function describeFailure(following: Following, { from, error }: Outcome): Pick<ConvertedFrom, "error" | "inputs"> {
+  const inputs = following.digestInputs(from);
+  return { error: limit(`Cannot convert ${describe(from)}: ${error}`), ...inputs && { inputs } };
 }
 
 function limit(text: string): string {
@@ -141,14 +152,14 @@ function limit(text: string): string {
 }
 
 /** Returns the Release that reports the error of an object that has no other. It never renders. */
-function createPlaceholder(root: Root, name: string, outcome: Outcome): OutputObject {
+function createPlaceholder(following: Following, name: string, outcome: Outcome): OutputObject {
+  const { root } = following;
   const spec = {
     cluster: root.settings.cluster,
-    source: { git: { repository: root.repository, path: "." } },
-    render: { type: "Manifests", recurse: false },
+    source: { git: { repository: root.repository, path: PLACEHOLDER_PATH } },
     observeOnly: true,
     deletionPolicy: "Orphan",
-    convertedFrom: { ...describeOrigin(root, outcome.from, []), error: describeError(outcome) },
+    convertedFrom: { ...describeOrigin(root, outcome.from, []), ...describeFailure(following, outcome) },
   };
   const metadata = { name, namespace: root.namespace };
   return { apiVersion: API_VERSION, kind: "Release", metadata, spec: spec as JsonValue };

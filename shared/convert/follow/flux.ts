@@ -9,7 +9,7 @@ import { addConfig } from "../flux/variables.ts";
 import { type BuildMemory, Walker } from "../flux/walker.ts";
 import { getNamespacedName, type InputObject } from "../objects.ts";
 import type { NameRelease } from "./assemble.ts";
-import type { Following } from "./following.ts";
+import type { Following, Outline } from "./following.ts";
 
 /** Longer values of a ConfigMap are files, not variables. */
 const MAX_VARIABLE_LENGTH = 512;
@@ -22,7 +22,8 @@ export async function followFlux(following: Following): Promise<NameRelease> {
     return branch && following.isFollowed(String(spec.peek("url")), branch) ? checkout : undefined;
   };
   const memory: BuildMemory = {
-    remember: (node, built) => following.remember(node, toOutline(built)),
+    // A recalled build is an outline already.
+    remember: (node, built) => following.remember(node, built.files ? toOutline(built) : built),
     recall: (node) => following.recall(node),
   };
   const walker = new Walker([checkout], memory);
@@ -54,8 +55,12 @@ export async function followFlux(following: Following): Promise<NameRelease> {
 }
 
 /** Keeps what the conversion of other objects depends on. */
-function toOutline({ objects, skipped }: BuiltFolder): BuiltFolder {
-  return { skipped, objects: objects.map(({ object, location }) => ({ object: reduce(object), location })) };
+function toOutline({ objects, skipped, files = new Set() }: BuiltFolder): Outline {
+  return {
+    skipped,
+    paths: [...files],
+    objects: objects.map(({ object, location }) => ({ object: reduce(object), location })),
+  };
 }
 
 function reduce(object: JsonObject): JsonObject {

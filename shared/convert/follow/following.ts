@@ -13,6 +13,7 @@ import {
 import { parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
+import { sha256 } from "../../hub/mod.ts";
 import { type BuiltFolder, type Checkout, normalizeGitUrl } from "../checkout.ts";
 import { Collector, type OutputOptions } from "../collector.ts";
 import type { Naming, OutputObject } from "../conversion.ts";
@@ -32,7 +33,10 @@ export interface Root {
 }
 
 /** What remains known of a build when a later commit breaks it. */
-export type Outline = Pick<BuiltFolder, "objects" | "skipped">;
+export type Outline = Pick<BuiltFolder, "objects" | "skipped"> & {
+  /** The files that the build has read, and the folders whose content it depends on. */
+  paths?: readonly string[];
+};
 
 /** All annotations of an object may have 256 KiB. Without outlines, the Releases below a failed build still stay. */
 const MAX_OUTLINES_LENGTH = 200 * 1024;
@@ -99,6 +103,12 @@ export class Following extends Collector {
       outlines ? parseJson(gunzipSync(Buffer.from(outlines, "base64")).toString()) as never : [],
     );
     return this.#earlierOutlines.get(getObjectKey(object));
+  }
+
+  /** Returns a digest of the current files at the paths of the object's last successful build, if it has had one. */
+  digestInputs(from: InputObject): string | undefined {
+    const files = this.recall(from)?.paths?.flatMap((path) => this.checkout.listFiles(path));
+    return files && sha256(JSON.stringify(files.map(({ path, digest }) => [path, digest]))).slice(0, 16);
   }
 
   encodeOutlines(): string | undefined {

@@ -57,9 +57,24 @@ testFollowing("Kustomizations below a broken one keep following their folders", 
   await root.push({ "pay/release.yaml": fluxChart("pay", "2"), "cart/bad.yaml": "a: [" });
   assert.deepEqual(await readTags(root), { ...expected, "apps.c1": "-", "pay.default.c1": "2" });
   const specs = await root.listSpecs();
-  const { error, ...origin } = specs["cart.c1"]!.convertedFrom!;
+  const { error, inputs: _, ...origin } = specs["cart.c1"]!.convertedFrom!;
   assert.match(error!, /bad\.yaml/);
   assert.deepEqual({ ...specs["cart.c1"], convertedFrom: origin }, before["cart.c1"]);
   assert.deepEqual(specs["cart.default.c1"], before["cart.default.c1"]);
   assert.deepEqual(specs["pay.default.c1"]!.dependsOn, before["pay.default.c1"]!.dependsOn);
+});
+
+testFollowing("a broken build concerns only the commits that edit its files", FLUX_REPOSITORY, async (root) => {
+  const listNotChecked = async (changes: Record<string, string>): Promise<unknown[]> =>
+    (await root.fleet.plan(changes)).notChecked.map(({ subject }) => subject?.name);
+  await root.push({ "apps/kustomization.yaml": "resources: [cart.yaml, pay.yaml, missing.yaml]" });
+  const before = (await root.get("apps.c1")).spec;
+  const unrelated = { "pay/release.yaml": fluxChart("pay", "2") };
+  const blocked = { "apps/pay.yaml": `${FLUX_REPOSITORY.files["apps/pay.yaml"]}# edited\n` };
+  assert.deepEqual(await listNotChecked(unrelated), []);
+  assert.deepEqual(await listNotChecked(blocked), ["apps.c1"]);
+  await root.push(unrelated);
+  assert.deepEqual((await root.get("apps.c1")).spec, before);
+  await root.push(blocked);
+  assert.notDeepEqual((await root.get("apps.c1")).spec, before);
 });
