@@ -82,3 +82,7 @@ function refuseServer(name: string): void {
 function withPrinters(add: (program: Command, print: Print, printError: Print) => void): AddCommands<CommandIo> {
   return (program, io) => add(program, io.print, io.printError);
 }
+
+export async function loadClock({ clock }: CallerIo): Promise<Clock> {
+  return clock ?? (await import("../shared/base/runtime/mod.ts")).systemClock;
+}

@@ -6,7 +6,7 @@ import { ExitCodeError, UsageError } from "./common/output.ts";
 import { GROUPS, sortByGroup } from "./common/help.ts";
 import { moveLeadingFlags } from "./common/leading_flags.ts";
 import { addTracing } from "./common/tracing.ts";
-import type { AddCommands, CallerIo } from "./load_commands.ts";
+import { type AddCommands, type CallerIo, loadClock } from "./load_commands.ts";
 
 /**
  * 0 is success, 1 a failure and 2 a usage error. `diff` and `plan` use 1 for differences and 2 for every failure. `check` uses 3
@@ -55,14 +55,16 @@ export async function runCommands(
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     // These import the Kubernetes client, which not every command needs.
-    const replaced = (await import("./common/application_name.ts")).replaceSetName(program, args, error, io.printError);
-    if (replaced) return await runCommands(addCommands, replaced, output);
+    const { replaceKnownName, replaceSetName } = await import("./common/application_name.ts");
+    const replaced = replaceSetName(program, args, error, io.printError) ??
+      await replaceKnownName(program, args, error, { ...io, clock: await loadClock(io) });
+    if (Array.isArray(replaced)) return await runCommands(addCommands, replaced, output);
     const { formatError } = await import("./common/format_error.ts");
     if (error instanceof ExitCodeError) {
-      if (error.cause !== undefined) io.printError(`error: ${formatError(error.cause)}`);
+      if (error.cause !== undefined) io.printError(`error: ${formatError(replaced ?? error.cause)}`);
       return error.code;
     }
-    io.printError(`error: ${formatError(error)}`);
+    io.printError(`error: ${formatError(replaced ?? error)}`);
     return error instanceof UsageError ? 2 : 1;
   }
 }

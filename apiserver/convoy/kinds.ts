@@ -35,11 +35,13 @@ import {
 } from "../../shared/api/mod.ts";
 import {
   findMainCondition,
+  formatOrigin,
   formatState,
   formatVersionChange,
   listConditions,
   readChart,
   readImages,
+  readLastChange,
   readReleaseState,
   summarizeVersion,
   type VersionChange,
@@ -114,6 +116,18 @@ function versionColumn(
   };
 }
 
+function computedColumn(
+  name: string,
+  description: string,
+  read: (release: Release) => string | undefined,
+): PrinterColumn {
+  return {
+    ...column(name, "", "string", 1),
+    description,
+    cell: (object) => object["spec"] ? read(object as unknown as Release) ?? null : null,
+  };
+}
+
 const registryColumns = sourceColumns.filter((c) => c.name !== "Revision");
 
 const entries: KindEntry[] = [
@@ -140,6 +154,18 @@ const entries: KindEntry[] = [
       ),
       versionColumn("Chart", "The deployed chart, as NAME-VERSION.", readChart, 1),
       versionColumn("Images", "The deployed container images. Drift does not change them.", readImages, 1),
+      computedColumn(
+        "Origin",
+        "The Argo CD or Flux object that the Release was converted from.",
+        ({ spec }) => spec.convertedFrom && formatOrigin(spec.convertedFrom),
+      ),
+      computedColumn(
+        "Changed",
+        "The start of the last rollout, or the last change of an observed Render.",
+        (release) => readLastChange(release)?.time,
+      ),
+      computedColumn("Author", "Who made that change.", (release) => readLastChange(release)?.author),
+      computedColumn("Subject", "Its commit's subject, or its trigger.", (release) => readLastChange(release)?.subject),
       releaseMessage,
     ],
   },

@@ -1,4 +1,5 @@
 /** Finds the kubeconfig and connects client commands to Convoy's API server. @module */
+import { findKnownName } from "./known_name.ts";
 import { join } from "node:path";
 import { GROUP, type Release, RELEASE_SETS, RELEASES, requireConvoyApi } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
@@ -59,7 +60,7 @@ export async function withConnection<T>(
   }
 }
 
-/** Adds the namespace to the error for a missing object of Convoy. Returns a SetNameError if a set has the name. */
+/** Adds the namespace to the error for a missing object of Convoy. Returns a SetNameError or a KnownNameError if the name means another object. */
 export async function explainNotFound(
   { client, namespace }: Pick<ApiConnection, "client" | "namespace">,
   error: unknown,
@@ -74,6 +75,9 @@ export async function explainNotFound(
     // A Release with the name of its set may have just been deleted.
     return new SetNameError(name, members?.items.filter(({ metadata }) => metadata.name !== name) ?? []);
   }
+  const known = kind === RELEASES.plural && name &&
+    await findKnownName({ client, namespace }, name).catch(() => undefined);
+  if (known) return known;
   return new StatusError({ ...error.status, message: `${error.message} in namespace "${namespace}"` });
 }
 

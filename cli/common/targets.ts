@@ -75,7 +75,16 @@ export function parseName(argument: string, kinds: readonly Resource[] = [RELEAS
   const resource = kind === undefined ? kinds[0] : kinds.find((k) => k.kind === findKind(kind)?.kind);
   if (resource && name && !/^\.\.?$/.test(name) && rest.length === 0) return { resource, name };
   const forms = kinds.map((k) => `${k.kind.toLowerCase()}/NAME`).join(", ");
-  throw new UsageError(`Cannot select "${argument}". Use NAME or ${forms}`);
+  const message = `Cannot select "${argument}". Use NAME or ${forms}`;
+  const mayBeOrigin = kind && name && rest.length === 0 && kinds.some((k) => k.kind === RELEASES.kind);
+  throw mayBeOrigin ? new UnknownKindError(message, argument) : new UsageError(message);
+}
+
+/** The argument is not KIND/NAME, but can be NAMESPACE/NAME of an Argo CD or Flux object. */
+export class UnknownKindError extends UsageError {
+  constructor(message: string, readonly argument: string) {
+    super(message);
+  }
 }
 
 /** Rejects a blank selector, which matches everything and usually comes from an unset variable. @throws UsageError */

@@ -209,7 +209,9 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
       parents.push(...added);
     }
     const held = holds.map((finding) => {
-      const isEffect = !states && isEffectOfFailure(finding.reason as Flag, overview) || undefined;
+      const isRepeated = isEffectOfFailure(finding.reason as Flag, overview) ||
+        (finding.reason === "Observed" && problems.length > 0);
+      const isEffect = !states && isRepeated || undefined;
       return add(release, { ...finding, isEffect }, release.spec.cluster.name, fleet.holds);
     });
     const { type, status, message = "" } = overview.cause ?? {};
@@ -275,7 +277,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
 }
 
 /** Yields the Releases that match the query, and those of these sets, which need not have the labels of their set. */
-async function* listStates(
+export async function* listStates(
   api: WarnedConnection,
   query: ListOptions,
   sets: ReadonlyMap<string, ReleaseSet>,
@@ -331,7 +333,7 @@ function inspectRelease(state: ReleaseState, overview: Overview): { problems: Fi
   if (!cause) return { problems: [], holds };
   const { reason } = cause;
   const hold = holds.find((finding) =>
-    finding.reason === HOLD_REASONS[reason] ||
+    finding.reason === (overall === "Differing" ? "Observed" : HOLD_REASONS[reason]) ||
     (finding.reason === "Behind" && finding.message === cause.message)
   );
   const message = hold && reason === "ObserveOnly" ? hold.message : cause.message;

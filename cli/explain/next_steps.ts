@@ -55,6 +55,11 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     command: `convoy get ${kind.toLowerCase()} ${key.name} -o yaml${flag(key.namespace)}`,
     purpose: `show the ${kind}`,
   });
+  // An observing Release has no rollout to wait for or to undo.
+  const isUnhealthy = release.spec.observeOnly && condition.type === "Healthy";
+  if (isUnhealthy && ["Progressing", "Degraded"].includes(condition.reason)) {
+    return [step("tree", "show each object and its Pods")];
+  }
   switch (condition.reason) {
     case "Stale":
     case "Outdated":
@@ -109,6 +114,8 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [show(source.resource.kind, source), sync("fetch again after the fix", " --wait")];
     case "RenderFailed":
     case "EmptyRender":
+      // The cause names the file, which is not among those that the Release renders.
+      if (release.spec.convertedFrom?.error !== undefined) return [];
       return [step("diff", "try a fix in a local checkout", " -f DIR")];
     case "ApplyFailed":
     case "OwnershipConflict":

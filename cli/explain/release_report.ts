@@ -1,10 +1,19 @@
 /** The result of `convoy status NAME`. @module */
-import { describeRemediation, getClusterRef, getSourceRef, type ReleaseStatus } from "../../shared/api/mod.ts";
+import {
+  type ConvertedFrom,
+  describeRemediation,
+  getClusterRef,
+  getSourceRef,
+  parseCommit,
+  type ReleaseStatus,
+} from "../../shared/api/mod.ts";
 import {
   awaitsFirstPush,
+  describeCommit,
   describeFailure,
   describeFailureOrigin,
   describeFirstPush,
+  describeOrigin,
   describePartialApply,
   explainHolds,
   type Failure,
@@ -12,6 +21,7 @@ import {
   formatVersionChange,
   isEffectOfFailure,
   isExplainedBy,
+  type LastChange,
   listFailures,
   listStateWords,
   listWarnings,
@@ -19,12 +29,15 @@ import {
   type OverallState,
   readChart,
   readImages,
+  readLastChange,
   type ShownCondition,
   summarizeRelease,
+  TOOL_NAMES,
 } from "../../shared/api/state/mod.ts";
 import type { Sources } from "../../shared/relations/mod.ts";
 import { entryId, formatObjectRef, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
+import { type FollowedApplications, formatFollowedApplications } from "./followed_applications.ts";
 import { formatNextSteps, type NamespaceFlag, suggestManualSteps, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
 
@@ -37,7 +50,14 @@ export interface ReleaseReport {
   failures: Failure[];
   cluster: string;
   source: string;
+  convertedFrom?: ConvertedFrom | undefined;
+  /** For a root that follows another tool, its tool and cluster, and its children. */
+  follows?: string | undefined;
+  applications?: FollowedApplications | undefined;
   revision?: string | undefined;
+  /** For an observing Release, the revision that the cluster is compared with, and the last change of its Render. */
+  observedRevision?: string | undefined;
+  lastChange?: LastChange | undefined;
   valuesRevision?: string | undefined;
   /** `NAME:TAG@DIGEST` of each followed image, by name. */
   followedImages?: Record<string, string> | undefined;
@@ -65,6 +85,7 @@ export function buildReleaseReport(
   details: ReleaseDetails,
   sourceState: Sources | undefined,
   flag: NamespaceFlag,
+  applications?: FollowedApplications,
 ): ReleaseReport {
   const { release, conditions, objects, hooks } = details;
   const overview = summarizeRelease(details.state);
@@ -74,12 +95,20 @@ export function buildReleaseReport(
   const qualify = (key: { namespace: string; name: string }): string =>
     key.namespace === namespace ? key.name : `${key.namespace}/${key.name}`;
   const { git, oci, chart } = spec.source;
+  const { convert } = spec.render;
   const holds = explainHolds(details.state);
+  const takeover = spec.convertedFrom || overall === "Failing"
+    ? undefined
+    : conditions.find(({ reason }) => reason === "ObserveOnly");
   const steps = [
     ...conditions.flatMap(({ type, message }) =>
       type === "Healthy" ? suggestManualSteps(message, spec.cluster.name) : []
     ),
-    ...cause ? suggestNextSteps(release, cause, flag) : [],
+    ...[cause, takeover].flatMap((condition) => condition ? suggestNextSteps(release, condition, flag) : []),
+    ...(applications?.problems ?? []).slice(0, 1).map((first) => ({
+      command: `convoy status ${first.name}${flag(namespace)}`,
+      purpose: "show the details of an application",
+    })),
     // Ending a pin would bring back the revision that it avoids, which is no fix for a failure.
     ...holds.flatMap(({ end }) =>
       end && overall !== "Failing" && overall !== "Drifted" ? { ...end, command: end.command + flag(namespace) } : []
@@ -103,7 +132,11 @@ export function buildReleaseReport(
     source: `${source.resource.kind} ${qualify(source)}, ${
       git ? `path ${git.path}` : chart ? `chart ${chart.name} ${chart.version}` : `artifact ${oci?.repository}`
     }`,
+    convertedFrom: spec.convertedFrom,
+    follows: convert && `${TOOL_NAMES[convert.tool]} on Cluster ${convert.cluster.name}`,
+    applications,
     revision: status.source?.revision,
+    ...spec.observeOnly && { observedRevision: status.next?.revision, lastChange: readLastChange(release) },
     valuesRevision: status.source?.valuesRevision,
     followedImages: status.source?.images,
     versions: status.versions,
@@ -132,7 +165,9 @@ export function buildReleaseReport(
 
 /** @param wide lists all objects instead of the first ones */
 export function formatReleaseReport(report: ReleaseReport, wide: boolean): string {
-  const { conditions, hooks, next } = report;
+  const { hooks, next, convertedFrom, applications, observedRevision, lastChange } = report;
+  // The conditions of a working root only count the Releases and sources that it has applied.
+  const conditions = applications && report.state === "Ready" && !wide ? [] : report.conditions;
   const objects = wide ? report.objects : report.objects.slice(0, MAX_OBJECTS);
   const omitted = report.objects.length - objects.length;
   const getMessage = (one: ShownCondition): string =>
@@ -146,17 +181,21 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
         const origin = describeFailureOrigin(failure);
         return [["Cause:", describeFailure(failure)], ...origin ? [["", origin]] : []];
       }),
-      ["Cluster:", report.cluster],
+      ...convertedFrom ? [["Origin:", describeOrigin(convertedFrom)]] : [],
+      report.follows ? ["Follows:", report.follows] : ["Cluster:", report.cluster],
       ["Source:", report.source],
-      ["Revision:", report.revision ?? "<none>"],
+      observedRevision ? ["Compared with:", observedRevision] : ["Revision:", report.revision ?? "<none>"],
+      ...lastChange?.revision ? [["Changed:", describeChange(lastChange)]] : [],
       ...(report.valuesRevision ? [["Values:", report.valuesRevision]] : []),
       ...Object.entries(report.followedImages ?? {}).map(([name, revision]) => ["Follows:", `${name} ${revision}`]),
       ...(report.chart ? [["Chart:", report.chart]] : []),
       ...(report.images ? [["Images:", report.images]] : []),
       ...report.notes.map((note) => ["Note:", note]),
+      ...(convertedFrom?.differences ?? []).map((difference) => ["Difference:", difference]),
       ...report.warnings.map((warning) => ["Warning:", warning]),
       ...(report.unverified > 0 ? [["Unverified:", describeUnverified(report.unverified)]] : []),
     ]),
+    applications && formatFollowedApplications(applications, wide),
     table(
       ["CONDITION", "STATUS", "REASON", "MESSAGE"],
       conditions.map((c) => [c.type, c.status, c.reason, getMessage(c)]),
@@ -169,6 +208,10 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
     (omitted > 0 ? `\nand ${omitted} more; -o wide lists all` : ""),
     formatNextSteps(next),
   ].filter(Boolean).join("\n\n");
+}
+
+function describeChange({ time, revision = "", ...commit }: LastChange): string {
+  return `${time}, with ${describeCommit({ sha: parseCommit(revision) ?? revision, ...commit })}`;
 }
 
 function describeUnverified(count: number): string {

@@ -19,12 +19,12 @@ import { type Branch, loadBranch } from "../../shared/hub/unaffected/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import {
   CommitScope,
-  deploysCommits,
   describeSetHold,
   EFFECTS,
   formatApplication,
   groupBranchInputs,
   hasItemsInBranch,
+  judgesCommits,
   listBranchSuppliers,
   listNamedPaths,
   readCommit,
@@ -96,7 +96,7 @@ export class CommitTracker {
     this.#repository = getFollowedRepository(inputs, notification);
     this.#all = view.listNeighbors(notification.metadata.namespace!).releases;
     this.#roots = this.#all.filter((one) =>
-      isSelected(notification, one) && deploysCommits(one) && !getPullRequestRef(one) &&
+      isSelected(notification, one) && judgesCommits(one) && !getPullRequestRef(one) &&
       !isLeftBehind(one, view.findSet(one))
     );
   }

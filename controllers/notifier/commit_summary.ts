@@ -39,10 +39,16 @@ export function summarizeRows(
   const failures = select("Failure").filter(({ state }) => state !== "Degraded" || before !== "Success");
   const failed = failures.filter(({ relation, state }) => relation === "Root" && state !== "Stopped");
   const stopped = failures.filter(({ state }) => state === "Stopped");
+  const observed = rows.filter(({ deployedBy, isParent }) => deployedBy && !isParent);
+  const tools = formatNames([...new Set(rows.flatMap(({ deployedBy }) => deployedBy ?? []))]);
   if (failed.length > 0) {
+    const judged = rows.filter((row) =>
+      row.relation === "Root" && row.deployedBy && (!row.isParent || failed.includes(row))
+    );
+    const all = formatCount(count + judged.length, "Release");
     return {
       state: "Failure",
-      description: addCause(`${failed.length} of ${total} failed: ${format(failed)}`, failed),
+      description: addCause(`${failed.length} of ${all} failed: ${format(failed)}`, failed),
     };
   }
   if (stopped.length > 0) return { state: "Failure", description: `Failed in a step before ${format(stopped)}` };
@@ -64,7 +70,17 @@ export function summarizeRows(
   }
   const roots = open.filter(({ relation }) => relation === "Root");
   if (open.length === 0 || (before === "Success" && roots.every(({ isDeployed }) => isDeployed))) {
-    const hasChildren = rows.some(({ relation }) => relation === "Descendant");
+    const hasChildren = rows.some(({ relation, deployedBy }) => relation === "Descendant" && !deployedBy);
+    const unrendered = observed.filter(({ state }) => state === "Unrelated");
+    const named = unrendered.filter(({ relation }) => relation === "Root");
+    const rendered = observed.length - unrendered.length;
+    const observation = [
+      rendered > 0 && `Rendered for ${formatCount(rendered, "application")}`,
+      unrendered.length > 0 && `Not rendered for ${format(named) || formatCount(unrendered.length, "application")}`,
+    ].filter(Boolean).join(". ");
+    if (tools && count === 0 && !hasChildren) {
+      return { state: "Success", description: `Left to ${tools} to deploy${observation && `. ${observation}`}` };
+    }
     const carriers = [
       ...new Set(rows.flatMap(({ carriedBy }) => parseCommit(carriedBy)?.slice(0, MIN_HASH_LENGTH) ?? [])),
     ];
@@ -72,7 +88,8 @@ export function summarizeRows(
     const other = hasChildren ? `${verb} to the children of a parent Release` : "Changes no application";
     const keeping = rows.filter(({ relation, keepsObjects }) => relation === "Root" && keepsObjects);
     const rest = keeping.length > 0 ? `; removed objects remain in ${format(keeping)}` : "";
-    return { state: "Success", description: count > 0 ? `${verb} to ${total}${rest}` : other };
+    const left = observation && `; the rest is left to ${tools}. ${observation}`;
+    return { state: "Success", description: (count > 0 ? `${verb} to ${total}${rest}` : other) + left };
   }
   // Unknown health does not show that a failure has ended.
   if (before === "Failure" && roots.some(({ isDeployed, state }) => isDeployed && state !== "RollingOut")) {
@@ -80,6 +97,9 @@ export function summarizeRows(
   }
   const { hold } = roots.find((row) => row.hold) ?? {};
   if (hold) return { state: "Pending", description: hold.description, hold: hold.reason };
+  if (open.every(({ deployedBy }) => deployedBy)) {
+    return { state: "Pending", description: `Rendering what ${tools} would deploy` };
+  }
   const { relation } = roots[0] ?? open[0]!;
   return { state: "Pending", description: relation === "Root" ? `Rolling out to ${total}` : WAITS[relation] };
 }
@@ -102,8 +122,9 @@ export function isSameFailure(description: string, other = ""): boolean {
   return description.split(". ")[0] === other.split(". ")[0];
 }
 
+/** Counts the selected Releases that Convoy deploys. */
 export function countRoots(rows: readonly CommitRow[]): number {
-  return rows.filter(({ relation }) => relation === "Root").length;
+  return rows.filter(({ relation, deployedBy }) => relation === "Root" && !deployedBy).length;
 }
 
 export function summarizeIncomplete(sets: readonly ReleaseSet[]): CommitSummary {

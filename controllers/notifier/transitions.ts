@@ -156,7 +156,9 @@ function advance(
   }
   if (success && last?.result === "Succeeded" && toSeconds(last.startedAt) > state.rollout) {
     const isCovered = events.includes("Failed") && found.some(({ event }) => event === "Failed");
-    if (!isCovered) add("Succeeded", false, { ...success, revision: last.revision });
+    // The rollout of a following root, like an observation, deploys no application.
+    const hasDeployed = !release.spec.render.convert && !release.spec.observeOnly;
+    if (!isCovered && hasDeployed) add("Succeeded", false, { ...success, revision: last.revision });
     state.rollout = toSeconds(last.startedAt);
   }
   return found;

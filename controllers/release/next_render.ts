@@ -125,6 +125,7 @@ export async function replaceNext(
       : { ...await storeRender(client, release, rendered), time: rfc3339(now) };
     next = { renderRef, size, objects, time, revision, ...images && { images }, ...action && { action } };
     if (commit) next.commit = commit;
+    if (previous?.renderRef === renderRef && previous.changedBy) next.changedBy = previous.changedBy;
     if (chart) next.chart = chart;
     if (await hasRolledBackChanges({ release, status, client }, renderRef, rendered.objects)) next.rolledBack = true;
   }

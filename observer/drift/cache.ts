@@ -35,6 +35,8 @@ export interface CachedCheck {
 }
 
 export class DriftCache extends ReleaseCache {
+  /** The differing Render of a converted Release that the other tool has reported as synced. */
+  syncedRender: string | undefined;
   /** The latest check result for each entry ID. */
   readonly checks = new Map<string, CachedCheck>();
   /** The IDs of entries whose object was created, deleted or changed outside its status since the last check. */

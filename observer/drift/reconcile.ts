@@ -1,5 +1,6 @@
 /** The drift loop's part of a reconcile. @module */
 import type { Release } from "../../shared/api/mod.ts";
+import { isDeployedByTool, readReleaseState, TOOL_NAMES } from "../../shared/api/state/mod.ts";
 import { msUntilExpiry } from "../../shared/cluster/apply/mod.ts";
 import { type CheckedEntry, driftWriter, entryId, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import { type ConditionResult, writeInSync } from "../../shared/status/release/mod.ts";
@@ -18,8 +19,12 @@ import { type CheckSummary, DriftChecks, sweepOffset } from "./checks.ts";
 import { computeInSyncCondition } from "./condition.ts";
 import { isStoredResultTrusted, toInventoryEntries, toUnknownEntry } from "./entries.ts";
 import { emitDriftEvents } from "./events.ts";
+import { hasUnexplainedDifference, isSyncedByTool } from "./second_opinion.ts";
 
-type DriftResults = CheckSummary & { hasInheritedResults: boolean };
+type DriftResults = CheckSummary & { hasInheritedResults: boolean; opinion?: string | undefined };
+
+/** No watch reports that the other tool has finished a sync that changes no object. */
+const OPINION_POLL_MS = 30_000;
 
 /** Checks the objects of Releases for drift, and computes `InSync`. */
 export class DriftObserver implements Observer<DriftCache, DriftResults> {
@@ -50,12 +55,31 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
     }
     if (entries.some((entry) => view.lookup(entry).kind === "pending")) return undefined;
     const summary = await this.#checks.checkEntries(key, { release, view, cache, changedAt, signal }, entries);
-    return { ...summary, hasInheritedResults: entries.some((entry) => isStoredResultTrusted(entry, cache, startedAt)) };
+    const hasInheritedResults = entries.some((entry) => isStoredResultTrusted(entry, cache, startedAt));
+    const renderRef = findMonitoredRender(release, entries);
+    const isComparable = isDeployedByTool(release) && renderRef === release.status?.next?.renderRef &&
+      readReleaseState(release).conditions.Applied.current?.reason === "ObserveOnly";
+    if (!hasUnexplainedDifference(summary.checked) || !isDeployedByTool(release)) {
+      cache.syncedRender = undefined;
+      return { ...summary, hasInheritedResults };
+    }
+    // The answer outlasts later commits with the same Render, which the tool takes a while to report.
+    const ctx = { client: this.deps.client, target: view.target, now: clock.now(), signal };
+    if (cache.syncedRender !== renderRef && isComparable && await isSyncedByTool(ctx, release)) {
+      cache.syncedRender = renderRef;
+    }
+    if (cache.syncedRender !== renderRef) {
+      return { ...summary, hasInheritedResults, after: Math.min(summary.after, OPINION_POLL_MS) };
+    }
+    const tool = TOOL_NAMES[release.spec.convertedFrom!.tool];
+    const opinion = `${tool} reports this revision as synced, so the conversion is probably wrong`;
+    return { ...summary, hasInheritedResults, opinion };
   }
 
-  report({ key, release, cache }: ObserverContext<DriftCache>, { checked, ...results }: DriftResults): Report {
+  report({ key, release, cache }: ObserverContext<DriftCache>, { checked, opinion, ...results }: DriftResults): Report {
     const { writer, clock, events } = this.deps;
     const verdict = computeInSyncCondition(release, checked, clock.now());
+    if (opinion) verdict.message += `. ${opinion}`;
     const monitored = findMonitoredRender(release, checked.map(({ entry }) => entry));
     const condition = { ...verdict, renderRef: verdict.status === "Unknown" ? undefined : monitored };
     return {

@@ -66,7 +66,7 @@ export function findRolledOutRange(
   const attempts = listLoggedAttempts(child);
   const [failedAt, succeededAt] = [
     attempts.findLast(({ results }) => results.includes("Failed") || results.includes("Invalid")),
-    attempts.findLast(({ results }) => results.every((result) => result === "Succeeded")),
+    attempts.findLast(({ results }) => results.every((result) => result === "Succeeded" || result === "Observed")),
   ].map((attempt) => attempt && toLoggedCommits([branch.commits[findLastAge(branch, attempt)]?.revision])[0]);
   return { ...failedAt && { failedAt }, ...succeededAt && { succeededAt } };
 }

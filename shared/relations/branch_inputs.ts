@@ -11,7 +11,14 @@ import {
 } from "../api/mod.ts";
 import { setLabel } from "../hub/mod.ts";
 import { getItemsSource } from "../releaseset/order/mod.ts";
-import { hasRefusedManifests, type Input, listInputs, listSuppliers, reasonHas } from "../api/state/mod.ts";
+import {
+  hasRefusedManifests,
+  type Input,
+  isDeployedByTool,
+  listInputs,
+  listSuppliers,
+  reasonHas,
+} from "../api/state/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../kube/client/mod.ts";
 
 export interface BranchLookup {
@@ -71,6 +78,11 @@ export function hasItemsInBranch(
 
 export function deploysCommits({ metadata, spec }: Release): boolean {
   return spec.desiredState !== "Retired" && !metadata.deletionTimestamp && !spec.observeOnly;
+}
+
+/** Whether a commit has a result in the Release. In one that another tool deploys, that is the result of its render. */
+export function judgesCommits(release: Release): boolean {
+  return deploysCommits(release) || (isDeployedByTool(release) && !release.metadata.deletionTimestamp);
 }
 
 /** Whether a Release whose `Applied` has this reason goes on to render new commits. */

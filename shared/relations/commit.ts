@@ -1,12 +1,13 @@
 /** Reads the result of a commit in each application that it concerns. Waits and commit statuses display these rows. @module */
 import { type Release, RELEASE_SETS } from "../api/mod.ts";
-import { mayBeRepaired, readSelectedProgress } from "../api/state/mod.ts";
+import { isDeployedByTool, mayBeRepaired, readSelectedProgress, TOOL_NAMES } from "../api/state/mod.ts";
 import { ignoreNotFound, keyOf } from "../kube/client/mod.ts";
 import { findCondition } from "../kube/controller/mod.ts";
 import { parseEntryId } from "../status/inventory/mod.ts";
-import { deploysCommits } from "./branch_inputs.ts";
+import { deploysCommits, judgesCommits } from "./branch_inputs.ts";
 import { usesObject } from "./changed.ts";
 import { bypassesSteps, describeParents, type Family, hasIgnoredHealth, listFamily, type Relative } from "./family.ts";
+import { readObservedResult } from "./results/observed_result.ts";
 import { findParentFault, hasAppliedCommit, readParentResult } from "./results/parent_result.ts";
 import { findExcuse, readReleaseResult } from "./results/release_result.ts";
 import { readMemberResult, readNewest, readSetResult } from "./results/set_result.ts";
@@ -86,8 +87,12 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
       result = { state: "Waiting", message: `${title} has just changed` };
     }
     const isParent = !isSet(application) && application.spec.hub !== undefined;
+    const tool = isSet(application)
+      ? undefined
+      : (isDeployedByTool(application) ? application.spec.convertedFrom : application.spec.render.convert)?.tool;
     rows.push({
       ...result,
+      ...tool && { deployedBy: TOOL_NAMES[tool] },
       application: title,
       relation,
       isParent,
@@ -106,6 +111,7 @@ function readResult(
   { stale }: Family,
 ): CommitResult {
   if (isSet(application)) return readSetResult(scope, application);
+  if (isDeployedByTool(application)) return readObservedResult(scope, application);
   const isBelow = relation === "Descendant";
   if (application.spec.hub) {
     const result = readParentResult(scope, application, stale.get(keyOf(application)) ?? new Set(), isBelow);
@@ -134,7 +140,7 @@ function isUnchangedParent({ changes, age }: CommitScope, application: Applicati
 function isExempt(scope: CommitScope, application: Application, relation: Relative["relation"]): boolean {
   if (relation === "Root") return false;
   if (isSet(application)) return hasIgnoredHealth(application);
-  return !deploysCommits(application) || (hasIgnoredHealth(application) && scope.listInputs(application).length === 0);
+  return !judgesCommits(application) || (hasIgnoredHealth(application) && scope.listInputs(application).length === 0);
 }
 
 /** Sets have another cache than their parents. One that reads the branch shows by itself that it has its new spec. */

@@ -47,6 +47,7 @@ export {
   getSetKey,
   groupBranchInputs,
   hasItemsInBranch,
+  judgesCommits,
   listBranchSuppliers,
 } from "./branch_inputs.ts";
 export { describeSetHold } from "./results/set_record.ts";

@@ -248,17 +248,17 @@ const STATES: Record<string, [Changes, string, string]> = {
   ],
   "observed and matching": [
     { conditions: OBSERVED, spec: { observeOnly: true } },
-    "Paused,Observed,Matching",
+    "Ready,Observed,Matching",
     "RolledOut None none failed Healthy",
   ],
   "observed, with results for the previous commit": [
     { conditions: OBSERVED, spec: { observeOnly: true }, status: { next: NEXT, ...resultsFor("r1") } },
-    "Paused,Observed",
+    "Waiting,Observed",
     "waits None none failed Progressing",
   ],
   "observed, with results for the newest commit": [
     { conditions: OBSERVED, spec: { observeOnly: true }, status: { next: NEXT, ...resultsFor("r2") } },
-    "Paused,Observed,Matching",
+    "Ready,Observed,Matching",
     "RolledOut None none failed Healthy",
   ],
   "rolled out, with results for the previous Render": [
@@ -268,12 +268,12 @@ const STATES: Record<string, [Changes, string, string]> = {
   ],
   "observed and differing": [
     { conditions: { ...OBSERVED, InSync: "False Drifted" }, spec: { observeOnly: true } },
-    "Paused,Observed,Differing",
+    "Differing,Observed",
     "RolledOut None none failed Healthy",
   ],
   "observed and not compared": [
     { conditions: { ...OBSERVED, InSync: "", Healthy: "" }, spec: { observeOnly: true } },
-    "Paused,Observed",
+    "Waiting,Observed",
     "waits None none failed Progressing",
   ],
   "restored from a backup": [

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { hasReason, keyOf } from "../../../shared/kube/client/mod.ts";
+import { TOOL_NAMES } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { describeCurrentProblem } from "../../../shared/relations/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
@@ -97,7 +98,11 @@ export function addWait(program: Command, io: CommandIo): void {
               const isBehind = spec.hub && findCondition(status!.conditions, "Applied")?.status === "False";
               const isOther = isBehind || (earlier.has(keyOf(release)) && !spec.hub);
               const rolledOut = carriedBy ?? ((isOther && revision) || status!.source?.revision);
-              return [`${title} rolled out${suffix}`, `revision: ${rolledOut}`, ...lines].join("\n");
+              const { convert } = spec.render;
+              const result = convert
+                ? `converted; ${TOOL_NAMES[convert.tool]} deploys the applications that it observes`
+                : `rolled out${suffix}`;
+              return [`${title} ${result}`, `revision: ${rolledOut}`, ...lines].join("\n");
             },
           }),
       );

@@ -2,10 +2,11 @@ import type { Command } from "commander";
 import { EVENTS } from "../../../shared/api/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { rejectKnownName } from "../../common/known_name.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { type Format, formatRows, FORMATS, parseFormat, serialize, UsageError } from "../../common/output.ts";
 import { resolveResource } from "../../common/resolve.ts";
-import { completeNames, isOnlySet } from "../../common/targets.ts";
+import { completeNames, findKind, isOnlySet } from "../../common/targets.ts";
 import { addConnectOptions, type CommandIo } from "../common/shared.ts";
 
 interface Event extends KubeObject {
@@ -48,6 +49,7 @@ export function addEvents(program: Command, { print, clock }: CommandIo): void {
         if (name === "" || kind === "" || rest.length > 0) {
           throw new UsageError(`Cannot select "${target}". Use NAME or KIND/NAME`);
         }
+        if (target && !findKind(kind ?? "")) await rejectKnownName({ client, namespace }, target);
         const involvedKind = kind
           ? (await resolveResource(client, kind)).kind
           : name && await isOnlySet({ client, namespace }, name)

@@ -7,7 +7,7 @@ import {
   withChangingCommit,
 } from "../../../shared/api/history/mod.ts";
 import { type Release, RELEASES, type ReleaseSet, shortenRevisions } from "../../../shared/api/mod.ts";
-import { describeHistoryGap, describeImages } from "../../../shared/api/state/mod.ts";
+import { describeHistoryGap, describeImages, isDeployedByTool, TOOL_NAMES } from "../../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { formatRows, parseFormat, serialize } from "../../common/output.ts";
@@ -57,6 +57,8 @@ export function addHistory(program: Command, io: CommandIo): void {
         );
         releases.forEach(warnAboutGap);
         const isSingle = isSingleName(selection);
+        const note = isSingle && describeMissingRollouts(releases[0]!);
+        if (note) io.printError(`note: ${note}`);
         if (format !== "table") {
           const entries = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>
             (status?.history ?? []).map((entry) => ({ ...(isSingle ? {} : { namespace, release: name }), ...entry }))
@@ -70,6 +72,14 @@ export function addHistory(program: Command, io: CommandIo): void {
         io.print(formatRows([["NAMESPACE", "RELEASE", ...HEADER], ...lines].map((cells) => cells.slice(firstColumn))));
       });
     });
+}
+
+function describeMissingRollouts(release: Release): string | undefined {
+  const { convertedFrom, render: { convert } } = release.spec;
+  if (convert) return `these are conversions; ${TOOL_NAMES[convert.tool]} deploys the observed applications`;
+  return isDeployedByTool(release)
+    ? `${TOOL_NAMES[convertedFrom!.tool]} deploys this application, and its deployments are not listed`
+    : undefined;
 }
 
 function formatCells(row: HistoryRow, earlier: readonly HistoryRow[]): string[] {

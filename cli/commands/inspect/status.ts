@@ -6,6 +6,8 @@ import { fetchCommitReport, formatCommitReport, resolveLocalCommit } from "../..
 import { withWarnedConnection } from "../../explain/connection.ts";
 import { findProblems } from "../../explain/fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "../../explain/fleet_report.ts";
+import { readFollowedApplications } from "../../explain/followed_applications.ts";
+import { rejectKnownName } from "../../common/known_name.ts";
 import { describeWaiting } from "../../explain/neighbors.ts";
 import { readReleaseDetails } from "../../explain/objects.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../explain/release_report.ts";
@@ -76,6 +78,7 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
       await withWarnedConnection(options, clock, async (api) => {
         const flag = (namespace: string): string =>
           options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
+        for (const { name } of named.filter(({ resource }) => resource === RELEASES)) await rejectKnownName(api, name);
         if (commit) {
           const report = selectApplications(
             await fetchCommitReport(api, commit),
@@ -95,8 +98,10 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
             const warn = (): void =>
               printError("warning: objects are not shown, because you may not get releaseinventories");
             const details = await readReleaseDetails(api, target.name, warn);
-            const report = buildReleaseReport(details, await readSources(api.client, details.release), flag);
-            report.notes.push(...await describeWaiting(api.client, details.release));
+            const { release } = details;
+            const applications = release.spec.render.convert && await readFollowedApplications(api, release);
+            const report = buildReleaseReport(details, await readSources(api.client, release), flag, applications);
+            report.notes.push(...await describeWaiting(api.client, release));
             print(isData ? serialize(report, format) : formatReleaseReport(report, wide));
           } else {
             const namespace = allNamespaces ? undefined : api.namespace;

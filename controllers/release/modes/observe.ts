@@ -9,7 +9,13 @@
  * @module
  */
 import { activeRender, type Release } from "../../../shared/api/mod.ts";
-import { pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
+import {
+  getFailureStage,
+  isDeployedByTool,
+  pickRevisions,
+  readReleaseState,
+  reasonHas,
+} from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -20,6 +26,8 @@ import type { ReconcileContext } from "../context.ts";
 import { preferredCandidate } from "../desired/candidates.ts";
 import { applyOverridesOrBlock, resolveItems } from "../../../shared/release/desired/mod.ts";
 import { awaitArtifact } from "../desired/select_render.ts";
+import { ParentPending } from "../desired/parent.ts";
+import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
 import type { Mode } from "./mode.ts";
 import { replaceNext } from "../next_render.ts";
 import { checkPreconditions } from "../preconditions.ts";
@@ -32,8 +40,14 @@ type Observed = Pick<RenderContext, "target" | "rendered" | "objects">;
 
 export const observeMode: Mode<Observed> = {
   async select(ctx) {
-    const cluster = await checkPreconditions(ctx);
-    return { subject: cluster instanceof Blocked ? cluster : await selectObserved(ctx) };
+    const { error } = ctx.release.spec.convertedFrom ?? {};
+    // The Cluster and the source of a placeholder need not exist.
+    const cluster = error === undefined ? await checkPreconditions(ctx) : new Blocked("RenderFailed", error);
+    const found = currentArtifact(ctx);
+    const subject = cluster instanceof Blocked ? cluster : await selectObserved(ctx);
+    const hasFailed = subject instanceof Blocked && getFailureStage(subject.reason) === "Render";
+    if (!hasFailed || found instanceof Blocked || !isDeployedByTool(ctx.release)) return { subject };
+    return { subject, attempt: { attempted: getRevisions(found) } };
   },
 
   findHold: RENDER_GATES.Grant,
@@ -77,6 +91,11 @@ async function selectObserved(ctx: ReconcileContext): Promise<Observed | Blocked
   if (release.spec.desiredState === "Retired") return describeObservation(release);
   try {
     const candidate = await preferredCandidate(ctx, isSyncRequested(ctx));
+    const applied = readReleaseState(release).conditions.Applied.current;
+    // Every commit causes this brief wait, which would cost each Release two status writes.
+    if (candidate instanceof ParentPending && applied?.reason === "ObserveOnly") {
+      return new Blocked(applied.reason, applied.message, candidate.requeueAfter);
+    }
     const rendered = candidate instanceof Blocked ? candidate : await candidate.load();
     if (rendered instanceof Blocked) return rendered;
     const overridden = applyOverridesOrBlock(rendered.objects, release, wallTime);

@@ -25,6 +25,7 @@ import {
   appliedStatus,
   formatReference,
   getRevision,
+  isDeployedByTool,
   listReferences,
   listSuppliers,
   parseStepRevision,
@@ -53,10 +54,14 @@ export async function recordAttempts(
   const { release } = ctx;
   const { history = [] } = status;
   const known = listAttempts(release);
-  const error = findRenderError(status, outcome) ?? findMissingVersion(ctx, outcome);
+  const error = release.spec.convertedFrom?.error ?? findRenderError(status, outcome) ??
+    findMissingVersion(ctx, outcome);
+  const observed = isDeployedByTool(release) ? outcome.sourceRender?.renderRef : undefined;
+  const isNewlyObserved = observed !== undefined &&
+    (observed !== release.status?.next?.renderRef || known.at(-1)?.results[0] !== "Observed");
   const entry = history.at(-1);
   const isNewSpec = release.metadata.generation !== release.status?.observedGeneration;
-  const hasNews = isNewSpec || (error !== undefined) !== (known.at(-1)?.results[0] === "Invalid") ||
+  const hasNews = isNewSpec || isNewlyObserved || (error !== undefined) !== (known.at(-1)?.results[0] === "Invalid") ||
     entry?.renderRef !== findLoggedRender(known, history) ||
     !equalJson(status.references ?? [], release.status?.references ?? []);
   // A shard reads the Releases of other shards from the API server.
@@ -76,6 +81,9 @@ export async function recordAttempts(
       const first = await findBreakingCommit(ctx, last, outcome, error);
       attempts.push(extendAttempt({ results: ["Invalid"], first: first ? [first] : all, last: [] }, all));
     }
+  } else if (observed !== undefined) {
+    if (isNewlyObserved) attempts.push({ results: ["Observed"], first: all, last: [] });
+    else attempts[attempts.length - 1] = extendAttempt(last!, extension);
   } else if (attempted && entry && outcome.sourceRender?.renderRef === entry.renderRef) {
     const isSame = last !== undefined && findAttemptEntry(history, last)?.renderRef === entry.renderRef;
     if (isSame) attempts[attempts.length - 1] = withProgress(extendAttempt(last, extension), { ...release, status });

@@ -10,6 +10,7 @@ import { readBranchChanges } from "../../../shared/release/peers/branch_changes.
 import type { ReconcileContext } from "../context.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { recordAttempts } from "./attempts.ts";
+import { findObservedChange } from "./observed_change.ts";
 import { type ChangeBase, recordChanges } from "./parent_changes.ts";
 
 const RENAME_POLL_MS = 1_000;
@@ -20,6 +21,8 @@ export class CommitRecorder {
   readonly #bases = new Map<string, ChangeBase>();
   /** Since when a Release's status has named a guess, because its parent has yet to tell its commits apart. */
   readonly #guessed = new Map<string, number>();
+  /** The time of the previous Render of each observing Release whose new one is not named after a commit yet. */
+  readonly #unnamed = new Map<string, number>();
 
   /** After a restart, reads a held parent's Render of the last recorded commit, before a later commit replaces it. */
   async restoreBase({ release, renderer }: ReconcileContext): Promise<void> {
@@ -47,12 +50,28 @@ export class CommitRecorder {
     status.changeLog = changeLog;
     if (changeLog) status.failures &&= status.failures.map((failure) => narrowToEditors(failure, status, changeLog));
     await this.#rename(ctx, status);
-    return { status, requeueAfter: requeueAfter ?? (this.#guessed.has(key) ? RENAME_POLL_MS : undefined) };
+    await this.#nameObserved(ctx, status);
+    const isOpen = this.#guessed.has(key) || this.#unnamed.has(key);
+    return { status, requeueAfter: requeueAfter ?? (isOpen ? RENAME_POLL_MS : undefined) };
   }
 
   forget(key: string): void {
     this.#bases.delete(key);
     this.#guessed.delete(key);
+    this.#unnamed.delete(key);
+  }
+
+  async #nameObserved(ctx: ReconcileContext, status: ReleaseStatus): Promise<void> {
+    const key = keyOf(ctx.release);
+    const { next } = status;
+    const previous = ctx.release.status?.next;
+    const isNew = next?.renderRef !== previous?.renderRef;
+    const since = isNew ? Date.parse(previous?.time ?? "") || 0 : this.#unnamed.get(key);
+    this.#unnamed.delete(key);
+    if (!next || !status.observedSince || since === undefined) return;
+    const changedBy = await findObservedChange(ctx, status, since);
+    if (changedBy !== "Later") status.next = { ...next, ...changedBy && { changedBy } };
+    else if (ctx.now < Date.parse(next.time) + RENAME_LIMIT_MS) this.#unnamed.set(key, since);
   }
 
   /** Names the last rollout and the failures after the commits that have changed the Release, once those are known. */

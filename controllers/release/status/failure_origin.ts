@@ -64,7 +64,7 @@ function findUnrenderedChange(
   status: ReleaseStatus,
 ): FailedChange | undefined {
   const to = getSelectedRevisions(status);
-  const tried = findLastTried(before);
+  const tried = before.observedSince ? before.next : findLastTried(before);
   // The commits up to the last one with another error did not have this one.
   const hadError = before.failures?.some(({ reason }) => getFailureStage(reason) === "Render");
   const revision = hadError ? before.failedRevisions?.at(-1)?.revision : undefined;

@@ -13,6 +13,8 @@ const LETTERS = {
   Replaced: "R",
   /** The commits could not be rendered. */
   Invalid: "I",
+  /** The commits were rendered, and another tool deploys them. */
+  Observed: "O",
   /** No attempt, but the arrival of values that another Release has applied with these commits. */
   Supplied: "V",
   /** The step has not started the revision. */

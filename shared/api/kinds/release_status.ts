@@ -401,6 +401,9 @@ export const releaseStatus = z.object({
   next: z.object({
     ...retainedRender,
     commit: commit(),
+    changedBy: changedBy().describe(
+      "For an observe-only Release, the commit that led to this Render, if one is known.",
+    ),
     chart,
     images: imageRevisions,
     action: pendingAction,

@@ -21,7 +21,9 @@ function readSetState(set: ReleaseSet): OverallState {
   if (set.spec.suspend) return "Paused";
   if (condition?.status === "False") return "Failing";
   const isBlocked = set.status?.conditions?.some(({ type }) => type === "DeletionBlocked");
-  return condition?.status === "True" && isCurrent(condition, set) && !isBlocked ? "Ready" : "Waiting";
+  // The Releases of an observing set say whether they match.
+  const isDone = condition?.status === "True" || condition?.reason === "ObserveOnly";
+  return isDone && isCurrent(condition, set) && !isBlocked ? "Ready" : "Waiting";
 }
 
 /** Whether the set has failed, or waits at a gate or in a queue. */

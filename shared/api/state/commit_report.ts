@@ -30,6 +30,8 @@ export const PLACEMENTS = {
   /** The cluster needs no rollout for the commit. */
   Unchanged: "unchanged",
   Stopped: "stopped",
+  /** Another tool deploys the application. */
+  Observed: "observed, not deployed by Convoy",
 } as const;
 export type Placement = keyof typeof PLACEMENTS;
 

@@ -9,6 +9,7 @@ import { parseCommit } from "../queries/revision.ts";
 import { GROUP } from "../resources.ts";
 import { isRollbackReason } from "./applied_reasons.ts";
 import { describeCommit } from "./commit_report.ts";
+import { describeConversionError } from "./conversion.ts";
 import { isHookFailing } from "./objects.ts";
 import type { Flag, Overview, ShownCondition } from "./overview.ts";
 import { shortenCause } from "./set_headline.ts";
@@ -47,10 +48,12 @@ export function getFailureStage(reason: string | undefined): FailureStage | unde
 }
 
 /** Returns the recorded failures that explain the condition. */
-export function listFailures({ status }: Release, condition: ShownCondition | undefined): Failure[] {
+export function listFailures({ spec, status }: Release, condition: ShownCondition | undefined): Failure[] {
   const isOwn = condition?.status === "False" && ["Applied", "RolloutSucceeded"].includes(condition.type);
   const stage = isOwn ? getFailureStage(condition.reason) : undefined;
   const failures = status?.failures?.filter(({ reason }) => stage && getFailureStage(reason) === stage) ?? [];
+  const message = stage && condition!.reason === "RenderFailed" ? describeConversionError({ spec }) : undefined;
+  if (message !== undefined) return [{ ...failures[0], reason: "RenderFailed", message }];
   // An outage of the source hides a render error without ending it.
   return stage === "Render" ? failures.filter(({ reason }) => reason === condition!.reason) : failures;
 }

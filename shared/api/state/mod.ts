@@ -4,6 +4,7 @@
  * @module
  */
 export * from "./applied_reasons.ts";
+export * from "./conversion.ts";
 export * from "./designed_wait.ts";
 export * from "./evidence.ts";
 export * from "./expiry.ts";

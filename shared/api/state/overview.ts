@@ -3,6 +3,7 @@ import { describeImages, findChangedImages } from "../queries/input_revisions.ts
 import { describePauseRequest } from "../history/mod.ts";
 import type { Release } from "../kinds/types.ts";
 import { reasonHas } from "./applied_reasons.ts";
+import { TOOL_NAMES } from "./conversion.ts";
 import { awaitsFirstPush, describeFirstPush } from "./first_push.ts";
 import { describeFreeze } from "./freeze.ts";
 import { findOpenRollback } from "../queries/active_render.ts";
@@ -17,8 +18,8 @@ import {
   type StoredCondition,
 } from "./release_state.ts";
 
-/** The most urgent first. `Paused` is a state that a user requested. */
-export const OVERALL_STATES = ["Failing", "Stale", "Drifted", "Waiting", "Paused", "Ready"] as const;
+/** The most urgent first. `Paused` is a state that a user requested. An observing Release is `Differing` instead of `Drifted`. */
+export const OVERALL_STATES = ["Failing", "Stale", "Drifted", "Differing", "Waiting", "Paused", "Ready"] as const;
 export type OverallState = typeof OVERALL_STATES[number];
 
 /** What is shown in addition to the overall state. An observed Release that has been compared is `Matching` or `Differing`. */
@@ -112,9 +113,11 @@ export function formatState(state: ReleaseState): string {
 }
 
 function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
+  const isCompared = comparesSource(state);
   const conditions = showConditions(state).filter(({ type, status }) =>
-    // Another tool manages an observed Release's objects, so a difference is no failure of the Release.
-    !(type === "InSync" && status === "False" && state.mode === "Observe") &&
+    // An observing Release has no apply and no rollout, so only the comparison and the health describe it.
+    !(isCompared && (type === "Applied" || type === "RolloutSucceeded")) &&
+    !(type === "InSync" && status === "False" && state.mode === "Observe" && !isCompared) &&
     !(type === "LifecycleSucceeded" && status === "False" && isActionSuperseded(state)) &&
     !((type === "InSync" || type === "Healthy") && hasNothingToCheck(state, type))
   );
@@ -128,7 +131,7 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
   }
   const stale = conditions.find(({ status }) => status === "Stale");
   if (stale) return { overall: "Stale", cause: stale };
-  if (drift) return { overall: "Drifted", cause: drift };
+  if (drift) return { overall: isCompared ? "Differing" : "Drifted", cause: drift };
   const delay = conditions.find(isDelay);
   if (delay) return { overall: "Waiting", cause: delay };
   if (main) return { overall: reasonHas(main.reason, "requested") ? "Paused" : "Waiting", cause: main };
@@ -150,12 +153,18 @@ function isActionSuperseded({ release: { status } }: ReleaseState): boolean {
     Date.parse(rollout.startedAt) > Date.parse(status?.lifecycle?.finishedAt ?? "");
 }
 
-function listFlags({ mode, holds, conditions: { Applied, InSync } }: ReleaseState): Flag[] {
+/** Whether an observing Release has rendered its source. Otherwise, `InSync` describes an earlier Render. */
+function comparesSource({ release, mode, conditions: { Applied } }: ReleaseState): boolean {
+  return mode === "Observe" && Applied.current?.reason === "ObserveOnly" && release.spec.desiredState !== "Retired";
+}
+
+function listFlags(state: ReleaseState): Flag[] {
+  const { mode, holds, conditions: { InSync } } = state;
   const inSync = InSync.current?.status;
   if (mode !== "Observe") return inSync === "False" ? ["Drifted", ...holds] : holds;
-  // With any other reason, InSync describes an earlier Render.
-  if (Applied.current?.reason !== "ObserveOnly") return holds;
-  return inSync === "True" ? [...holds, "Matching"] : inSync === "False" ? [...holds, "Differing"] : holds;
+  if (!comparesSource(state)) return holds;
+  if (inSync === "True" || hasNothingToCheck(state, "InSync")) return [...holds, "Matching"];
+  return inSync === "False" ? [...holds, "Differing"] : holds;
 }
 
 export const SKIPPED_HOOK_ADVICE =
@@ -237,8 +246,13 @@ function formatExpiry(time: string | undefined): string {
 }
 
 function explainObservation(state: ReleaseState): HoldExplanation {
-  const { name } = state.release.metadata;
+  const { metadata: { name }, spec: { convertedFrom } } = state.release;
   const flags = listFlags(state);
+  if (convertedFrom) {
+    const result = flags.includes("Matching") ? "match" : flags.includes("Differing") ? "differ from" : undefined;
+    const comparison = result ? `, and they ${result} Git` : "";
+    return { hold: "Observed", message: `${TOOL_NAMES[convertedFrom.tool]} deploys the objects${comparison}` };
+  }
   if (!flags.includes("Matching")) {
     const result = flags.includes("Differing") ? "differ from the Render" : "are not compared with the Render yet";
     return { hold: "Observed", message: `The objects ${result}` };

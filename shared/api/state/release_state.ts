@@ -66,8 +66,9 @@ export function readReleaseState(release: Release, staleness: Staleness = {}): R
   // A success in a restored Release describes the time of the backup.
   const isFromBackup = applied?.status === "True" && metadata.annotations?.[RESTORED] !== undefined;
   const isReconciled = isCurrent(applied, release) && !isFromBackup;
-  const isEmpty = isReconciled && applied?.status === "True" && !status?.waves?.length &&
-    (spec.allowEmpty === true || appliedRender(status) !== undefined);
+  const isEmpty = isReconciled &&
+    (applied?.reason === "ObserveOnly" ? status?.next?.objects === 0 : applied?.status === "True" &&
+      !status?.waves?.length && (spec.allowEmpty === true || appliedRender(status) !== undefined));
   const monitored = monitoredRenderRef(release);
   const described: Partial<Record<ConditionType, string | undefined>> = {
     InSync: status?.checkedRenderRef,

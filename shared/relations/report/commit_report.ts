@@ -25,7 +25,7 @@ import { formatNames, shortenCommits } from "../../base/format/mod.ts";
 import { digestFollowedRef } from "../../hub/source_use/mod.ts";
 import type { Branch } from "../../hub/unaffected/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
-import { deploysCommits } from "../branch_inputs.ts";
+import { judgesCommits } from "../branch_inputs.ts";
 import { readCommit } from "../commit.ts";
 import { bypassesSteps } from "../family.ts";
 import { findBranch, type RevisionQuery } from "../queries.ts";
@@ -47,6 +47,7 @@ const ORDER: readonly CommitApplication["state"][] = [
   "Superseded",
   "Reverted",
   "Deployed",
+  "Observed",
   "Unchanged",
 ];
 const RESULT_ORDER = ["Failure", "Pending", "Superseded", "Success"];
@@ -99,15 +100,15 @@ export async function readCommitReport(client: KubeClient, query: ReportQuery): 
 function listRoots(view: RelationView): Application[] {
   const releases = [...view.releases.list()].filter((one) => {
     const set = view.findSet(one);
-    return deploysCommits(one) && !getPullRequestRef(one) && (!set || bypassesSteps(one, set));
+    return judgesCommits(one) && !getPullRequestRef(one) && (!set || bypassesSteps(one, set));
   });
   return [...[...view.sets.list()].filter(({ spec }) => !spec.items?.pullRequests), ...releases];
 }
 
 async function listApplications(scope: CommitScope, roots: readonly Application[]): Promise<CommitApplication[]> {
   const owners = new Map(roots.map((one) => [formatApplication(one), scope.view.findSet(one) ?? one]));
-  const rows = (await readCommit(scope, { roots }))!.filter(({ application, state, isDeployed }) =>
-    owners.has(application) && (state !== "Unrelated" || isDeployed)
+  const rows = (await readCommit(scope, { roots }))!.filter(({ application, state, isDeployed, deployedBy }) =>
+    owners.has(application) && (state !== "Unrelated" || isDeployed || deployedBy)
   );
   const hasOthers = rows.some(({ isParent }) => !isParent);
   // A parent that has applied the commit only repeats the results of its children.
@@ -134,6 +135,11 @@ function describeApplication(
   const kind = isSet(application) ? "ReleaseSet" : "Release";
   const common = { kind, namespace, name, state, clusters, undo: findUndo(application, clusters, scope.now) } as const;
   if (state === "Deployed" || state === "Unchanged") return { ...common, message: "" };
+  if (state === "Observed") {
+    const observation = explainHolds(readReleaseState(application as Release)).find(({ hold }) => hold === "Observed");
+    const message = shortenCause(row.message) || observation?.message;
+    return { ...common, undo: undefined, message: message ?? `It is converted, and ${row.deployedBy} deploys it` };
+  }
   // The application's own state is that of a later commit by now.
   if (row.state === "Superseded" || row.isFinal || (row.isParent && row.state === "Failed")) {
     return { ...common, message: shortenCause(row.message) };
@@ -143,7 +149,7 @@ function describeApplication(
     return { ...common, message: revert ? `It was replaced by ${describeCommit(revert)}` : "" };
   }
   const details = { command: `convoy status ${kind.toLowerCase()}/${name}`, purpose: "show the details" };
-  const cause = row.relation === "Supplier"
+  const cause = row.relation === "Supplier" || (row.deployedBy && !row.isParent)
     ? undefined
     : isSet(application)
     ? explainSet(scope, application)
@@ -153,11 +159,15 @@ function describeApplication(
 }
 
 /** The result decides, as for a wait. The clusters only say more about a pending or a successful commit. */
-function selectState({ state }: CommitRow, clusters: readonly CommitClusters[]): CommitApplication["state"] {
+function selectState(
+  { state, deployedBy }: CommitRow,
+  clusters: readonly CommitClusters[],
+): CommitApplication["state"] {
   const { status } = EFFECTS[state];
   const has = (...states: Placement[]): boolean => clusters.some((one) => states.includes(one.state));
   if (status === "Failure") return "Failed";
   if (status === "Superseded") return has("Reverted") ? "Reverted" : "Superseded";
+  if (deployedBy) return status === "Pending" ? "Waiting" : "Observed";
   if (has("Failed") && status === "Pending") return "Failed";
   if (has("RolledBack")) return "RolledBack";
   if (has("RollingOut")) return "RollingOut";

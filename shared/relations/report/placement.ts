@@ -6,6 +6,7 @@ import {
   findReleaseStep,
   formatVersionChange,
   hasRolledOut,
+  isDeployedByTool,
   isHeldFromSet,
   listSteps,
   type Placement,
@@ -74,6 +75,7 @@ export function listPlacements(
 
 function locate(scope: CommitScope, release: Release, result: CommitResult | undefined): Place {
   const { spec, status: { history = [] } = {} } = release;
+  if (isDeployedByTool(release)) return { state: result?.state === "Failed" ? "Failed" : "Observed" };
   if ((spec.desiredState ?? "Running") !== "Running") return { state: "Stopped" };
   // The records of a restored Release describe the time of the backup.
   if (getRestoreState(release) || !deploysCommits(release)) return { state: "Waiting" };

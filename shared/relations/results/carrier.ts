@@ -45,7 +45,7 @@ export function findCarrier(scope: CommitScope, application: Application, step =
   for (const [index, attempt] of attempts.entries()) {
     const result = readResult(attempt);
     const first = findFirstAge(attempt);
-    if (result === "None" || result === "Supplied") continue;
+    if (result === "None" || result === "Supplied" || result === "Observed") continue;
     if (first < age && isOthersError(scope, application, attempt, result, age)) continue;
     const next = attempts.slice(index + 1).find((one) => readResult(one) !== "None");
     const isRetried = result !== "Succeeded" && next !== undefined && readResult(next) !== "Supplied" &&
@@ -110,7 +110,12 @@ function isOthersError(
 }
 
 /** Whether a commit after `from`, up to `until`, may change the application. */
-function hasChangeBetween({ changes }: CommitScope, application: Application, from: number, until: number): boolean {
+export function hasChangeBetween(
+  { changes }: CommitScope,
+  application: Application,
+  from: number,
+  until: number,
+): boolean {
   for (let age = until; age < from; age++) if (changes!.withGuesses.concerns(application, age)) return true;
   return false;
 }

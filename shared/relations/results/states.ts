@@ -55,6 +55,8 @@ export interface CommitRow extends CommitResult {
   /** A `Manager` is a parent that is not among the roots, and may add or change some. */
   relation: "Root" | "Descendant" | "Manager" | "Supplier";
   isParent?: boolean;
+  /** The name of the tool that deploys the application, or the observed children of a following root. */
+  deployedBy?: string;
   /** Whether a later commit has changed the application. */
   isReplaced?: boolean;
   /** Whether it keeps removed objects, because a neighbor may take them over. */

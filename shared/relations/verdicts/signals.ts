@@ -4,6 +4,7 @@ import {
   type ConditionState,
   hasNothingToCheck,
   hasSucceeded,
+  isDeployedByTool,
   isRunningHealthy,
   readReleaseState,
   readStaleness,
@@ -38,17 +39,19 @@ export function readSignals(release: Release, heartbeats: Staleness): Record<Pro
     if (current && statuses.includes(current.status)) return current;
     return hasNothingToCheck(state, type) ? Applied.current : undefined;
   };
+  const observation = Applied.current?.reason === "ObserveOnly" ? Applied.current : undefined;
   return {
     Failed: {
       present: ifFalse(Applied) ?? ifFalse(RolloutSucceeded),
-      absent: hasSucceeded(state) ? RolloutSucceeded.current : undefined,
+      absent: hasSucceeded(state) ? RolloutSucceeded.current : observation,
     },
     Degraded: { present: ifFalse(Healthy), absent: isRunningHealthy(state) ? ifCurrent("Healthy", "True") : undefined },
     Unreachable: {
       present: release.status?.conditions?.find(({ reason }) => reason === "ClusterUnreachable"),
       absent: ifCurrent("Healthy", "True", "False"),
     },
-    Drifted: { present: ifFalse(InSync), absent: ifCurrent("InSync", "True") },
+    // After each commit, the objects differ until the other tool has deployed it.
+    Drifted: { present: isDeployedByTool(release) ? undefined : ifFalse(InSync), absent: ifCurrent("InSync", "True") },
   };
 }
 

@@ -15,14 +15,14 @@ for (const observeOnly of [true, false]) {
       const { InSync, Healthy } = state.conditions;
       return `${formatState(state)} ${InSync.current?.status} ${Healthy.current?.status}`;
     };
-    assert.equal(await read(), observeOnly ? "Paused,Observed,Matching True True" : "Ready True True");
+    assert.equal(await read(), observeOnly ? "Ready,Observed,Matching True True" : "Ready True True");
 
     simulation.kill("observer", Infinity);
     await simulation.push(files({ settings: configMap("settings", { a: "2" }) }));
-    assert.equal(await read(), `${observeOnly ? "Paused,Observed" : "Waiting"} undefined undefined`);
+    assert.equal(await read(), `${observeOnly ? "Waiting,Observed" : "Waiting"} undefined undefined`);
 
     simulation.restartProcess("observer");
-    assert.equal(await read(), observeOnly ? "Paused,Observed,Differing False True" : "Ready True True");
+    assert.equal(await read(), observeOnly ? "Differing,Observed False True" : "Ready True True");
   });
 }
 

@@ -85,7 +85,7 @@ Deno.test("the state of a Release", async (t) => {
     await untilOutput("status --state matching", /Release same .*\n.*match the Render.*\n.*convoy switch same/);
     await untilOutput(
       "status --state differing",
-      /^Paused: Release ahead .*\n.*differ from the Render\n.*convoy diff ahead/,
+      /^Differing: Release ahead .*\n.*differs from the render.*\n.*convoy diff ahead/,
     );
     assert.doesNotMatch(await untilOutput("status ahead", /differs from the Render in \/data\/value/), /Failing/);
   });

@@ -38,8 +38,10 @@ export function findApplications(
 ): FleetApplication[] {
   const groups = Map.groupBy(
     all,
-    ({ metadata, application, cluster }) =>
-      cluster === HUB_CLUSTER && !metadata.labels?.[SET_LABEL] ? metadata.uid! : `${metadata.namespace}/${application}`,
+    ({ metadata, application, origin, cluster }) =>
+      cluster === HUB_CLUSTER && !metadata.labels?.[SET_LABEL]
+        ? metadata.uid!
+        : `${metadata.namespace}/${origin || application}`,
   );
   const byKey = new Map(sets.map((set) => [`${set.metadata.namespace}/${set.metadata.name}`, set]));
   const matches = createMatcher(filter);

@@ -3,8 +3,10 @@ import { SET_LABEL } from "./applications.ts";
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { Icon, useViewport, visibleRange } from "../components/mod.ts";
+import { parseOrigin } from "../../../../shared/api/state/mod.ts";
+import { Time } from "../pages/common/time.tsx";
 import { objectHref, withQuery } from "../router.ts";
-import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
+import { type FleetRelease, getHeadword, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
 import { compareRowVersions, type ShownVersion } from "./versions.ts";
 import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
 
@@ -14,9 +16,30 @@ const MIN_COLUMN_WIDTHS: Record<Density, number> = { wide: 210, compact: 84, den
 /** With more clusters, narrow cells give no overview either, and so many of them make scrolling slow. */
 const MAX_DENSE_COLUMNS = 100;
 
-/** Selects the most detailed cells with which all columns fit. If none do, the grid scrolls. */
-function selectLayout(width: number, columns: number): { density: Density; headerWidth: number; columnWidth: number } {
-  const headerWidth = width < 600 ? 100 : 200;
+/** A generous estimate for a name's characters, and the room for the padding and a count of versions. */
+const NAME_WIDTH = { character: 8.5, padding: 30, versions: 80, max: 560 };
+const FEW_COLUMNS_WIDTH = 250;
+const MIN_CHANGE_WIDTH = 280;
+
+interface Layout {
+  density: Density;
+  headerWidth: number;
+  columnWidth: number;
+  /** Whether there is room for each application's last change. */
+  hasChanges?: boolean;
+}
+
+/**
+ * Selects the most detailed cells with which all columns fit. If none do, the grid scrolls. Spare room goes to the names,
+ * and then to the last changes.
+ */
+function selectLayout(width: number, columns: number, nameLength: number): Layout {
+  const { character, padding, versions, max } = NAME_WIDTH;
+  const wanted = Math.min(max, Math.ceil(nameLength * character) + padding + (columns > 1 ? versions : 0));
+  const headerWidth = width < 600 ? 100 : Math.max(200, Math.min(wanted, width - columns * MIN_COLUMN_WIDTHS.wide));
+  if (width - headerWidth - columns * FEW_COLUMNS_WIDTH >= MIN_CHANGE_WIDTH) {
+    return { density: "wide", headerWidth, columnWidth: FEW_COLUMNS_WIDTH, hasChanges: true };
+  }
   if (columns > MAX_DENSE_COLUMNS) return { density: "wide", headerWidth, columnWidth: MIN_COLUMN_WIDTHS.wide };
   const share = Math.floor((width - headerWidth) / columns);
   const density = (["wide", "compact"] as const).find((name) => share >= MIN_COLUMN_WIDTHS[name]) ?? "dense";
@@ -25,15 +48,16 @@ function selectLayout(width: number, columns: number): { density: Density; heade
 
 export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.Element {
   const [ref, { top, left, width, height }] = useViewport();
-  const { density, headerWidth, columnWidth } = selectLayout(width, columns.length);
+  const nameLength = useMemo(() => rows.reduce((longest, { name }) => Math.max(longest, name.length), 0), [rows]);
+  const { density, headerWidth, columnWidth, hasChanges = false } = selectLayout(width, columns.length, nameLength);
   const [firstRow, endRow] = visibleRange(top, height, ROW_HEIGHT, rows.length);
   const [firstColumn, endColumn] = visibleRange(left, width - headerWidth, columnWidth, columns.length);
-  const props = { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth };
+  const props = { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth, hasChanges };
   // The links depend on the query.
   const table = useMemo(() => <GridTable {...props} />, [...Object.values(props), location.search]);
   return (
     <div
-      class={`scroller fleet ${density}`}
+      class={`scroller fleet ${density}${hasChanges ? " with-changes" : ""}`}
       style={{ "--header": `${headerWidth}px`, "--column": `${columnWidth}px`, "--columns": String(columns.length) }}
       ref={ref}
       role="region"
@@ -54,17 +78,22 @@ interface GridTableProps {
   endColumn: number;
   density: Density;
   columnWidth: number;
+  hasChanges: boolean;
 }
 
 function GridTable(props: GridTableProps): JSX.Element {
-  const { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth } = props;
+  const { rows, columns, firstRow, endRow, firstColumn, endColumn, density, columnWidth, hasChanges } = props;
   const shown = columns.slice(firstColumn, endColumn);
   const rowGap = (count: number) =>
     count > 0 && <tr aria-hidden="true" style={{ height: `${count * ROW_HEIGHT}px` }} />;
   const columnGap = (count: number) =>
     count > 0 && <td aria-hidden="true" style={{ width: `${count * columnWidth}px`, padding: 0 }} />;
   return (
-    <table aria-rowcount={rows.length + 1} aria-colcount={columns.length + 1} onKeyDown={moveFocus}>
+    <table
+      aria-rowcount={rows.length + 1}
+      aria-colcount={columns.length + 1 + Number(hasChanges)}
+      onKeyDown={moveFocus}
+    >
       <thead>
         <tr aria-rowindex={1}>
           <th class="pinned" scope="col" aria-colindex={1}>Application</th>
@@ -80,6 +109,7 @@ function GridTable(props: GridTableProps): JSX.Element {
             </th>
           ))}
           {columnGap(columns.length - endColumn)}
+          {hasChanges && <th class="change" scope="col" aria-colindex={columns.length + 2}>Last change</th>}
         </tr>
       </thead>
       <tbody>
@@ -90,11 +120,38 @@ function GridTable(props: GridTableProps): JSX.Element {
             {columnGap(firstColumn)}
             <Cells row={row} columns={shown} firstColumn={firstColumn} density={density} />
             {columnGap(columns.length - endColumn)}
+            {hasChanges && <ChangeCell row={row} index={columns.length + 2} />}
           </tr>
         ))}
         {rowGap(rows.length - endRow)}
       </tbody>
     </table>
+  );
+}
+
+/** Shows the latest change on any of the row's clusters. */
+function ChangeCell({ row, index }: { row: Line; index: number }): JSX.Element {
+  const changes = [...row.releases.values()].flatMap(({ lastChange }) => lastChange ?? []);
+  const { time, author, subject } = changes.sort((a, b) => Date.parse(b.time) - Date.parse(a.time))[0] ?? {};
+  return (
+    <td class="change" aria-colindex={index}>
+      {subject && (
+        <div class="truncate" title={subject}>
+          <bdi>{subject}</bdi>
+        </div>
+      )}
+      {time && (
+        <div class="muted truncate">
+          {!subject && "Rendered "}
+          <Time at={time} />
+          {author && (
+            <>
+              {" "}by <bdi>{author}</bdi>
+            </>
+          )}
+        </div>
+      )}
+    </td>
   );
 }
 
@@ -110,7 +167,9 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
   const { metadata } = all[0]!;
   const hasSet = metadata.labels?.[SET_LABEL] !== undefined;
   const count = all.filter((release) => release.state === state).length;
-  const word = all.find((release) => release.state === state)?.words[0] ?? state;
+  const example = all.find((release) => release.state === state);
+  const word = example ? getHeadword(example) : state;
+  const origin = parseOrigin(all[0]!.origin);
   const { counts } = compareRowVersions(row);
   return (
     <th class="pinned" scope="row" aria-colindex={1}>
@@ -140,7 +199,7 @@ function renderRowHeader(row: Line, href: string): JSX.Element {
           {word}
           {count > 0 && count < all.length && ` on ${count} of ${all.length}`}
         </span>
-        <span class="namespace">{` · ${metadata.namespace}`}</span>
+        <span class="namespace">{` · ${origin ? `${origin.kind} in ${origin.namespace}` : metadata.namespace}`}</span>
       </div>
     </th>
   );
@@ -227,6 +286,7 @@ function renderCell({ release, version, density }: CellProps): JSX.Element {
   const { metadata: { namespace = "", name }, statuses, tones, words, chart, images } = release;
   // The symbol already shows the state, so a narrow cell has room for the flags only.
   const shownWords = density === "compact" && words.length > 1 ? words.slice(1) : words;
+  const isObserved = words.includes("Observed");
   const { running, rollout } = version;
   const shownText = [running, rollout && `→ ${rollout.label}`, shownWords.join(", ")].filter(Boolean).join(" ");
   const label = [
@@ -237,11 +297,16 @@ function renderCell({ release, version, density }: CellProps): JSX.Element {
     // Speech input finds a link by its visible text.
     shownText,
   ].filter(Boolean);
-  const signals = (density === "wide" ? tones : [TONES[words[0]!]]).map((tone, i) => (
-    <span key={i} class={`signal tone-${tone}`}>
-      <Icon name={tone} />
-    </span>
-  ));
+  const signals = (density === "wide" ? tones : [TONES[words[0]!]]).map((tone, i) =>
+    // An observed Release has no apply and no rollout whose result could be outstanding.
+    isObserved && density === "wide" && tone === "unknown" && (i === 0 || i === 3)
+      ? <span key={i} class="signal unused" />
+      : (
+        <span key={i} class={`signal tone-${tone}`}>
+          <Icon name={tone} />
+        </span>
+      )
+  );
   return (
     <a
       class="signals"

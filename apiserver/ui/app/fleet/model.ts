@@ -1,9 +1,11 @@
 /** Turns the table of Releases into the Fleet's grid. @module */
 import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
+  type LastChange,
   OVERALL_STATES,
   type OverallState,
   parseAwaitedParent,
+  parseOrigin,
   parseStepRevision,
   STATE_WORDS,
   type StateWord,
@@ -29,7 +31,7 @@ export const TONES: Record<StateWord | typeof CHILD_FAILING, Tone> = {
   Drifted: "warn",
   Stopped: "paused",
   Retired: "paused",
-  Observed: "paused",
+  Observed: "unknown",
   Pinned: "paused",
   Mutated: "paused",
   Frozen: "paused",
@@ -48,6 +50,9 @@ export function parseStateFilter(text: string): StateWord | undefined {
 
 export interface FleetRelease extends KubeObject {
   application: string;
+  /** The Argo CD or Flux object, as `KIND NAMESPACE/NAME`, or "". It tells apart applications with one name. */
+  origin: string;
+  lastChange?: LastChange | undefined;
   cluster: string;
   /** The cells of these columns. See `formatVersionChange` for the form of the last three. */
   revision: string;
@@ -87,7 +92,8 @@ export function createTableFormat(): ListFormat<FleetRelease> {
       return (rows ?? []).map(({ cells, object: { metadata } }) => {
         const cell = (title: string) => cells[columns.indexOf(title)] ?? "";
         const cluster = cell("Cluster");
-        const application = findApplication(metadata, cluster);
+        const origin = cell("Origin");
+        const application = parseOrigin(origin)?.name ?? findApplication(metadata, cluster);
         const statuses = SIGNAL_TITLES.map((title) => cell(title) || "Unknown");
         const words = (cell("State") || guessState(statuses)).split(",") as StateWord[];
         return {
@@ -95,6 +101,10 @@ export function createTableFormat(): ListFormat<FleetRelease> {
           kind: "Release",
           metadata,
           application,
+          origin,
+          lastChange: cell("Changed")
+            ? { time: cell("Changed"), author: cell("Author"), subject: cell("Subject") }
+            : undefined,
           cluster,
           revision: cell("Revision"),
           version: cell("Version"),
@@ -145,9 +155,14 @@ export function hasState({ words, statuses }: FleetRelease, wanted: StateWord): 
   return words.includes(wanted) || (wanted === "Stale" && statuses.includes("Stale"));
 }
 
-/** Whether the Release is anything other than ready and following its source. */
+/** Whether the Release is anything other than ready and following its source, or matching it. */
 export function isNotable({ state, words }: FleetRelease): boolean {
-  return state !== "Ready" || words.length > 1;
+  return state !== "Ready" || words.slice(1).some((word) => word !== "Observed" && word !== "Matching");
+}
+
+/** Returns the word for a Release's state. `Ready` alone would not say that an observed one matches Git. */
+export function getHeadword({ words }: FleetRelease): FleetRelease["words"][number] {
+  return words[0] === "Ready" && words.includes("Matching") ? "Matching" : words[0]!;
 }
 
 /** A row or a column of the grid. */
@@ -202,9 +217,9 @@ export function buildGrid(applications: readonly FleetApplication[]): { rows: Li
   }
   for (const { releases, state } of applications) {
     for (const release of releases) {
-      const { application, cluster, metadata: { namespace, name } } = release;
+      const { application, origin, cluster, metadata: { namespace, name } } = release;
       // A second Release of an application on the same cluster gets its own row.
-      const shared = `${namespace}/${application}`;
+      const shared = `${namespace}/${origin || application}`;
       const isTaken = rows.get(shared)?.releases.has(cluster);
       const key = isTaken ? `${shared}/${name}` : shared;
       add(rows, key, application, cluster, release, state);

@@ -36,6 +36,7 @@ const TONES: Record<Placement | "Superseded", Tone> = {
   Superseded: "paused",
   Unchanged: "paused",
   Stopped: "paused",
+  Observed: "unknown",
 };
 const POLL_MS = 3_000;
 /** An open page uses at most about a twentieth of the API server's time, however large the fleet is. */

@@ -17,7 +17,6 @@ import {
   type FleetApplication,
   type FleetRelease,
   hasState,
-  isNotable,
   parseStateFilter,
   SIGNAL_TITLES,
   sortByUrgency,
@@ -188,14 +187,15 @@ function Filters(
   const applications = found.filter((one) =>
     !isRoot(one) && (one.set || !one.releases.every((release) => effects.parents.has(release)))
   );
-  const notable = found.flatMap(({ releases }) => releases.filter(isNotable));
-  const flags = FLAGS.filter((flag) => flag !== "Paused" && flag !== "Drifted")
-    .map((flag) => [flag, notable.filter((release) => hasState(release, flag)).length] as const)
+  const flagged = found.flatMap(({ releases }) => releases.filter(({ words }) => words.length > 1));
+  const flags = FLAGS.filter((flag) => flag !== "Paused" && flag !== "Drifted" && flag !== "Differing")
+    .map((flag) => [flag, flagged.filter((release) => hasState(release, flag)).length] as const)
     .filter(([flag, total]) => total > 0 || flag === state);
+  const isObserving = flagged.some((release) => hasState(release, "Observed"));
   return (
     <div class="toolbar">
       <div class="tiles" role="group" aria-label="Filter by state">
-        {OVERALL_STATES.map((name) => {
+        {OVERALL_STATES.filter((name) => name !== "Differing" || name === state || isObserving).map((name) => {
           const tone = TONES[name];
           const total = filterByState(applications, name).length;
           return (

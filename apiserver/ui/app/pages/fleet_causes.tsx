@@ -102,7 +102,7 @@ function listReleaseEntries(
     (release) =>
       isUnreachable(release)
         ? release.cluster
-        : `${release.metadata.namespace}/${release.application} ${release.words} ${release.statuses}`,
+        : `${release.metadata.namespace}/${release.origin || release.application} ${release.words} ${release.statuses}`,
   );
   return [...groups.values()].map(([release, ...others]) => ({
     state: release!.state,
@@ -139,12 +139,13 @@ function Cause(
   const word = isHeld ? notices[0]?.title : undefined;
   const action = data && releaseActions(data, undefined).find(({ id }) => id === notices[0]?.actionId);
   const page = objectHref(RELEASES, namespace, name);
-  const hasExplanation = notices.length === 0 && (cause?.type !== "InSync" || state === "Drifted");
+  const isDifferent = state === "Drifted" || state === "Differing";
+  const hasExplanation = notices.length === 0 && (cause?.type !== "InSync" || isDifferent);
   const explanation = hasExplanation ? causeHref(namespace, name, cause) : page;
-  const label = state === "Drifted" ? "View values" : "View log and events";
+  const label = isDifferent ? "View values" : "View log and events";
   return (
     <li>
-      <Badge tone={TONES[word ?? state]}>{word ?? cause?.reason ?? state}</Badge>
+      <Badge tone={TONES[word ?? state]}>{word ?? (state === "Differing" ? state : cause?.reason) ?? state}</Badge>
       <span class="subject">
         <a class="truncate" href={page}>{name}</a>
         {others > 0 && (

@@ -7,6 +7,7 @@ import type { Release } from "../../../../../shared/api/mod.ts";
 import {
   describeFailureOrigin,
   describeImages,
+  describeOrigin,
   type Failure as RecordedFailure,
   formatVersionChange,
   hookObject,
@@ -40,7 +41,7 @@ const MAX_PROBLEMS = 5;
 export function Overview(
   { release, inventory, stale }: { release: Release; inventory: Loaded<Inventory>; stale: StaleCauses },
 ): JSX.Element {
-  const { spec: { source, render, drift }, status = {} } = release;
+  const { spec: { source, render, drift, convertedFrom }, status = {} } = release;
   const rollout = status.history?.map(withChangingCommit).at(-1);
   const { lifecycle } = status;
   const state = readReleaseState(release, stale);
@@ -86,6 +87,8 @@ export function Overview(
         <Section title="Settings">
           <Fields
             values={{
+              Origin: convertedFrom && describeOrigin(convertedFrom),
+              Differences: convertedFrom?.differences?.map((text) => <p key={text}>{text}</p>),
               Path: source.git?.path ?? source.oci?.path,
               Chart: source.chart && `${source.chart.name} ${source.chart.version}`,
               Artifact: source.oci?.repository,

@@ -1,0 +1,50 @@
+/** Presents where a converted Release comes from, and its last change. @module */
+import type { ConvertedFrom } from "../kinds/release_conversion.ts";
+import type { Release } from "../kinds/types.ts";
+
+export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo CD", Flux: "Flux" };
+
+/** Returns a text such as `HelmRelease media/sonarr`, which is also the form of `convertedFrom.parents`. */
+export function formatOrigin({ kind, namespace, name }: ConvertedFrom): string {
+  return `${kind} ${namespace}/${name}`;
+}
+
+/** Reverses {@link formatOrigin}. */
+export function parseOrigin(text: string): Pick<ConvertedFrom, "kind" | "namespace" | "name"> | undefined {
+  const [, kind = "", namespace = "", name] = /^(\S+) ([^/]*)\/(.+)$/.exec(text) ?? [];
+  return name === undefined ? undefined : { kind, namespace, name };
+}
+
+export function describeOrigin(from: ConvertedFrom): string {
+  const { tool, file, parents: [parent] = [] } = from;
+  return `${TOOL_NAMES[tool]} ${formatOrigin(from)}${file ? ` in ${file}` : ""}${parent ? `, from ${parent}` : ""}`;
+}
+
+/** Returns why the object cannot be converted, with its file. */
+export function describeConversionError({ spec }: Pick<Release, "spec">): string | undefined {
+  const { error, file } = spec.convertedFrom ?? {};
+  return error !== undefined && file && !error.includes(file) ? `${file}: ${error}` : error;
+}
+
+export interface LastChange {
+  time: string;
+  revision?: string | undefined;
+  author?: string | undefined;
+  subject?: string | undefined;
+}
+
+/** Returns the last rollout, or for an observing Release the last change of its Render. */
+export function readLastChange({ status }: Release): LastChange | undefined {
+  const { observedSince, next, history } = status ?? {};
+  if (observedSince) {
+    return next && { time: next.time, revision: next.changedBy?.revision, ...next.changedBy?.commit };
+  }
+  const last = history?.at(-1);
+  if (!last) return undefined;
+  const { revision, commit } = last.changedBy ?? last;
+  // A request, such as a rollback, is its user's change. A parent only passes a commit on.
+  const isRequest = last.by !== undefined && !last.by.startsWith("system:");
+  return isRequest || !commit
+    ? { time: last.startedAt, author: isRequest ? last.by : undefined, subject: last.trigger }
+    : { time: last.startedAt, revision, ...commit };
+}

@@ -1,0 +1,56 @@
+/** The result of a commit in applications that another tool deploys. */
+import assert from "node:assert/strict";
+import { BROKEN, notes } from "../reporting/commit_cases.ts";
+import { content, converted, testObserved } from "./observed_children.ts";
+
+const RENDERED = "success: Left to Argo CD to deploy. Rendered for 1 application";
+
+testObserved("only the commit that breaks an observed application fails", {}, async (shop, fleet) => {
+  const [good] = await shop.push(content("web", "2"));
+  await shop.expectStatus(good, RENDERED);
+  const report = await shop.run(`status --revision ${good}`);
+  assert.match(report, /^web.prod: Observed\n +c1 +observed, not deployed by Convoy\n +Argo CD deploys .* differ/m);
+
+  const [before, broken, other] = await shop.push(notes("1"), { "web/app.yaml": BROKEN }, content("db", "2"));
+  await shop.expectStatus(before, "success: Changes no application");
+  await shop.expectStatus(broken, "failure: 1 of 1 Release failed: web.prod. .*app.yaml");
+  await shop.expectStatus(other, RENDERED);
+  assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*web.prod could not render .*app.yaml/m);
+  assert.match(await shop.run(`wait root --revision ${other}`), /warning: Release default\/web.prod is failing/);
+  assert.match(await shop.run("wait root"), /warning: Release default\/web.prod is not rendered/);
+  assert.match(await shop.run(`status web --revision ${broken}`), /^web.prod: Failed/m);
+  assert.match(await shop.run("status web"), new RegExp(`cannot be rendered since ${broken!.slice(0, 7)}`));
+
+  const [later] = await shop.push({ "web/more.yaml": "" });
+  await shop.expectStatus(later, "success: Left to Argo CD to deploy. Not rendered for web.prod");
+  const [fix] = await shop.push(content("web", "3"));
+  await shop.expectStatus(fix, RENDERED);
+  await shop.expectStatus(broken, "failure");
+  assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*app.yaml/m);
+  await shop.run(`wait root --revision ${good}`);
+});
+
+testObserved("a failed conversion is the result of its own commit, and an old fault keeps none pending", {
+  ...converted("plugin", { error: "uses a plugin" }),
+  ...converted("remote", {}, { cluster: { name: "unknown" } }),
+  ...converted("chart", {}, { source: { chart: { registry: "absent", name: "chart", version: "1.0.0" } } }),
+}, async (shop, fleet) => {
+  await shop.run("wait root");
+  await fleet.cli("pause", "db.prod");
+  const chart = { source: { chart: { registry: "absent", name: "chart", version: "2.0.0" } } };
+  const [old] = await shop.push({
+    ...content("plugin", "2"),
+    ...content("remote", "2"),
+    ...content("db", "2"),
+    ...converted("chart", {}, chart),
+  });
+  await shop.expectStatus(old, "success: .*Not rendered for chart.prod, plugin.prod, remote.prod");
+
+  const [, broken, other] = await shop.push(notes("1"), converted("web", { error: "has no path" }), notes("2"));
+  await shop.expectStatus(broken, "failure: .*argo/web.yaml: has no path");
+  await shop.expectStatus(other, "success");
+  const [added] = await shop.push(converted("api", { error: "has no source" }));
+  await shop.expectStatus(added, "failure: .*argo/api.yaml: has no source");
+  const [fix] = await shop.push(converted("web"));
+  await shop.expectStatus(fix, "success: .*Rendered for 1 application");
+});

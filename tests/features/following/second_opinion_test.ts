@@ -1,0 +1,87 @@
+/** A difference from what the other tool reports as synced points to the conversion. */
+import assert from "node:assert/strict";
+import { reportsSynced } from "../../../observer/drift/second_opinion.ts";
+import { RELEASES } from "../../../shared/api/mod.ts";
+import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
+import { notes } from "../reporting/commit_cases.ts";
+import { content, converted, deploy, testObserved } from "./observed_children.ts";
+
+const APPLICATIONS: Resource = {
+  group: "argoproj.io",
+  version: "v1alpha1",
+  plural: "applications",
+  kind: "Application",
+  namespaced: true,
+};
+const CRDS: Resource = {
+  group: "apiextensions.k8s.io",
+  version: "v1",
+  plural: "customresourcedefinitions",
+  kind: "CustomResourceDefinition",
+  namespaced: false,
+};
+const WRONG = /Argo CD reports this revision as synced, so the conversion is probably wrong/;
+
+testObserved("a difference blames the conversion only once the tool and its parent have the commit", {
+  ...converted("web", { namespace: "default", parents: ["Application default/apps"] }),
+}, async (shop, fleet) => {
+  const { client } = fleet.platform.clusters["c1"]!;
+  const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
+  await client.create(CRDS, {
+    apiVersion: "apiextensions.k8s.io/v1",
+    kind: CRDS.kind,
+    metadata: { name: "applications.argoproj.io" },
+    spec: {
+      group: APPLICATIONS.group,
+      scope: "Namespaced",
+      names: { plural: APPLICATIONS.plural, kind: APPLICATIONS.kind },
+      versions: [{ name: APPLICATIONS.version, served: true, storage: true, schema }],
+    },
+  } as KubeObject);
+  async function report(name: string, revision: string | undefined): Promise<string> {
+    const object = {
+      apiVersion: "argoproj.io/v1alpha1",
+      kind: "Application",
+      metadata: { namespace: "default", name },
+    };
+    const status = { sync: { status: "Synced", revision } };
+    await client.apply(APPLICATIONS, { ...object, status } as KubeObject, { fieldManager: "argocd-controller" });
+    await fleet.run(65);
+    return await fleet.describe(RELEASES, "web.prod", "InSync");
+  }
+  const [commit] = await shop.push(content("web", "2"));
+  await report("apps", "0".repeat(40));
+  assert.match(await report("web", commit), /^Drifted: (?!.*conversion)/);
+  assert.match(await report("apps", commit), WRONG);
+  await shop.push(notes("new"));
+  assert.match(await shop.run("status"), WRONG);
+  await deploy(fleet, "web", "2");
+  await fleet.until(() => fleet.describe(RELEASES, "web.prod", "InSync"), /^InSync: (?!.*conversion)/);
+  await shop.push(content("web", "3"));
+  assert.match(await report("apps", commit), /^Drifted: (?!.*conversion)/);
+});
+
+Deno.test("each tool's status names the synced revision in its own way", () => {
+  const hash = "4f2a9c1b0e".repeat(4);
+  const commit = `main@sha1:${hash}`;
+  const chart = `1.2.3@sha256:${"ab".repeat(32)}`;
+  const ready = { observedGeneration: 2, conditions: [{ type: "Ready", status: "True" }] };
+  const cases: [string, object, string, boolean][] = [
+    ["Application", { sync: { status: "Synced", revision: hash } }, commit, true],
+    ["Application", { sync: { status: "OutOfSync", revision: hash } }, commit, false],
+    ["Application", { sync: { status: "Synced", revisions: [hash, "1.2.3"] } }, chart, true],
+    ["Application", { sync: { status: "Synced", revision: "1.2.30" } }, chart, false],
+    ["Application", {}, chart, false],
+    ["Kustomization", { ...ready, lastAppliedRevision: `refs/heads/main@sha1:${hash}` }, commit, true],
+    ["Kustomization", { ...ready, lastAppliedRevision: `latest@sha256:${"ab".repeat(32)}` }, chart, true],
+    ["Kustomization", { ...ready, lastAttemptedRevision: commit }, commit, false],
+    ["Kustomization", { ...ready, lastAppliedRevision: commit, observedGeneration: 1 }, commit, false],
+    ["HelmRelease", { ...ready, lastAttemptedRevision: "1.2.3+abababababab" }, chart, true],
+    ["HelmRelease", { ...ready, lastAttemptedRevision: `1.0.0+${hash.slice(0, 12)}` }, commit, true],
+    ["HelmRelease", { ...ready, lastAttemptedRevision: "1.2.3", conditions: [] }, chart, false],
+  ];
+  for (const [kind, status, revision, expected] of cases) {
+    const object = { apiVersion: "", kind, metadata: { name: "web", generation: 2 }, status };
+    assert.equal(reportsSynced(object, revision), expected, JSON.stringify(object));
+  }
+});
