@@ -6,6 +6,8 @@ import {
   type EngineLimits,
   type Engines,
   findMissingTarget,
+  type HelmJob,
+  type HelmOutput,
   listSources,
   type ManifestFile,
   prepareRender,
@@ -71,6 +73,12 @@ export abstract class Checkout implements SourceFiles {
     view: FolderView = {},
   ): Promise<BuiltFolder> {
     return this.buildFrom(this.select(view), path, settings, context, view);
+  }
+
+  /** Runs a chart that is not among the files. @throws EngineError, EngineFailure */
+  runChart(job: HelmJob): Promise<HelmOutput> {
+    const { engines, limits } = this.getTools();
+    return engines.helm(job, limits);
   }
 
   protected select({ isIncluded = () => true }: FolderView): SourceFiles {

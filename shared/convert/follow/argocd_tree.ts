@@ -1,10 +1,10 @@
 /** Finds what Argo CD reaches from its first Applications and ApplicationSets. @module */
-import { cloneJson, isObject, type JsonObject } from "../../base/json/mod.ts";
+import { cloneJson, isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { RenderError, type RenderSettings } from "../../render/pipeline/mod.ts";
 import { convertApplication, PluginError } from "../argocd/application/application.ts";
 import { generateApplications } from "../argocd/application_set/generate.ts";
 import { Clusters } from "../argocd/clusters.ts";
-import { getConfigurationType, isReplaced } from "../argocd/kinds.ts";
+import { getConfigurationType, isReplaced, PARAMETERS } from "../argocd/kinds.ts";
 import { type BuiltFolder, isWithin } from "../checkout.ts";
 import { Conversion, type Spec } from "../conversion.ts";
 import { describeRenderError } from "../credentials.ts";
@@ -22,6 +22,8 @@ export interface Entry extends InputObject {
   notes: string[];
   /** Why its children are unknown. */
   problem?: string;
+  /** Why its ApplicationSet neither creates nor updates it. */
+  rejection?: string | undefined;
   /** Whether only its name is known, because its parent has a problem. Its Releases stay as they are. */
   isKept?: boolean;
 }
@@ -59,7 +61,7 @@ class TreeWalker {
     const queue = [...roots];
     while (queue.length > 0) {
       // A generator may read a cluster Secret that an Application applies.
-      const [entry] = queue.splice(Math.max(0, queue.findIndex((one) => !isSet(one))), 1) as [Entry];
+      const [entry] = queue.splice(Math.max(0, queue.findIndex((one) => !readsClusters(one))), 1) as [Entry];
       if (entry.object.kind === "AppProject" || entry.isKept) continue;
       await this.#expand(entry);
       queue.push(...entry.children);
@@ -85,6 +87,7 @@ class TreeWalker {
   /** Returns Argo CD's objects that the entry applies or generates, or else those of its last successful build. */
   async #find(entry: Entry): Promise<readonly InputObject[]> {
     try {
+      if (entry.rejection) throw new ConversionError(entry.rejection);
       if (countAncestors(entry) > MAX_DEPTH) {
         throw new ConversionError(`it is nested more than ${MAX_DEPTH} levels deep`);
       }
@@ -96,21 +99,36 @@ class TreeWalker {
     } catch (error) {
       if (!(error instanceof ConversionError || error instanceof RenderError)) throw error;
       entry.problem = error instanceof RenderError ? describeRenderError(error) : error.message;
-      const outline = this.following.recall(entry);
-      if (outline) this.following.remember(entry, outline);
-      return outline?.objects ?? [];
+      return this.#keepOutline(entry);
     }
   }
 
   async #generate(entry: Entry): Promise<InputObject[]> {
     const { following } = this;
-    const { applications, notes } = await generateApplications(entry.object, {
+    const configuration = [...this.#configuration.values()].map(({ object }) => object);
+    const parameters = configuration.find((object) => getNamespacedName(object).name === PARAMETERS)?.data;
+    const { applications, problem, notes, files } = await generateApplications(entry.object, {
       findFiles: (url, revision) => following.isFollowed(url, revision) ? following.checkout : undefined,
-      clusterSecrets: [...this.#configuration.values()].map(({ object }) => object)
-        .filter((object) => getConfigurationType(object) === "cluster"),
+      clusterSecrets: configuration.filter((object) => getConfigurationType(object) === "cluster"),
+      parameters: isObject(parameters) ? parameters : {},
+      runChart: (job) => following.checkout.runChart(job),
+      awaitTimeSlice: async () => await following.clock.awaitTimeSlice?.(),
     });
     entry.notes.push(...notes);
-    return applications.map((object) => withNamespace({ object, location: entry.location }, entry.object));
+    this.#paths.set(entry, files);
+    const found = applications.map(({ object, rejection }) =>
+      withNamespace({ object, rejection, location: entry.location } as Entry, entry.object)
+    );
+    if (problem === undefined) return found;
+    entry.problem = problem;
+    const keys = new Set(found.map(({ object }) => getObjectKey(object)));
+    return [...found, ...this.#keepOutline(entry).filter(({ object }) => !keys.has(getObjectKey(object)))];
+  }
+
+  #keepOutline(entry: Entry): readonly InputObject[] {
+    const outline = this.following.recall(entry);
+    if (outline) this.following.remember(entry, outline);
+    return outline?.objects ?? [];
   }
 
   async #build(entry: Entry): Promise<InputObject[]> {
@@ -236,6 +254,10 @@ class TreeWalker {
 
 function isSet({ object }: InputObject): boolean {
   return object.kind === "ApplicationSet";
+}
+
+function readsClusters(entry: InputObject): boolean {
+  return isSet(entry) && stringifyJson(entry.object).includes('"clusters":');
 }
 
 function isHolder(entry: Entry): boolean {

@@ -7,6 +7,8 @@ import {
   cleanPath,
   EngineFailure,
   type Engines,
+  type HelmJob,
+  type HelmOutput,
   type ManifestFile,
   ReadMemo,
   type RenderContext,
@@ -73,11 +75,7 @@ export class ArtifactCheckout extends Checkout {
     context: Partial<RenderContext> = {},
     view: FolderView = {},
   ): Promise<BuiltFolder> {
-    await this.clock.awaitTimeSlice?.();
-    if (++this.#builds > MAX_BUILDS || this.#bytes > MAX_BUILT_BYTES || this.clock.monotonic() > this.#deadline) {
-      const limits = `${MAX_BUILDS} builds, ${MAX_BUILT_BYTES / 2 ** 20} MiB or ${MAX_TIME_MS / 60_000} minutes`;
-      throw new ConversionError(`the conversion has exceeded ${limits}: divide the repository among several roots`);
-    }
+    await this.#countBuild();
     const key = sha256(canonicalJson([path, settings, context, [...view.replaced ?? []], view.mentions?.source ?? ""]));
     const { result, bytes } = await builds.get(key, this.select(view), async (files) => {
       try {
@@ -92,5 +90,18 @@ export class ArtifactCheckout extends Checkout {
     this.#bytes += bytes;
     if (result instanceof RenderError) throw result;
     return result;
+  }
+
+  override async runChart(job: HelmJob): Promise<HelmOutput> {
+    await this.#countBuild();
+    return await super.runChart(job);
+  }
+
+  async #countBuild(): Promise<void> {
+    await this.clock.awaitTimeSlice?.();
+    if (++this.#builds > MAX_BUILDS || this.#bytes > MAX_BUILT_BYTES || this.clock.monotonic() > this.#deadline) {
+      const limits = `${MAX_BUILDS} builds, ${MAX_BUILT_BYTES / 2 ** 20} MiB or ${MAX_TIME_MS / 60_000} minutes`;
+      throw new ConversionError(`the conversion has exceeded ${limits}: divide the repository among several roots`);
+    }
   }
 }

@@ -59,7 +59,7 @@ export class Following extends Collector {
   readonly #outlines = new Map<string, Outline>();
   #earlierOutlines: Map<string, Outline> | undefined;
 
-  constructor(readonly root: Root, readonly checkout: Checkout, private readonly clock: Clock) {
+  constructor(readonly root: Root, readonly checkout: Checkout, readonly clock: Clock) {
     super();
     const { cluster, objects } = root.settings;
     this.input = { checkouts: [checkout], isLive: false };

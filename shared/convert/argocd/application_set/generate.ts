@@ -1,18 +1,130 @@
 /** Evaluates an ApplicationSet to its Applications. @module */
-import type { JsonObject } from "../../../base/json/mod.ts";
-import type { SourceFiles } from "../../../render/pipeline/mod.ts";
-import { ConversionError } from "../../fields.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
+import { mergePatch } from "../../../kube/patch/mod.ts";
+import { Fields } from "../../fields.ts";
+import { GROUP } from "../kinds.ts";
+import { describeFile, ExternalGenerator, type GeneratorInputs, Generators, getGeneratorType } from "./generators.ts";
+import { readYaml } from "./git_generator.ts";
+import { findRandomFunction } from "./go_chart.ts";
+import { Templates } from "./templates.ts";
 
-export interface GeneratorInputs {
-  /** Returns the files of a repository at a revision, if they are available. */
-  findFiles(url: string, revision: string): SourceFiles | undefined;
-  clusterSecrets: readonly JsonObject[];
+export interface GeneratedApplication {
+  object: JsonObject;
+  /** Why Argo CD neither creates nor updates it. */
+  rejection?: string;
 }
 
-/** @throws ConversionError */
-export function generateApplications(
-  _set: JsonObject,
-  _inputs: GeneratorInputs,
-): Promise<{ applications: JsonObject[]; notes: string[] }> {
-  return Promise.reject(new ConversionError("a following root does not evaluate its generators"));
+export interface Generated {
+  applications: GeneratedApplication[];
+  /** Why the list is incomplete. Those that are missing must stay as they are. */
+  problem?: string | undefined;
+  /** How the Applications may differ from their Releases. */
+  notes: string[];
+  /** The files that its generators have read. */
+  files: string[];
+}
+
+export const CASCADE = "resources-finalizer.argocd.argoproj.io";
+const NAME = /^(?=.{1,253}$)[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
+
+/** @throws ConversionError if Argo CD would change none of the set's Applications */
+export async function generateApplications(set: JsonObject, inputs: GeneratorInputs): Promise<Generated> {
+  const fields = new Fields(set);
+  const spec = fields.at("spec");
+  const templates = new Templates(spec, inputs);
+  const generators = new Generators(templates, inputs);
+  const applications = new Map<string, GeneratedApplication & { origin: string }>();
+  let problem: string | undefined;
+  if (!spec.has("generators")) spec.fail("generators", "is required");
+  for (const entry of spec.items("generators")) {
+    const all = await generators.generate(entry).catch((error) => {
+      if (!(error instanceof ExternalGenerator)) throw error;
+      problem ??= error.message;
+      return [];
+    });
+    const template = [readTemplate(spec, entry), spec.string("templatePatch") ?? ""];
+    const rendered = await templates.render("spec.template", all.map((parameters) => ({ template, parameters })));
+    for (const [i, [own, patch]] of (rendered as [JsonObject, string][]).entries()) {
+      await inputs.awaitTimeSlice();
+      const { file } = all[i]!;
+      const origin = file ?? entry.path;
+      const object = createApplication(
+        fields,
+        own,
+        readYaml(patch, `the result of spec.templatePatch${describeFile(file)}`),
+      );
+      const name = new Fields(object, "spec.template").string("metadata.name") ?? "";
+      const earlier = applications.get(name);
+      if (!NAME.test(name)) problem ??= `${origin} yields the invalid Application name "${name.slice(0, 100)}"`;
+      else if (!earlier) applications.set(name, { object, origin });
+      else {
+        const origins = [...new Set([earlier.origin, origin])].join(" and ");
+        earlier.rejection ??= `its ApplicationSet generates this name twice, from ${origins}`;
+      }
+    }
+  }
+  return {
+    applications: [...applications.values()],
+    problem,
+    files: [...generators.files],
+    notes: [...generators.notes, ...listNotes(spec, inputs)],
+  };
+}
+
+/** Returns the set's template with that of one top-level generator. */
+export function readTemplate(spec: Fields, entry: Fields): JsonObject {
+  const own = entry.key(getGeneratorType(entry)).object("template") ?? {};
+  return overlay(spec.object("template") ?? spec.fail("template", "is required"), own) as JsonObject;
+}
+
+/** A stored generator has a template of empty fields, which override nothing. */
+function overlay(base: JsonValue | undefined, own: JsonValue | undefined): JsonValue | undefined {
+  if (!isObject(own)) return !own || (Array.isArray(own) && own.length === 0) ? base : own;
+  const merged = new Map<string, JsonValue | undefined>(Object.entries(isObject(base) ? base : {}));
+  for (const [key, value] of Object.entries(own)) {
+    // Argo CD does not look into Helm values.
+    merged.set(key, key === "valuesObject" ? value ?? merged.get(key) : overlay(merged.get(key), value));
+  }
+  return Object.fromEntries([...merged].filter(([, value]) => value !== undefined)) as JsonObject;
+}
+
+function createApplication(set: Fields, template: JsonObject, patch: JsonValue): JsonObject {
+  const written = new Fields(template, "spec.template");
+  const project = written.string("spec.project");
+  const finalizers = written.strings("metadata.finalizers");
+  if (finalizers.length === 0 && !set.boolean("spec.syncPolicy.preserveResourcesOnDeletion")) finalizers.push(CASCADE);
+  if (patch !== null && !isObject(patch)) set.fail("spec.templatePatch", "must yield a map");
+  // Finalizers are the only list that a patch extends, and it cannot change the project.
+  const added = new Fields(patch, "spec.templatePatch").strings("metadata.finalizers");
+  const patched = mergePatch(mergePatch(template, patch ?? {}), {
+    metadata: {
+      namespace: set.string("metadata.namespace") ?? null,
+      finalizers: [...new Set([...finalizers, ...added])],
+    },
+    spec: { project: project ?? null },
+  }) as JsonObject;
+  return { ...patched, apiVersion: `${GROUP}/v1alpha1`, kind: "Application" };
+}
+
+/** Names the settings with which Argo CD's Applications lag behind what the set generates. */
+function listNotes(spec: Fields, { parameters }: GeneratorInputs): string[] {
+  const global = parameters["applicationsetcontroller.policy"];
+  const mayOverride = String(parameters["applicationsetcontroller.enable.policy.override"] || !global) === "true";
+  const policy = (mayOverride && spec.string("syncPolicy.applicationsSync")) || global || "sync";
+  const texts = spec.boolean("goTemplate") ? listStrings(spec.peek()) : [];
+  const random = texts.map(findRandomFunction).find(Boolean);
+  return [
+    spec.string("strategy.type") === "RollingSync" &&
+    "its ApplicationSet has a RollingSync strategy: Argo CD syncs the Applications in steps, which Releases do not follow",
+    policy !== "sync" &&
+    `its ApplicationSet has the applicationsSync policy ${policy}: Convoy updates and removes Releases with every commit`,
+    spec.items("ignoreApplicationDifferences").length > 0 &&
+    "its ApplicationSet has ignoreApplicationDifferences: Convoy does not see changes made directly to the Application",
+    random && `its ApplicationSet calls ${random}, whose result differs each time: Convoy uses a fixed value`,
+  ].filter((note) => typeof note === "string");
+}
+
+function listStrings(value: JsonValue | undefined): string[] {
+  if (typeof value === "string") return [value];
+  return typeof value === "object" && value !== null ? Object.values(value).flatMap(listStrings) : [];
 }

@@ -64,6 +64,14 @@ export class EngineFailure extends Error {
   }
 }
 
+/** Splits a template's error into its innermost cause and the files that led to it, outermost first. */
+export function parseTemplateError(message: string): { stack: { name: string; line: number }[]; cause: string } {
+  return {
+    stack: [...message.matchAll(/\/templates\/([\w.]+):(\d+)/g)].map(([, name, at]) => ({ name: name!, line: +at! })),
+    cause: message.trim().split("\n").at(-1)!.replace(/^.*(\/templates\/[^)]*\)|>): /, "").trim(),
+  };
+}
+
 export function isEncodingError(message: string): boolean {
   return /\butf-?(8|16)\b|control characters are not allowed|invalid Unicode character/i.test(message);
 }
