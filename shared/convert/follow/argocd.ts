@@ -2,6 +2,7 @@
 import { cloneJson, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { getWave, WAVE_ANNOTATION } from "../argocd/app_of_apps.ts";
 import { convertApplication } from "../argocd/application/application.ts";
+import { addDrafts, draftSet } from "../argocd/application_set/release_set/mod.ts";
 import { type ClusterReference, Clusters } from "../argocd/clusters.ts";
 import type { ProjectContext, Settings } from "../argocd/context.ts";
 import { getConfigurationType, GROUP, KINDS, SETTINGS } from "../argocd/kinds.ts";
@@ -54,12 +55,18 @@ class TreeConverter {
   }
 
   /** The cluster is part of the name, because that of a Release cannot change. */
-  nameRelease({ object }: InputObject, cluster: ClusterReference = this.#clusters.local, suffix = ""): string {
+  nameRelease(
+    { object }: InputObject,
+    cluster: ClusterReference = this.#clusters.local,
+    suffix = "",
+    title = "",
+  ): string {
     const { namespace, name } = getNamespacedName(object);
     return this.following.createName(
       name,
       namespace === this.#namespace ? undefined : namespace || undefined,
       object.kind === "ApplicationSet" ? "appset" : undefined,
+      title === name ? undefined : title || undefined,
       suffix ? `source${suffix}` : undefined,
       cluster.name === this.#clusters.local.name ? undefined : `on-${cluster.name}`,
     );
@@ -102,7 +109,7 @@ class TreeConverter {
       if (automatic.length > 0) previous = automatic;
     }
     const isConverted = !entry.isKept &&
-      await following.convert({ ...entry, object: cloneJson(entry.object) }, (conversion) => {
+      await following.convert({ ...entry, object: cloneJson(entry.remainder ?? entry.object) }, (conversion) => {
         if (entry.problem) throw new ConversionError(entry.problem);
         for (
           const note of [...entry.notes, ...entry.parent?.object.kind === "ApplicationSet" ? entry.parent.notes : []]
@@ -110,6 +117,7 @@ class TreeConverter {
           conversion.note(note);
         }
         if (entry.object.kind === "Application") this.#convertApplication(entry, conversion, earlier);
+        else if (entry.remainder) this.#convertRemainder(entry, conversion);
         else conversion.fields.ignore("");
       });
     const own = isConverted
@@ -146,8 +154,27 @@ class TreeConverter {
     }
   }
 
+  /** Converts the generators that read pull requests or another repository to ReleaseSets. */
+  #convertRemainder(entry: Entry, conversion: Conversion): void {
+    const set = draftSet(conversion, this.#createContext(conversion));
+    const names: string[] = [];
+    const counts = new Map<string, number>();
+    for (const draft of set.drafts) {
+      // A commit must not instruct the hub through labels and annotations.
+      draft.metadata = {};
+      const title = draft.title.replace(/^[-.]+|[-.]+$/g, "");
+      const name = this.nameRelease(entry, draft.cluster, draft.suffix, title);
+      const count = counts.set(name, (counts.get(name) ?? 0) + 1).get(name)!;
+      names.push(count === 1 ? name : this.nameRelease(entry, draft.cluster, draft.suffix, `${title}-${count}`));
+    }
+    addDrafts(conversion, set, names);
+    conversion.fields.ignore("metadata.labels", "metadata.annotations");
+  }
+
   #createContext(conversion: Conversion): ProjectContext {
-    const project = String(conversion.fields.peek("spec.project") || "default");
+    const project = String(
+      conversion.fields.peek("spec.project") || conversion.fields.peek("spec.template.spec.project") || "default",
+    );
     return {
       clusters: this.#clusters,
       settings: this.#settings,
@@ -156,7 +183,11 @@ class TreeConverter {
       findFolder: () => undefined,
       addSource: (kind, source, repoURL = source.url) => {
         const access = this.#repositories.configure(conversion, kind, repoURL, project);
-        return conversion.addSource(kind, { ...source, ...access, interval: this.#settings.interval });
+        return conversion.addSource(kind, {
+          ...source,
+          ...access,
+          interval: source.interval ?? this.#settings.interval,
+        });
       },
     };
   }

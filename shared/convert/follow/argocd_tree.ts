@@ -22,8 +22,8 @@ export interface Entry extends InputObject {
   notes: string[];
   /** Why its children are unknown. */
   problem?: string;
-  /** Why its ApplicationSet neither creates nor updates it. */
-  rejection?: string | undefined;
+  /** An ApplicationSet with only those generators that need a ReleaseSet. */
+  remainder?: JsonObject | undefined;
   /** Whether only its name is known, because its parent has a problem. Its Releases stay as they are. */
   isKept?: boolean;
 }
@@ -87,7 +87,6 @@ class TreeWalker {
   /** Returns Argo CD's objects that the entry applies or generates, or else those of its last successful build. */
   async #find(entry: Entry): Promise<readonly InputObject[]> {
     try {
-      if (entry.rejection) throw new ConversionError(entry.rejection);
       if (countAncestors(entry) > MAX_DEPTH) {
         throw new ConversionError(`it is nested more than ${MAX_DEPTH} levels deep`);
       }
@@ -107,7 +106,7 @@ class TreeWalker {
     const { following } = this;
     const configuration = [...this.#configuration.values()].map(({ object }) => object);
     const parameters = configuration.find((object) => getNamespacedName(object).name === PARAMETERS)?.data;
-    const { applications, problem, notes, files } = await generateApplications(entry.object, {
+    const { applications, remainder, problem, notes, files } = await generateApplications(entry.object, {
       findFiles: (url, revision) => following.isFollowed(url, revision) ? following.checkout : undefined,
       clusterSecrets: configuration.filter((object) => getConfigurationType(object) === "cluster"),
       parameters: isObject(parameters) ? parameters : {},
@@ -116,9 +115,8 @@ class TreeWalker {
     });
     entry.notes.push(...notes);
     this.#paths.set(entry, files);
-    const found = applications.map(({ object, rejection }) =>
-      withNamespace({ object, rejection, location: entry.location } as Entry, entry.object)
-    );
+    entry.remainder = remainder;
+    const found = applications.map((object) => withNamespace({ object, location: entry.location }, entry.object));
     if (problem === undefined) return found;
     entry.problem = problem;
     const keys = new Set(found.map(({ object }) => getObjectKey(object)));

@@ -147,8 +147,10 @@ function describeFailure(following: Following, { from, error }: Outcome): Pick<C
   return { error: limit(`Cannot convert ${describe(from)}: ${error}`), ...inputs && { inputs } };
 }
 
+/** The template of a ReleaseSet would evaluate `${{`. */
 function limit(text: string): string {
-  return maskCredentials(text).replace(/\s*\n\s*/g, " ").slice(0, CONVERTED_LIMITS.text).toWellFormed();
+  return maskCredentials(text).replace(/\$+(?=\{\{)/g, "").replace(/\s*\n\s*/g, " ").slice(0, CONVERTED_LIMITS.text)
+    .toWellFormed();
 }
 
 /** Returns the Release that reports the error of an object that has no other. It never renders. */

@@ -121,9 +121,9 @@ export class Following extends Collector {
     return Promise.resolve(issue && `${kind} spec.${issue.path.join(".")}: ${issue.message}`);
   }
 
-  /** A source that verifies or withholds commits needs its own GitRepository. */
-  #isFollowedSource({ url, ref, verify, suspend }: { url: string } & Record<string, unknown>): boolean {
+  /** A source that verifies or withholds commits, or lists pull requests, needs its own GitRepository. */
+  #isFollowedSource({ url, ref, verify, suspend, pullRequests }: { url: string } & Record<string, unknown>): boolean {
     const revision = ref ? getField(ref, "branch") ?? getField(ref, "name") : "HEAD";
-    return typeof revision === "string" && !verify && !suspend && this.isFollowed(url, revision);
+    return typeof revision === "string" && !verify && !suspend && !pullRequests && this.isFollowed(url, revision);
   }
 }

@@ -2,7 +2,7 @@
 import { basename, join, relative } from "../../../../shared/base/paths/mod.ts";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
 import { Fields } from "../../../../shared/convert/fields.ts";
-import type { SetContext } from "./parameters.ts";
+import type { SetContext } from "../../../../shared/convert/argocd/application_set/release_set/parameters.ts";
 import { hasGeneratedValue } from "../../../../shared/convert/argocd/placeholders.ts";
 import { RenderError } from "../../../../shared/render/pipeline/mod.ts";
 import type { Conversion } from "../../../../shared/convert/conversion.ts";
@@ -11,10 +11,11 @@ import { isReplaced } from "../../../../shared/convert/argocd/kinds.ts";
 import { isFile, listEntries } from "../../../../shared/convert/argocd/local_files.ts";
 import { reportRenderAssumptions } from "../assumptions.ts";
 import { reportDeleteHooks } from "../../../../shared/convert/argocd/delete_hooks.ts";
-import type { Draft } from "./draft.ts";
+import type { Draft } from "../../../../shared/convert/argocd/application_set/release_set/draft.ts";
 import type { BuiltFolder } from "../../../../shared/convert/checkout.ts";
 import { getNamespacedName, type InputObject } from "../../../../shared/convert/objects.ts";
-import { listMatches } from "./git_generator.ts";
+import type { ArgoContext } from "../context.ts";
+import { listMatches } from "./local_matches.ts";
 
 /** Builds a folder for each generated Application that uses it. `render` has the set's settings, with placeholders. */
 export type SourceBuilder = (folder: string, render: JsonObject) => Promise<(BuiltFolder | RenderError)[]>;
@@ -27,7 +28,7 @@ export type SourceBuilder = (folder: string, render: JsonObject) => Promise<(Bui
 export async function adjustToLocalPaths(
   conversion: Conversion,
   draft: Draft,
-  context: SetContext,
+  context: SetContext & Pick<ArgoContext, "folders">,
   build: SourceBuilder,
 ): Promise<boolean> {
   const set = conversion.fields.at("spec");

@@ -4,10 +4,12 @@ import { cloneJson, type JsonObject } from "../../../../shared/base/json/mod.ts"
 import { ConversionError, Fields } from "../../../../shared/convert/fields.ts";
 import type { ArgoContext } from "../context.ts";
 import { Placeholders } from "../../../../shared/convert/argocd/placeholders.ts";
-import { readTemplate, renderApplication } from "./draft.ts";
-import { generate } from "./generators.ts";
-import { lookUp, type SetContext } from "./parameters.ts";
-import { TemplateRenderer } from "./template.ts";
+import { renderApplication } from "../../../../shared/convert/argocd/application_set/release_set/draft.ts";
+import { readTemplate } from "../../../../shared/convert/argocd/application_set/generate.ts";
+import { generate } from "../../../../shared/convert/argocd/application_set/release_set/generators.ts";
+import { lookUp, type SetContext } from "../../../../shared/convert/argocd/application_set/release_set/parameters.ts";
+import { TemplateRenderer } from "../../../../shared/convert/argocd/application_set/release_set/template.ts";
+import { createMatchReader } from "./local_matches.ts";
 
 /** The values of pull requests and of unknown clusters are placeholders. Errors are left to the conversion. */
 export function previewApplicationSet(
@@ -19,7 +21,6 @@ export function previewApplicationSet(
   const isGo = set.peek("goTemplate") === true;
   const context: SetContext = {
     ...known,
-    name: "",
     namespace: "",
     projects: [],
     settings: { ignore: [] },
@@ -28,7 +29,8 @@ export function previewApplicationSet(
     renderer: new TemplateRenderer(placeholders, isGo),
     expand: known.clusters.list.length > 0 ? ["git", "clusters"] : ["git"],
     addSource: (_kind, { url }) => url,
-    copySecret: (name) => name,
+    copySecret: ({ name }) => name,
+    readMatches: createMatchReader(known),
     findFolder: (url, path) => known.folders.find(url, path),
   };
   const render = (entry: Fields): JsonObject[] =>

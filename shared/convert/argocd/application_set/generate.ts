@@ -8,14 +8,10 @@ import { readYaml } from "./git_generator.ts";
 import { findRandomFunction } from "./go_chart.ts";
 import { Templates } from "./templates.ts";
 
-export interface GeneratedApplication {
-  object: JsonObject;
-  /** Why Argo CD neither creates nor updates it. */
-  rejection?: string;
-}
-
 export interface Generated {
-  applications: GeneratedApplication[];
+  applications: JsonObject[];
+  /** The set with only those generators that need a ReleaseSet, if it has any. */
+  remainder: JsonObject | undefined;
   /** Why the list is incomplete. Those that are missing must stay as they are. */
   problem?: string | undefined;
   /** How the Applications may differ from their Releases. */
@@ -33,11 +29,17 @@ export async function generateApplications(set: JsonObject, inputs: GeneratorInp
   const spec = fields.at("spec");
   const templates = new Templates(spec, inputs);
   const generators = new Generators(templates, inputs);
-  const applications = new Map<string, GeneratedApplication & { origin: string }>();
+  const applications = new Map<string, JsonObject>();
+  const origins = new Map<string, string>();
+  const remaining = new Map<number, JsonObject>();
   let problem: string | undefined;
   if (!spec.has("generators")) spec.fail("generators", "is required");
-  for (const entry of spec.items("generators")) {
-    const all = await generators.generate(entry).catch((error) => {
+  for (const [index, entry] of spec.items("generators").entries()) {
+    const all = await generators.generate(entry).catch(async (error) => {
+      if (!(error instanceof ExternalGenerator && error.isConvertible)) throw error;
+      remaining.set(index, await generators.reduce(entry));
+      return [];
+    }).catch((error) => {
       if (!(error instanceof ExternalGenerator)) throw error;
       problem ??= error.message;
       return [];
@@ -54,16 +56,20 @@ export async function generateApplications(set: JsonObject, inputs: GeneratorInp
         readYaml(patch, `the result of spec.templatePatch${describeFile(file)}`),
       );
       const name = new Fields(object, "spec.template").string("metadata.name") ?? "";
-      const earlier = applications.get(name);
+      const first = origins.get(name);
+      origins.set(name, origin);
+      // Argo CD skips these, and still updates the others.
       if (!NAME.test(name)) problem ??= `${origin} yields the invalid Application name "${name.slice(0, 100)}"`;
-      else if (!earlier) applications.set(name, { object, origin });
+      else if (first === undefined) applications.set(name, object);
       else {
-        const origins = [...new Set([earlier.origin, origin])].join(" and ");
-        earlier.rejection ??= `its ApplicationSet generates this name twice, from ${origins}`;
+        applications.delete(name);
+        problem ??= `it generates the Application ${name} twice, from ${[...new Set([first, origin])].join(" and ")}`;
       }
     }
   }
+  const reduced = spec.items("generators").map((_, index) => remaining.get(index) ?? { list: {} });
   return {
+    remainder: remaining.size > 0 ? { ...set, spec: { ...spec.object(), generators: reduced } } : undefined,
     applications: [...applications.values()],
     problem,
     files: [...generators.files],

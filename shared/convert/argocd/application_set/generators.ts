@@ -1,6 +1,7 @@
 /** Evaluates an ApplicationSet's generators to parameters, as Argo CD's controller does. @module */
 import { matchesLabels } from "../../../api/mod.ts";
-import { canonicalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
+import { canonicalJson, cloneJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
+import { mergePatch } from "../../../kube/patch/mod.ts";
 import type { SourceFiles } from "../../../render/pipeline/mod.ts";
 import { ConversionError, Fields } from "../../fields.ts";
 import { IN_CLUSTER } from "../clusters.ts";
@@ -57,6 +58,23 @@ export class Generators {
   /** @throws ConversionError */
   async generate(entry: Fields): Promise<ParameterSet[]> {
     return (await this.#generate([{ entry }], 0))[0]!;
+  }
+
+  /** Returns the entry with lists in place of the generators that need nothing external. */
+  async reduce(entry: Fields): Promise<JsonObject> {
+    const type = getGeneratorType(entry);
+    try {
+      return { list: { elements: (await this.generate(entry)).map(({ values }) => values) } };
+    } catch (error) {
+      if (!(error instanceof ExternalGenerator && error.isConvertible)) throw error;
+    }
+    const generators: JsonObject[] = [];
+    for (const [i, child] of entry.key(type).items("generators").entries()) {
+      const settings = { ...child.object(getGeneratorType(child)), values: null };
+      const readsFirst = type === "matrix" && i > 0 && canonicalJson([settings, child.peek("selector")]).includes("{{");
+      generators.push(readsFirst ? child.object()! : await this.reduce(child));
+    }
+    return { ...entry.object(), [type]: { ...entry.object(type), ...generators.length > 0 && { generators } } };
   }
 
   /** Evaluates copies of one entry that differ only in their strings, so that they share the runs of the engine. */
@@ -147,7 +165,8 @@ export class Generators {
   #listElements(list: Fields): JsonObject[] {
     const elements = list.items("elements").map((element) => {
       const object = element.object() ?? {};
-      if (this.templates.isGo) return object;
+      // An ApplicationSet that Argo CD applies loses its nulls.
+      if (this.templates.isGo) return mergePatch({}, cloneJson(object)) as JsonObject;
       const fields = Object.keys(object).filter((key) => key !== "values").map((key) => element.key(key));
       fields.push(...Object.keys(element.object("values") ?? {}).map((key) => element.at("values").key(key)));
       fields.find((field) => typeof field.peek() !== "string")?.fail(

@@ -30,17 +30,20 @@ const HELPERS = String.raw`
   {{- range $call.texts }}{{ $results = append $results (include . $call.values) }}{{ end }}
   {{- toJson $results }}
 {{- end }}
-{{- define "convoy.require" }}
+{{- define "convoy.missing" }}
   {{- $at := first . }}
   {{- range $key := rest . }}
     {{- if kindIs "map" $at }}
       {{- $found := false }}
       {{- if typeIs "map[string]interface {}" $at }}{{ $found = hasKey $at $key }}
       {{- else }}{{ range $name, $_ := $at }}{{ $found = or $found (eq $name $key) }}{{ end }}{{ end }}
-      {{- if not $found }}{{ fail (printf "map has no entry for key %q" $key) }}{{ end }}
+      {{- if not $found }}{{ $key }}{{ break }}{{ end }}
       {{- $at = index $at $key }}
     {{- end }}
   {{- end }}
+{{- end }}
+{{- define "convoy.require" }}
+  {{- with include "convoy.missing" . }}{{ fail (printf "map has no entry for key %q" .) }}{{ end }}
 {{- end }}
 {{- define "convoy.normalize" }}
   {{- regexReplaceAll "[^-a-z0-9.]" (lower .) "-" | trunc 253 | trimAll "-." }}
@@ -129,11 +132,16 @@ function rewrite(text: string, missingKey: MissingKey): string {
 function rewriteFields(token: string, missingKey: MissingKey): string {
   if (missingKey === "zero") return token;
   const [variable, ...keys] = token.split(".");
-  // Go's default yields no value below a missing key. With Helm's option, that takes parentheses.
-  if (missingKey === "default") return "(".repeat(keys.length - 1) + `${variable}.${keys.join(").")}`;
+  const path = `(list ${variable || "."} "${keys.join('" "')}")`;
+  if (missingKey === "default") {
+    // Go's default yields no value below a missing key. With Helm's option, that takes parentheses.
+    const value = "(".repeat(keys.length - 1) + `${variable}.${keys.join(").")}`;
+    // In a map of strings, Helm's option would yield "".
+    const isText = /^(labels|annotations|values)$/.test(keys.at(-2) ?? "");
+    return isText ? `(ternary ${value} (first list) (empty (include "convoy.missing" ${path})))` : value;
+  }
   const method = /^\p{Lu}/u.test(keys.at(-1)!) ? `.${keys.at(-1)}` : "";
-  const check = `(include "convoy.require" (list ${variable || "."} "${keys.join('" "')}"))`;
-  return `(or ${check} ${token.slice(0, token.length - method.length) || "."})${method}`;
+  return `(or (include "convoy.require" ${path}) ${token.slice(0, token.length - method.length) || "."})${method}`;
 }
 
 /** Returns the maps that are marked as `map[string]string`, with their paths. */

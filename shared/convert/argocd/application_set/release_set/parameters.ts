@@ -1,10 +1,10 @@
 /** The parameters that an ApplicationSet's generators produce. @module */
-import type { PullRequestsSpec } from "../../../../shared/api/mod.ts";
-import type { ClusterSelection } from "../../../../shared/api/releaseset/mod.ts";
-import { isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import type { SecretPart } from "../../../../shared/convert/conversion.ts";
-import type { ArgoContext } from "../context.ts";
-import type { Placeholders } from "../../../../shared/convert/argocd/placeholders.ts";
+import type { PullRequestsSpec } from "../../../../api/mod.ts";
+import type { ClusterSelection } from "../../../../api/releaseset/mod.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../../../base/json/mod.ts";
+import type { SecretOrigin } from "../../../conversion.ts";
+import type { ProjectContext } from "../../context.ts";
+import type { Placeholders } from "../../placeholders.ts";
 import type { Lookup, TemplateRenderer } from "./template.ts";
 
 export interface GitItems {
@@ -44,14 +44,16 @@ export interface Parameters {
   layers?: { clusters: ClusterSelection; values: Map<string, JsonValue> }[];
 }
 
-export interface SetContext extends ArgoContext {
+export interface SetContext extends ProjectContext {
+  /** Returns the paths that a Git generator selects and the content of the files, if its repository is available. */
+  readMatches?(source: Omit<GitItems, "name">): { paths: string[]; contents?: JsonValue[] | undefined } | undefined;
   /** The namespace of the ApplicationSet, or "" if it is not set. */
   namespace: string;
   placeholders: Placeholders;
   renderer: TemplateRenderer;
   isGo: boolean;
   /** Returns the name that a Secret of the ApplicationSet's namespace has in Convoy's, and reports how to copy it. */
-  copySecret(name: string, part: SecretPart): string;
+  copySecret(origin: Pick<SecretOrigin, "name" | "part" | "keys">): string;
   /** The generators that are evaluated now, instead of by the ReleaseSet. */
   expand: readonly ("git" | "clusters")[];
 }

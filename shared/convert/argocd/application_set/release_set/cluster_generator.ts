@@ -1,12 +1,12 @@
 /** Converts the cluster generator to `spec.clusters`, or evaluates it on the cluster Secrets in the input. @module */
-import { matchesLabels } from "../../../../shared/api/mod.ts";
-import type { Fields } from "../../../../shared/convert/fields.ts";
-import { IN_CLUSTER, type KnownCluster } from "../../../../shared/convert/argocd/clusters.ts";
-import { SECRET_TYPE_LABEL } from "../../../../shared/convert/argocd/secret_data.ts";
+import { matchesLabels } from "../../../../api/mod.ts";
+import type { Fields } from "../../../fields.ts";
+import { IN_CLUSTER, type KnownCluster } from "../../clusters.ts";
+import { SECRET_TYPE_LABEL } from "../../secret_data.ts";
 import { flatten, type Parameters, type SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../../../../shared/convert/argocd/placeholders.ts";
-import { readSelector } from "../../../../shared/convert/argocd/selector.ts";
-import { normalizeName } from "./template.ts";
+import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../../placeholders.ts";
+import { readSelector } from "../../selector.ts";
+import { normalizeName } from "../parameters.ts";
 
 export function generateFromClusters(generator: Fields, context: SetContext): Parameters[] {
   if (generator.boolean("flatList")) generator.fail("flatList", "Convoy cannot pass a list of clusters to one Release");

@@ -1,10 +1,10 @@
 /** Converts the pull request generator to `spec.items.pullRequests` and the settings of a GitRepository. @module */
-import type { GitHostType } from "../../../../shared/api/mod.ts";
-import { removeCredentials } from "../../../../shared/convert/credentials.ts";
-import type { Fields } from "../../../../shared/convert/fields.ts";
-import { dropIfSet } from "../../../../shared/convert/argocd/values.ts";
+import type { GitHostType } from "../../../../api/mod.ts";
+import { removeCredentials } from "../../../credentials.ts";
+import type { Fields } from "../../../fields.ts";
+import { dropIfSet } from "../../values.ts";
 import type { Parameters, PullRequestItems, SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, quote } from "../../../../shared/convert/argocd/placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, quote } from "../../placeholders.ts";
 
 const HOSTS: Record<string, { type: GitHostType; apiPath: string; origin?: string }> = {
   github: { type: "GitHub", apiPath: "api/v3", origin: "https://github.com" },
@@ -24,6 +24,12 @@ const EXPRESSIONS = {
 /** A jq expression that gives a GitHub App's Secret the keys that Convoy reads. */
 const APP_DATA = "(.data | {githubAppID, githubAppInstallationID, githubAppPrivateKey, " +
   "githubAppBaseURL: .githubAppEnterpriseBaseUrl} | with_entries(select(.value)))";
+const APP_KEYS = {
+  githubAppID: "githubAppID",
+  githubAppInstallationID: "githubAppInstallationID",
+  githubAppPrivateKey: "githubAppPrivateKey",
+  githubAppBaseURL: "githubAppEnterpriseBaseUrl",
+};
 
 export function generateFromPullRequests(generator: Fields, context: SetContext): Parameters[] {
   const { placeholders } = context;
@@ -102,14 +108,12 @@ function readHost(generator: Fields, context: SetContext): Pick<PullRequestItems
 function readSecret(host: Fields, context: SetContext): string | undefined {
   const app = host.string("appSecretName");
   host.ignore("tokenRef");
-  if (app) return context.copySecret(app, { suffix: "app", data: APP_DATA });
+  if (app) return context.copySecret({ name: app, part: { suffix: "app", data: APP_DATA }, keys: APP_KEYS });
   if (!host.has("tokenRef")) return undefined;
   const key = host.requireString("tokenRef.key");
   if (!/^[-.\w]+$/.test(key)) host.fail("tokenRef.key", "is not the key of a Secret");
-  return context.copySecret(host.requireString("tokenRef.secretName"), {
-    suffix: key,
-    data: `{token: .data["${key}"]}`,
-  });
+  const part = { suffix: key, data: `{token: .data["${key}"]}` };
+  return context.copySecret({ name: host.requireString("tokenRef.secretName"), part, keys: { token: key } });
 }
 
 /** A pull request must satisfy all fields of any one filter. */

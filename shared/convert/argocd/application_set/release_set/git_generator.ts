@@ -1,14 +1,9 @@
 /** Converts the Git generator to `spec.items.git`, or evaluates it on a local copy of the repository. @module */
-import { readdirSync } from "node:fs";
 import { posix } from "node:path";
-import { join } from "../../../../shared/base/paths/mod.ts";
-import { describeReadError, readTextFileSync, TextError } from "../../../../shared/base/text/mod.ts";
-import { compilePathPatterns, GlobError } from "../../../../shared/base/globs/mod.ts";
-import { isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import { parseYaml } from "../../../../shared/base/yaml/mod.ts";
-import { ConversionError, type Fields } from "../../../../shared/convert/fields.ts";
-import { flatten, type GitItems, type Parameters, type SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, selectKey } from "../../../../shared/convert/argocd/placeholders.ts";
+import type { JsonValue } from "../../../../base/json/mod.ts";
+import type { Fields } from "../../../fields.ts";
+import { flatten, type Parameters, type SetContext } from "./parameters.ts";
+import { hasGeneratedValue, NeedsExpansion, selectKey } from "../../placeholders.ts";
 
 export function generateFromGit(git: Fields, context: SetContext): Parameters[] {
   const { placeholders, renderer } = context;
@@ -37,9 +32,7 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
         ...(filename && { ".filename": filename, ".filenameNormalized": renderer.normalize(filename) }),
       }).map(([key, value]) => [prefix + key, value]),
     );
-  const root = context.findFolder(source.repoURL, ".");
-  const paths = root ? listMatches(root, patterns) : undefined;
-  const contents = kind === "files" ? paths?.map((path) => readContent(root!, path)) : undefined;
+  const { paths, contents } = context.readMatches?.(source) ?? {};
 
   if (context.expand.includes("git")) {
     if (!paths) throw new NeedsExpansion("the generator's repository is not in the input");
@@ -81,45 +74,4 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
     !include![0]!.includes("**");
   const name = isUnique ? undefined : `\${{ item.path }}${kind === "files" ? "/${{ item.file }}" : ""}`;
   return [{ values, lookups: [lookup], git: { ...source, name } }];
-}
-
-/** Returns the paths below `root` that the patterns select. */
-export function listMatches(root: string, { directories, files, exclude = [] }: GitItems["patterns"]): string[] {
-  try {
-    const isIncluded = compilePathPatterns(files ?? directories!, "path");
-    const isExcluded = compilePathPatterns(exclude, "path");
-    return listTree(root).filter(({ path, isFolder }) =>
-      (files ? !isFolder : isFolder && !/(^|\/)\./.test(path)) && isIncluded(path) && !isExcluded(path)
-    ).map(({ path }) => path).sort();
-  } catch (error) {
-    throw error instanceof GlobError ? new ConversionError(error.message) : error;
-  }
-}
-
-const trees = new Map<string, { path: string; isFolder: boolean }[]>();
-
-function listTree(root: string): { path: string; isFolder: boolean }[] {
-  const walk = (folder: string): { path: string; isFolder: boolean }[] =>
-    readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-      const path = posix.join(folder, entry.name);
-      if (entry.isFile()) return [{ path, isFolder: false }];
-      return entry.isDirectory() && entry.name !== ".git" ? [{ path, isFolder: true }, ...walk(path)] : [];
-    });
-  try {
-    if (!trees.has(root)) trees.set(root, walk(""));
-  } catch (error) {
-    throw new ConversionError(`cannot list the repository: ${(error as Error).message}`);
-  }
-  return trees.get(root)!;
-}
-
-function readContent(root: string, path: string): JsonValue {
-  try {
-    const value = parseYaml(readTextFileSync(join(root, path)), { duplicates: "report" }).value ?? {};
-    if ([value].flat().every(isObject)) return value;
-  } catch (error) {
-    if (error instanceof TextError) throw new ConversionError(`${path}: ${describeReadError(error)}`);
-    // The parser's message can quote the file.
-  }
-  throw new ConversionError(`${path} is not a YAML map or a list of maps`);
 }

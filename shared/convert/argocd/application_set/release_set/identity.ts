@@ -1,7 +1,7 @@
 /** Derives what identifies a set's Releases from the name of its Applications, which identifies them in Argo CD. @module */
 import type { Draft } from "./draft.ts";
 import { lookUp } from "./parameters.ts";
-import type { Placeholders } from "../../../../shared/convert/argocd/placeholders.ts";
+import type { Placeholders } from "../../placeholders.ts";
 
 interface Identity {
   /** The value of `spec.items.name`, or undefined for the default. */

@@ -1,8 +1,8 @@
 /** Converts an ApplicationSet's RollingSync strategy. @module */
-import { matchesLabels } from "../../../../shared/api/mod.ts";
-import type { JsonObject } from "../../../../shared/base/json/mod.ts";
-import type { Fields } from "../../../../shared/convert/fields.ts";
-import { readSelector, type Selector } from "../../../../shared/convert/argocd/selector.ts";
+import { matchesLabels } from "../../../../api/mod.ts";
+import type { JsonObject } from "../../../../base/json/mod.ts";
+import type { Fields } from "../../../fields.ts";
+import { readSelector, type Selector } from "../../selector.ts";
 import type { Draft } from "./draft.ts";
 import type { SetContext } from "./parameters.ts";
 

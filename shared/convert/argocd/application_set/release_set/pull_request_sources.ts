@@ -1,11 +1,11 @@
 /** Connects the sources of an ApplicationSet's template to the GitRepository that lists its pull requests. @module */
-import { MAX_PULL_REQUESTS } from "../../../../shared/api/mod.ts";
-import { isObject, type JsonObject, parseJson, stringifyJson } from "../../../../shared/base/json/mod.ts";
-import { removeCredentials } from "../../../../shared/convert/credentials.ts";
-import { ConversionError, Fields } from "../../../../shared/convert/fields.ts";
-import { addGitRepository, isOci } from "../../../../shared/convert/argocd/application/location.ts";
+import { MAX_PULL_REQUESTS } from "../../../../api/mod.ts";
+import { isObject, type JsonObject, parseJson, stringifyJson } from "../../../../base/json/mod.ts";
+import { removeCredentials } from "../../../credentials.ts";
+import { ConversionError, Fields } from "../../../fields.ts";
+import { addGitRepository, isOci } from "../../application/location.ts";
 import type { Parameters, PullRequestItems, SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion } from "../../../../shared/convert/argocd/placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion } from "../../placeholders.ts";
 
 /** Stands for the head of the pull request in a source's `targetRevision`. */
 export const HEAD_REF = "refs/pull-request-head";

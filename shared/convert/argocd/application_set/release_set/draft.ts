@@ -1,21 +1,21 @@
 /** Converts an ApplicationSet's template, for one set of parameters, to ReleaseSets or Releases. @module */
-import { selectsCluster } from "../../../../shared/api/releaseset/mod.ts";
-import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import { parseYaml, YamlError } from "../../../../shared/base/yaml/mod.ts";
-import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
-import { Conversion } from "../../../../shared/convert/conversion.ts";
-import { removeCredentials } from "../../../../shared/convert/credentials.ts";
-import { Fields } from "../../../../shared/convert/fields.ts";
-import { createName, Names } from "../../../../shared/convert/names.ts";
-import { convertApplication } from "../../../../shared/convert/argocd/application/application.ts";
-import type { ClusterReference } from "../../../../shared/convert/argocd/clusters.ts";
-import type { WindowSubject } from "../../../../shared/convert/argocd/sync_windows/mod.ts";
-import { addGitRepository } from "../../../../shared/convert/argocd/application/location.ts";
+import { selectsCluster } from "../../../../api/releaseset/mod.ts";
+import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../../base/json/mod.ts";
+import { parseYaml, YamlError } from "../../../../base/yaml/mod.ts";
+import { mergePatch } from "../../../../kube/patch/mod.ts";
+import { Conversion } from "../../../conversion.ts";
+import { removeCredentials } from "../../../credentials.ts";
+import { Fields } from "../../../fields.ts";
+import { createName, Names } from "../../../names.ts";
+import { convertApplication } from "../../application/application.ts";
+import type { ClusterReference } from "../../clusters.ts";
+import type { WindowSubject } from "../../sync_windows/mod.ts";
+import { addGitRepository } from "../../application/location.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
-import { Match, matchPattern } from "../../../../shared/convert/argocd/patterns.ts";
-import { hasGeneratedValue, NeedsExpansion, selectKey } from "../../../../shared/convert/argocd/placeholders.ts";
+import { Match, matchPattern } from "../../patterns.ts";
+import { hasGeneratedValue, NeedsExpansion, selectKey } from "../../placeholders.ts";
 import { addListingRepository, HEAD_REF } from "./pull_request_sources.ts";
-import { findGenerator } from "./generators.ts";
+import { CASCADE } from "../generate.ts";
 
 /** A Release or ReleaseSet whose strings still have placeholders. */
 export interface Draft {
@@ -39,7 +39,6 @@ export interface Draft {
   itemRepository: string | undefined;
 }
 
-const CASCADE = "resources-finalizer.argocd.argoproj.io";
 /** The start of a URL that stands for a GitRepository which the user has to create. */
 const UNKNOWN_URL = "https://unknown.invalid/";
 
@@ -151,19 +150,6 @@ function readParameter(
 export function toVariableName(name: string, { values, layers = [] }: Parameters): string {
   const short = name.replace(/^values\./, "");
   return [values, ...layers.map((layer) => layer.values)].some((map) => map.has(short)) ? name : short;
-}
-
-/** Returns the set's template with that of one top-level generator. */
-export function readTemplate(set: Fields, entry: Fields): JsonObject {
-  const own = withoutEmpty(findGenerator(entry).object("template") ?? {}) ?? {};
-  return mergePatch(set.object("template") ?? set.fail("template", "is required"), own) as JsonObject;
-}
-
-/** A stored generator has a template of empty fields, which override nothing. */
-function withoutEmpty(value: JsonValue): JsonValue | undefined {
-  if (!isObject(value)) return value === "" || value === null ? undefined : value;
-  const entries = Object.entries(value).map(([key, item]) => [key, withoutEmpty(item)]);
-  return Object.fromEntries(entries.filter(([, item]) => item !== undefined));
 }
 
 export function renderApplication(

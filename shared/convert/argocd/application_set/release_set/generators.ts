@@ -1,15 +1,16 @@
 /** Evaluates an ApplicationSet's generators, with placeholders for what a ReleaseSet can determine itself. @module */
-import { matchesLabels } from "../../../../shared/api/mod.ts";
-import { canonicalJson, isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
-import { parseYaml } from "../../../../shared/base/yaml/mod.ts";
-import { Fields } from "../../../../shared/convert/fields.ts";
-import { readSelector, type Selector } from "../../../../shared/convert/argocd/selector.ts";
+import { matchesLabels } from "../../../../api/mod.ts";
+import { canonicalJson, isObject, type JsonValue } from "../../../../base/json/mod.ts";
+import { parseYaml } from "../../../../base/yaml/mod.ts";
+import { Fields } from "../../../fields.ts";
+import { readSelector, type Selector } from "../../selector.ts";
+import { getGeneratorType } from "../generators.ts";
 import { generateFromClusters } from "./cluster_generator.ts";
 import { generateFromGit } from "./git_generator.ts";
 import { flatten, lookUp, type Parameters, type SetContext } from "./parameters.ts";
-import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../../../../shared/convert/argocd/placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../../placeholders.ts";
 import { generateFromPullRequests } from "./pull_request_generator.ts";
-import { normalizeName } from "./template.ts";
+import { normalizeName } from "../parameters.ts";
 
 const GENERATORS: Record<string, (generator: Fields, context: SetContext, outer?: Parameters) => Parameters[]> = {
   list: generateFromList,
@@ -22,11 +23,10 @@ const GENERATORS: Record<string, (generator: Fields, context: SetContext, outer?
 const MAX_PARAMETER_SETS = 10_000;
 
 /** Returns the field that holds an entry's generator, such as `list`. */
-export function findGenerator(entry: Fields): Fields {
-  const types = Object.keys(entry.peek() ?? {}).filter((key) => key !== "selector" && entry.key(key).has());
-  if (types.length !== 1) entry.fail("", "must have exactly one generator");
-  if (Object.hasOwn(GENERATORS, types[0]!)) return entry.key(types[0]!);
-  return entry.key(types[0]!).fail(
+function findGenerator(entry: Fields): Fields {
+  const type = getGeneratorType(entry);
+  if (Object.hasOwn(GENERATORS, type)) return entry.key(type);
+  return entry.key(type).fail(
     "",
     "Convoy has no such generator: import the generated Applications from a live cluster, or write spec.items.list from CI",
   );

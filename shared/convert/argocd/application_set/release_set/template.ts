@@ -1,13 +1,9 @@
 /** Renders the strings of an ApplicationSet: `{{ name }}` tags, or the common forms of Go templates. @module */
-import { isObject, type JsonValue, stringifyJson } from "../../../../shared/base/json/mod.ts";
-import { toYaml } from "../../../../shared/base/yaml/mod.ts";
-import { ConversionError } from "../../../../shared/convert/fields.ts";
-import {
-  hasGeneratedValue,
-  NeedsExpansion,
-  type Placeholders,
-  quote,
-} from "../../../../shared/convert/argocd/placeholders.ts";
+import { isObject, type JsonValue, stringifyJson } from "../../../../base/json/mod.ts";
+import { toYaml } from "../../../../base/yaml/mod.ts";
+import { ConversionError } from "../../../fields.ts";
+import { hasGeneratedValue, NeedsExpansion, type Placeholders, quote } from "../../placeholders.ts";
+import { normalizeName } from "../parameters.ts";
 
 type Value = JsonValue | undefined;
 
@@ -25,11 +21,6 @@ class Reference {
 
 type Operand = Value | Reference;
 type Node = string | { action: string; body?: Node[]; otherwise?: Node[] };
-
-/** Converts a name as Argo CD's `normalize` does. */
-export function normalizeName(name: string): string {
-  return name.toLowerCase().replace(/[^a-z0-9.-]/g, "-").slice(0, 253).replace(/^[-.]+|[-.]+$/g, "");
-}
 
 export class TemplateRenderer {
   constructor(readonly placeholders: Placeholders, private readonly isGo: boolean) {}
