@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { reportsSynced } from "../../../observer/drift/second_opinion.ts";
 import { RELEASES } from "../../../shared/api/mod.ts";
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { notes } from "../reporting/commit_cases.ts";
 import { content, converted, deploy, testObserved } from "./observed_children.ts";
@@ -66,7 +67,7 @@ Deno.test("each tool's status names the synced revision in its own way", () => {
   const commit = `main@sha1:${hash}`;
   const chart = `1.2.3@sha256:${"ab".repeat(32)}`;
   const ready = { observedGeneration: 2, conditions: [{ type: "Ready", status: "True" }] };
-  const cases: [string, object, string, boolean][] = [
+  const cases: [string, JsonObject, string, boolean][] = [
     ["Application", { sync: { status: "Synced", revision: hash } }, commit, true],
     ["Application", { sync: { status: "OutOfSync", revision: hash } }, commit, false],
     ["Application", { sync: { status: "Synced", revisions: [hash, "1.2.3"] } }, chart, true],

@@ -223,7 +223,7 @@ function Filters(
               aria-pressed={flag === state}
               onClick={() => toggle(flag)}
             >
-              <Icon name={TONES[flag]} /> {total.toLocaleString("en")} {flag}
+              {flag !== "Observed" && <Icon name={TONES[flag]} />} {total.toLocaleString("en")} {flag}
             </button>
           ))}
         </div>
