@@ -1,7 +1,6 @@
 /** Finds Argo CD's entry points and settings among the objects of a cluster. @module */
 import { isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { getItems, getObject, getString } from "../../shared/base/json_fields/mod.ts";
-import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
 import { IN_CLUSTER } from "../../shared/convert/argocd/clusters.ts";
 import { getConfigurationType, GROUP, KINDS, PARAMETERS, SETTINGS } from "../../shared/convert/argocd/kinds.ts";
 import { CREDENTIAL_KEYS } from "../../shared/convert/argocd/repositories.ts";
@@ -12,6 +11,7 @@ import {
   type Deployer,
   type FollowedTool,
   listReached,
+  normalizeUrl,
   type SecretOrigin,
   type Selection,
   type Use,
@@ -134,7 +134,7 @@ function findLogin(objects: readonly JsonObject[], _entry: Deployer, url: string
     const own = data.get("url")?.trim();
     const keys = CREDENTIAL_KEYS.filter(([key]) => data.get(key)).map(([from, to]) => [to, from]);
     if (!own || keys.length === 0 || isSsh(own) !== isSsh(url)) return [];
-    const isExact = type === "repository" && normalizeGitUrl(own) === normalizeGitUrl(url);
+    const isExact = type === "repository" && normalizeUrl(own) === normalizeUrl(url);
     if (!isExact && !(type === "repo-creds" && url.toLowerCase().startsWith(own.toLowerCase()))) return [];
     const origin = { ...getNamespacedName(object), keys: Object.fromEntries(keys) };
     return [{ origin, rank: isExact ? Number.MAX_SAFE_INTEGER : own.length }];

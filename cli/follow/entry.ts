@@ -1,6 +1,8 @@
 /** What `convoy bootstrap --from` reads of either tool, and how it selects the entry points. @module */
 import { posix } from "node:path";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
+import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
+import { removeCredentials } from "../../shared/convert/credentials.ts";
 import type { GroupKind } from "../../shared/convert/objects.ts";
 
 /** A place in a Git repository that an object reads. */
@@ -53,6 +55,16 @@ export interface FollowedTool {
   buildEntry(url: string, branch: string | undefined, path: string): JsonObject[];
   /** Returns the Secret with which the tool reads the repository of an entry point. */
   findLogin(objects: readonly JsonObject[], entry: Deployer, url: string): SecretOrigin | undefined;
+}
+
+/** Removes the credentials. Argo CD also accepts `user@host/path` for SSH. */
+export function toGitUrl(url: string): string {
+  return removeCredentials(url).replace(/^(?=[\w.-]{1,15}@[^@:/ ]+\/)/, "ssh://");
+}
+
+/** Ignores the protocol, the user and the port. */
+export function normalizeUrl(url: string): string {
+  return normalizeGitUrl(toGitUrl(url).replace(/\/\.git\/?$/, "")) ?? url;
 }
 
 /** Returns a path from the root of a repository, which is ".". */

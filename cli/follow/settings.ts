@@ -1,7 +1,6 @@
 /** Selects the entry points of a repository, and builds `render.convert` from them. @module */
 import type { ConvertSettings } from "../../shared/api/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
 import { getObjectKey } from "../../shared/convert/objects.ts";
 import { UsageError } from "../common/output.ts";
 import { removeCredentials } from "../../shared/convert/credentials.ts";
@@ -11,8 +10,10 @@ import {
   type FollowedTool,
   listOutermost,
   normalizePath,
+  normalizeUrl,
   type SecretOrigin,
   type Selection,
+  toGitUrl,
   type Use,
 } from "./entry.ts";
 
@@ -86,7 +87,7 @@ export class EntryPoints {
     for (const entry of entries) {
       for (const { url } of entry.uses.filter(({ url }) => isRepository(url))) {
         const origin = this.request.tool.findLogin(this.live.objects, entry, url);
-        if (origin) return { url: removeCredentials(url), origin };
+        if (origin) return { url: toGitUrl(url), origin };
       }
     }
     return undefined;
@@ -126,9 +127,4 @@ export class EntryPoints {
       "Pass one of these repositories with --git, or the entry point's folder with --path",
     ].join("\n");
   }
-}
-
-/** Ignores the protocol, the user and the port. */
-export function normalizeUrl(url: string): string {
-  return normalizeGitUrl(removeCredentials(url).replace(/\/\.git\/?$/, "")) ?? url;
 }

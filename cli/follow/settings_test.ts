@@ -103,6 +103,7 @@ Deno.test("the entry points are the objects of the repository that no other one 
     [argocd, [app("root"), app("web", {}, [], { annotations: { [TRACKING]: "root:x" } })], "Application root"],
     [argocd, [app("web", {}, [], { annotations: { [TRACKING]: "gone:x" } })], "Application web"],
     [argocd, [app("a", { repoURL: "git@git.example.com:team/apps" }), app("b")], "Application a, Application b"],
+    [argocd, [app("a", { repoURL: "git@git.example.com/team/apps" })], "Application a"],
     [argocd, [app("platform", { repoURL: OTHER }, ["Application/web"]), app("web")], "Application web"],
     [argocd, [set, app("web", {}, ["ApplicationSet/set"], generated)], "ApplicationSet set"],
     [

@@ -27,7 +27,8 @@ import {
 import { Checkout } from "../plan/checkout.ts";
 import { listRemoteUrls } from "../plan/remotes.ts";
 import { COPIED_FROM, planCopy } from "./secrets.ts";
-import { type EntryPoints, normalizeUrl } from "./settings.ts";
+import { normalizeUrl } from "./entry.ts";
+import type { EntryPoints } from "./settings.ts";
 
 export interface SourceRequest {
   /** Unset with `--git`. */
@@ -38,6 +39,8 @@ export interface SourceRequest {
   /** Set if Secrets may be copied from the cluster. */
   target: KubeClient | undefined;
   hasSubmodules: boolean;
+  /** The branch of an earlier run, which stays unless an entry point or a flag names another. */
+  earlierBranch: string | undefined;
   flags: RepositoryFlags;
   report(text: string): void;
 }
@@ -187,7 +190,7 @@ async function tryAccess(
 
 async function selectBranch(
   api: ApiConnection,
-  { checkout, entries, flags, report }: SourceRequest,
+  { checkout, entries, earlierBranch, flags, report }: SourceRequest,
   login: Login,
 ): Promise<{ access: Access & { lack?: string }; branch: string | undefined; isDefault: boolean }> {
   const access = await tryAccess(api, login, undefined, flags.plans).catch((error) => {
@@ -201,13 +204,14 @@ async function selectBranch(
   const head = ref?.match(/^refs\/(?:heads|remotes\/origin)\/(.+)/)?.[1];
   const current = await checkout?.read("branch", "--show-current");
   const branches = entries.listBranches(flags.branch, current);
+  if (branches.length === 0 && earlierBranch) branches.push(earlierBranch);
   const quiet = { ...login, request: { ...login.request, flags: { ...flags, git: access.url }, report() {} } };
   for (const branch of branches) {
     if (branch === "HEAD" || branch === head) break;
     const { fetched } = await tryAccess(api, quiet, branch, false);
     if (!fetched || fetched.artifact) return { access, branch, isDefault: false };
     if (flags.branch) throw new Error(`Cannot follow the branch "${branch}": push it, or correct --branch`);
-    report(`note: the entry point's revision "${branch}" is not a branch, so commits do not change it`);
+    report(`note: "${branch}" is not a branch of the repository, so the root cannot follow it`);
   }
   if (access.fetched && !access.fetched.artifact) {
     throw new Error(`Cannot follow ${access.url}: it has no default branch. Push one, or pass --branch NAME`);

@@ -62,6 +62,8 @@ Deno.test("guide: follow an Argo CD repository", async () => {
   guide.expectExit("convoy plan", 1);
   await guide.run();
   await assertUntouched(guide);
+  assert.ok(await guide.read("staging", DEPLOYMENTS, NS, "web"));
+  assert.doesNotMatch(await guide.sh("kubectl get releases -o name"), /staging/);
   const exported = await guide.sh(
     "convoy bootstrap --from argocd --cluster prod --export -n default --target-context prod",
   );

@@ -10,6 +10,7 @@ import {
   RELEASES,
   releaseSpec,
 } from "../../../shared/api/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { getString } from "../../../shared/base/json_fields/mod.ts";
 import { getObjectKey } from "../../../shared/convert/objects.ts";
@@ -22,11 +23,11 @@ import { buildFollowingAccess } from "../../create/bootstrap.ts";
 import { describeClustersElsewhere } from "../../create/existing.ts";
 import { buildSource, type NewObject, toObject } from "../../create/objects.ts";
 import { argocd } from "../../follow/argocd.ts";
-import { type ClusterObjects, normalizePath } from "../../follow/entry.ts";
+import { type ClusterObjects, normalizePath, normalizeUrl } from "../../follow/entry.ts";
 import { flux } from "../../follow/flux.ts";
 import { formatApplications } from "../../follow/outcome.ts";
 import { REDACTED_FIELDS } from "../../follow/redact.ts";
-import { EntryPoints, type EntryRequest, normalizeUrl } from "../../follow/settings.ts";
+import { EntryPoints, type EntryRequest } from "../../follow/settings.ts";
 import { buildSharedSource, deriveSourceNames, planSource } from "../../follow/source.ts";
 import { connectAsUser, connectToTool, readToolObjects } from "../../follow/tool_cluster.ts";
 import { waitForApplications } from "../../follow/wait.ts";
@@ -140,6 +141,7 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
     entries,
     target,
     hasSubmodules,
+    earlierBranch: existing?.spec.render.convert?.revisions[0],
     flags: options,
     report: io.printError,
   });
@@ -163,6 +165,12 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   }
   if (dryRun) return;
   const suffix = options.namespace ? ` -n ${namespace}` : "";
+  const previous = existing?.spec.source.git?.repository;
+  if (previous && previous !== source.name) {
+    io.printError(
+      `note: the previous source is kept. If no other root uses it, delete the GitRepository and any Notification named "${previous}"`,
+    );
+  }
   if (options.wait === false) {
     return io.printError(`Next: "convoy status${suffix}" shows the applications as they are compared.`);
   }
@@ -179,6 +187,10 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
     report: io.printError,
   });
   io.print(`\n${formatApplications(applications)}\n`);
+  const warnings = (await client.get<Release>(RELEASES, { namespace, name })).status?.warnings ?? [];
+  if (warnings.length > 0) {
+    io.printError(`The root has ${formatCount(warnings.length, "warning")}: run "convoy status ${name}${suffix}".`);
+  }
   const troubled = applications.find(({ findings }) => findings.length > 0);
   if (troubled) io.printError(`For the details of an application, run "convoy status ${troubled.name}${suffix}".`);
   io.printError(`Next: change a file${checkout ? "" : " in a clone"}, and run "convoy plan${suffix}".`);

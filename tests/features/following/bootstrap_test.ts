@@ -225,9 +225,10 @@ Deno.test("the Secrets of Flux's sources are named, and copied on request", asyn
     "team/a.yaml": configMap("team", { a: "1" }, NS),
   });
   await system.repository.git("tag", "v1");
+  await system.repository.git("branch", "live");
   await create(client, CONFIG_MAPS, { namespace: NS, name: "team" }, { data: { a: "1" } });
   const line = `bootstrap --from flux --cluster prod --git ${system.repository.url}`;
-  const named = await convoy(system, `${line} --path clusters/prod`);
+  const named = await convoy(system, `${line} --path clusters/prod --branch live`);
   assert.match(
     named,
     /Need a Secret on the hub \(1\):\n.*from flux-system\/login: repeat this command with --copy-secrets/,
@@ -240,7 +241,8 @@ Deno.test("the Secrets of Flux's sources are named, and copied on request", asyn
   const output = await convoy(system, `${line} --copy-secrets`);
   const [, name] = /Secret default\/(\S+) created \(a copy of flux-system\/login\)/.exec(output)!;
   assert.deepEqual((await system.client.get<Secret>(SECRETS, { namespace: NS, name: name! })).data, data);
-  assert.match(output, /match the cluster: 1 of 1\n/);
+  assert.match(output, /branch live, .*match the cluster: 1 of 1\n/s);
+  assert.match(await convoy(system, `${line} --branch main`), /branch main, .*previous source is kept/s);
 });
 
 Deno.test("flags are checked and objects are exported without a server", async () => {
