@@ -106,8 +106,9 @@ function findProblem(
     (ready!.reason === "SecretMissing" && listNeededSecrets(source).length > 0));
   const isBlocked = applied?.status === "False" || ["ClusterUnreachable", "Suspended"].includes(applied?.reason ?? "");
   if (isBlocked && !awaitsSource) {
-    // The source's own message is shorter, and the same for all of its users.
-    const { reason, message } = applied!.reason === "SourceFailed" && ready?.status === "False" ? ready : applied!;
+    // A GitRepository's own message is shorter. That of a registry can be about another chart.
+    const isFetch = applied!.reason === "SourceFailed" && source?.kind === "GitRepository" && ready?.status === "False";
+    const { reason, message } = isFetch ? ready : applied!;
     return { cause: "Failure", detail: `${reason}: ${message}` };
   }
   const inSync = state.conditions.InSync.current;
