@@ -78,7 +78,7 @@ export function addPlan(program: Command, io: CommandIo): void {
     .addOption(new Option("-o, --output <format>", "output format").choices(FORMATS).default("text"))
     .option("--summary", "list the changed objects instead of their diffs, in text and Markdown")
     .addOption(
-      new Option("--full", "print each change of a version label, and diffs beyond 256 KiB").conflicts("summary"),
+      new Option("--full", "print repeated changes, version labels, and diffs beyond 256 KiB").conflicts("summary"),
     )
     .option(
       "--check",

@@ -62,9 +62,15 @@ export class PlanSides {
         if (object !== undefined) this.#changes[side].add({ kind, key, before, after: object ?? undefined });
       }
     }
-    this.editedSources = new Map(
-      SOURCE_RESOURCES.flatMap(({ kind }) => this.listEdits(kind)).filter(({ merged }) => merged !== undefined)
-        .map(({ kind, key, merged }) => [`${kind} ${key}`, merged as SourceObject | null]),
+    const sources = SOURCE_RESOURCES.flatMap(({ kind }) => this.listEdits(kind)).filter(({ merged }) =>
+      merged !== undefined
+    );
+    const converted = sources.filter(({ owner }) =>
+      (live.get("Release")?.get(owner) as Release | undefined)?.spec.render.convert
+    );
+    this.editedSources = Object.assign(
+      new Map(sources.map(({ kind, key, merged }) => [`${kind} ${key}`, merged as SourceObject | null])),
+      { converted: new Set(converted.map(({ kind, key }) => `${kind} ${key}`)) },
     );
   }
 

@@ -23,6 +23,7 @@ import { listOverrideMaps } from "./sets.ts";
 import { isParent, SubjectSelector } from "./subjects.ts";
 import { type Edit, getSubjectRelease, type PlanContext, PlanLimitError, type Subject } from "./types.ts";
 import { summarizeEdits } from "../predict/cluster_reads.ts";
+import { omitRootRoutine } from "../predict/converted.ts";
 import { listPeerChanges } from "../predict/planned_peers.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
 
@@ -260,12 +261,13 @@ export class Planner {
     const unfollowed = (this.#parents.get(subject.key)?.notChecked ?? []).filter((entry) =>
       !prediction.consequences.some(({ type, object }) => type === "Reject" && equalJson(object, entry.object))
     );
+    const shown = release.spec.render.convert ? omitRootRoutine(prediction) : prediction;
     this.report.addRelease(subject, exists, {
-      ...prediction,
+      ...shown,
       // New Secret data shows in no diff, but a reviewer must learn that it needs no approval.
-      isChanged: prediction.isChanged || (prediction.notChecked.length > 0 && listUnpinnedEdits(change!).length > 0),
+      isChanged: shown.isChanged || (prediction.notChecked.length > 0 && listUnpinnedEdits(change!).length > 0),
       consequences: [
-        ...prediction.consequences,
+        ...shown.consequences,
         ...listOrderNotes(change!, this.#fleet!.releases),
         ...listNewCycles(change!, this.#fleet!.releases),
       ],

@@ -2,6 +2,7 @@
 import { RELEASE_SET } from "../../../shared/api/mod.ts";
 import type { Gap, GapCause, NotChecked, PlanDiff, PlannedRelease, PlanReport } from "../../../shared/api/plan/mod.ts";
 import { sortByKey } from "../../../shared/hub/mod.ts";
+import { isPlaceholder } from "../predict/converted.ts";
 import type { Prediction } from "../predict/types.ts";
 import { getSubjectRelease, PlanLimitError, type PlanLimits, type Subject } from "./types.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
@@ -53,7 +54,8 @@ export class ReportBuilder {
     const { metadata: { namespace = "", name, labels }, spec } = getSubjectRelease(subject);
     const { charts = [], holds = [], notChecked = [], renderRef } = prediction;
     const consequences = [subject.consequence ?? [], prediction.consequences ?? []].flat().map(explainDeletion);
-    const action = !subject.merged ? "Uninstall" : exists ? "Update" : "Install";
+    const removal = isPlaceholder(getSubjectRelease(subject)) ? "Update" : "Uninstall";
+    const action = !subject.merged ? removal : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;
     const set = labels?.[RELEASE_SET];
     const release: PlannedRelease = {

@@ -3,6 +3,7 @@ import type { Release } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { createCounterpartFinder } from "../../../shared/render/pipeline/mod.ts";
+import { omitConversionDetails } from "./converted.ts";
 import type { Prediction } from "./types.ts";
 import type { RenderFacts } from "../../../shared/masking/mod.ts";
 import { type ComparedRenders, compareRenders, toReportDiff } from "../../../shared/release/diff/mod.ts";
@@ -11,17 +12,22 @@ type Objects = readonly Unstructured[];
 
 /** Masks like every other diff. A plan has placeholders for Secret inputs, but the source may contain unencrypted Secrets. */
 export function compareSides(release: Release, from: RenderFacts, to: RenderFacts): ComparedRenders {
-  return compareRenders(release, { ...from, origin: {}, label: "base" }, { ...to, origin: {}, label: "merged" });
+  const content = compareRenders(release, { ...from, origin: {}, label: "base" }, {
+    ...to,
+    origin: {},
+    label: "merged",
+  });
+  return release.spec.render.convert ? omitConversionDetails(content) : content;
 }
 
 export function toDiff(content: ComparedRenders): Prediction["diff"] {
-  return content.changes.length > 0 ? toReportDiff({ ...content, isStrict: false }) : undefined;
+  return content.changes.length > 0 ? toReportDiff({ ...content, isStrict: false }, { withSections: true }) : undefined;
 }
 
 /** Lists the changed fields of the spec, except those whose only effect is on the objects. */
 export function listChangedSettings(before: Release, after: Release): string[] {
   const select = (
-    { spec: { source: _source, pinnedInputs: _inputs, render, ...settings } }: Release,
+    { spec: { source: _source, pinnedInputs: _inputs, convertedFrom: _origin, render, ...settings } }: Release,
   ): Record<string, unknown> => ({
     ...settings,
     "render.targetNamespace": render.targetNamespace,

@@ -15,6 +15,7 @@ import { getTarget, isDeletedOrRetired, isOrphaned } from "../../../shared/relea
 import type { ClusterContext } from "./cluster/cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
+import { isPlaceholder, reportConversionError, reportDifferences } from "./converted.ts";
 import { Findings } from "./findings.ts";
 import { isRemovedByTool, PlannedPeers } from "./planned_peers.ts";
 import { NEW_RENDER, predictRollout } from "./cluster/predict_rollout.ts";
@@ -75,8 +76,10 @@ export async function predict(
   };
   const settings = before && after ? listChangedSettings(before.release, after.release) : [];
   if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);
+  const origin = after?.release.spec.convertedFrom;
   const isRetiring = before && selectMode(release) === "Retire" && selectMode(before.release) !== "Retire";
   if (!sides.merged || isRetiring) await predictRemoval(ctx, sides, after ? "Retire" : "Delete");
+  else if (origin?.error !== undefined) reportConversionError(ctx.findings, ctx.atBase.release, origin);
   else {
     const read = await explainChangedRead(base, change, sides, () => summarizeEdits(ctx.peers.listChanges()));
     const { merged } = sides;
@@ -101,6 +104,7 @@ export async function predict(
       }
     }
   }
+  if (origin) reportDifferences(ctx.findings, ctx.atBase.release, origin);
   if (sides.encryptedFiles.has("Unverified")) {
     const cause = "a plan uses no cloud or Vault key, and verifies no file with new unencrypted values";
     ctx.findings.addGap(
@@ -153,6 +157,7 @@ function keepsSettings({ release, atBase }: PredictContext): boolean {
 async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: "Retire" | "Delete"): Promise<void> {
   const { release, findings } = ctx;
   const rendered = base instanceof RenderFailure ? undefined : base;
+  if (isPlaceholder(release)) return findings.add("Note", undefined, "Its conversion error ends");
   if (isRemovedByTool(release)) {
     if (rendered && release.spec.deletionPolicy !== "Orphan") {
       findings.prediction.diff = toDiff(compareSides(release, toFacts(rendered), NO_OBJECTS));
@@ -160,6 +165,7 @@ async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode
     reportObservation(ctx);
     const objects = rendered?.shown ?? ctx.deployed?.objects;
     if (objects) return await useCluster(ctx, (cluster) => predictObservedUninstall(cluster, objects));
+    if (release.spec.deletionPolicy === "Orphan") return;
     return findings.addGap("Limitation", undefined, "it has never been rendered, so its deletions are unknown");
   }
   if (mode === "Delete" && isOrphaned(release)) {

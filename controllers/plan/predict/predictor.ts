@@ -14,6 +14,7 @@ import type { ClusterEdits, PlanContext, ReleaseChange, ReleaseSide, RenderedCha
 import { addIndexes, getReleaseInformers, listInformers } from "../../../shared/release/common/mod.ts";
 import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
 import { checkReader, explainChangedRead, useRenderer } from "./cluster_reads.ts";
+import { isPlaceholder } from "./converted.ts";
 import { Pacer } from "./pacer.ts";
 import { findEdited } from "./placeholders/references.ts";
 import { recordBase } from "./planned_peers.ts";
@@ -140,6 +141,7 @@ async function hasChangedInputs(
 ): Promise<boolean | undefined> {
   await ctx.clock.awaitTimeSlice?.();
   if (!equalJson(before.release.spec, after.release.spec)) return true;
+  if (isPlaceholder(after.release)) return false;
   const references = listValueReferences(after.release.spec.render);
   if (references.some((reference) => !equalJson(findEdited(before, reference), findEdited(after, reference)))) {
     return true;

@@ -78,6 +78,14 @@ export class SourceCatalog {
       .find((other): other is T => other?.kind === source.kind && formatSpec(other, ignored) === access);
   }
 
+  /** Whether a registry of the namespace is on the same server. */
+  hasServer({ metadata: { namespace = "" }, spec }: SourceObject): boolean {
+    const getServer = (url: string): string | undefined => /^\w+:\/\/[^/]+/.exec(url)?.[0];
+    return this.listExisting(namespace).some((other) =>
+      !isRepository(other) && getServer(other.spec.url) === getServer(spec.url)
+    );
+  }
+
   /** Returns why the objects of the namespace `user` may not use a source. Only existing Grants count. */
   checkGrant(
     user: string,

@@ -40,7 +40,10 @@ export type SourceObject = GitRepository | HelmRegistry | OCIRegistry;
  * The source objects that the change adds, edits or removes (null) through parent Releases, by `Kind namespace/name`.
  * Their specs must be validated and have their defaults.
  */
-export type EditedSources = ReadonlyMap<string, SourceObject | null>;
+export type EditedSources = ReadonlyMap<string, SourceObject | null> & {
+  /** Those that a following root renders. Nobody can create them before the merge. */
+  converted?: ReadonlySet<string>;
+};
 
 export interface OpenChange extends ChangeCommits {
   /** The details of `headCommit`. */

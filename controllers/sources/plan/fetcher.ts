@@ -43,6 +43,7 @@ export interface SourceClients {
     registry: HelmRegistry | OCIRegistry,
     requests: readonly ArtifactRequest[],
     signal: AbortSignal,
+    publicOnly?: boolean,
   ): Promise<RegistrySession>;
 }
 
@@ -84,10 +85,15 @@ export class PlanFetcher {
     return this.#retain(await this.#fetchGit("ref", repository, existing, download));
   }
 
-  fetchArtifact(registry: HelmRegistry | OCIRegistry, request: ArtifactRequest): Promise<FetchedArtifact> {
+  /** @param publicOnly allows only HTTPS servers with public addresses */
+  fetchArtifact(
+    registry: HelmRegistry | OCIRegistry,
+    request: ArtifactRequest,
+    publicOnly = false,
+  ): Promise<FetchedArtifact> {
     const key = ["artifact", registry.metadata.uid, request];
     return this.#fetchOnce(key, durationMs(registry.spec.timeout), async (signal) => {
-      const session = await this.deps.openRegistry(registry, [request], signal);
+      const session = await this.deps.openRegistry(registry, [request], signal, publicOnly);
       return this.#retain(await session.fetch(request, undefined, signal).finally(() => session.close()));
     });
   }

@@ -38,10 +38,10 @@ export function createPlanSources(ctx: RoleContext, replaced: Partial<SourceClie
   const clients: SourceClients = {
     fetchChange,
     fetchSource,
-    openRegistry: (registry, requests, signal) =>
+    openRegistry: (registry, requests, signal, publicOnly = false) =>
       registry.kind === HELM_REGISTRIES.kind
-        ? openSession({ ...deps, refresh: true }, registry as HelmRegistry, requests, signal)
-        : openOciSession(deps, registry, signal),
+        ? openSession({ ...deps, refresh: true, limits: { publicOnly } }, registry as HelmRegistry, requests, signal)
+        : openOciSession({ ...deps, limits: { publicOnly } }, registry, signal),
     ...replaced,
   };
   const kinds = SOURCE_RESOURCES.map((resource) => ({ resource, informer: informers.for<SourceObject>(resource) }));

@@ -17,8 +17,8 @@ import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import { describeDependency } from "../../../shared/render/pipeline/mod.ts";
 import type { EditedSources, NotFetched, OpenChange, PlanSide, ResolvedPlanSources, SourceObject } from "./contract.ts";
 import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
-import type { ArtifactEntry, ArtifactRequest, SourceFailure } from "../common/mod.ts";
-import { isRepository } from "./catalog.ts";
+import { type ArtifactEntry, type ArtifactRequest, SourceFailure } from "../common/mod.ts";
+import { getSourceId, isRepository } from "./catalog.ts";
 import { type DependencyContext, fetchDependencies } from "./dependencies.ts";
 import { type MergedRepositories, toArtifactRef } from "./merged_repositories.ts";
 import { isNotFetched, toNotFetched } from "./not_fetched.ts";
@@ -127,8 +127,10 @@ export class SideResolver {
     source: HelmRegistry | OCIRegistry,
     { name, reference }: ArtifactRequest,
   ): Promise<ResolvedSource> {
-    const { fetcher } = this.ctx;
-    this.#authorizeEdit(source);
+    const { fetcher, catalog } = this.ctx;
+    const isNewAddress = this.#edited?.converted?.has(getSourceId(source)) && !source.spec.secretRef &&
+      !source.spec.verify && !catalog.findSameAccess(source);
+    if (!isNewAddress) this.#authorizeEdit(source);
     const { digest, revision, url, reason } = findArtifactEntry(source.status, { name, reference }) ?? {};
     if (digest && revision && !reason && (source.spec.suspend || isCurrent(source.status, source))) {
       const artifact = { digest, revision, url, lastUpdateTime: "" };
@@ -136,7 +138,11 @@ export class SideResolver {
       return { source, artifact };
     }
     if (source.spec.suspend) throw suspendedFailure();
-    const fetched = await fetcher.fetchArtifact(source, { name, reference });
+    const publicOnly = isNewAddress === true && !catalog.hasServer(source);
+    const fetched = await fetcher.fetchArtifact(source, { name, reference }, publicOnly).catch((error) => {
+      const isRefused = publicOnly && error instanceof SourceFailure && error.reason === "HostNotAllowed";
+      throw isRefused ? fetcher.refuseAddress(source.spec.url, source.metadata.namespace ?? "") : error;
+    });
     return {
       source: withStatus(source, { artifacts: [{ name, reference, ...fetched }] }),
       artifact: toArtifactRef(fetched),

@@ -5,7 +5,8 @@
  * The text omits the base commit, so that a commit to the base branch changes it only if it changes the result.
  * @module
  */
-import { formatCount } from "../../base/format/mod.ts";
+import { formatCount, formatObjectRef } from "../../base/format/mod.ts";
+import { MAX_UNFOLDED } from "./fold_diffs.ts";
 import type { PlanReport } from "./report.ts";
 import {
   describeCommit,
@@ -119,11 +120,13 @@ function formatGroup(entries: SummaryEntry[], maxText: number): string[] {
   return scope ? [`- **${scope}**`, ...lines.map((line) => `  - ${line}`)] : lines.map((line) => `- ${line}`);
 }
 
-function formatDiff({ scope, counts }: SummaryDiff, text: string, maxLength: number): string {
+function formatDiff({ scope, counts, objects, isFolded }: SummaryDiff, text: string, maxLength: number): string {
   const end = text.length > maxLength ? text.lastIndexOf("\n", maxLength) + 1 : text.length;
   const note = end < text.length ? `# ${formatCount(text.length - end, "more character")} not shown` : "";
   const { content, fence } = delimit(text.slice(0, end) + note, 3);
-  return `**${toCode(scope)}**\n\n${formatDetails(counts, `${fence}diff\n${content}\n${fence}`)}`;
+  const names = isFolded && objects.length > MAX_UNFOLDED ? toCode(objects.map(formatObjectRef).join(", ")) : "";
+  const list = names && names.length <= maxLength ? `\n\nAll objects: ${names}` : "";
+  return `**${toCode(scope)}**\n\n${formatDetails(counts, `${fence}diff\n${content}\n${fence}${list}`)}`;
 }
 
 function toCode(text: string): string {

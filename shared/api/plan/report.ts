@@ -86,6 +86,18 @@ export interface VersionLabels {
   workloads: PlanObject[];
 }
 
+/** The part of a diff's text that concerns one object. */
+export interface DiffSection {
+  /** Index into `PlanDiff.objects`. */
+  object: number;
+  /** In UTF-16 code units. */
+  length: number;
+  /** Objects with the same change have the same one. */
+  digest: string;
+  /** Set for a Release or ReleaseSet in which only the inputs of the render change. */
+  isInput?: true;
+}
+
 export interface PlanDiff {
   /** Only the report for an approval has `TakenOver`. */
   objects: (PlanObject & { change: "Added" | "Removed" | "Changed" | "TakenOver" })[];
@@ -95,6 +107,8 @@ export interface PlanDiff {
   text: string;
   /** Whether `text` omits changes because of a size limit. `objects` is always complete. */
   truncated?: boolean;
+  /** Divides the text that is shown by default. Unset if that is truncated. */
+  sections?: DiffSection[];
 }
 
 /**

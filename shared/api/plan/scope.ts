@@ -15,7 +15,7 @@ export const compareNames: (a: string, b: string) => number = new Intl.Collator(
 
 /** Returns the name that a Release has in common with its copies on other clusters. It includes the item of a set. */
 export function getApplication({ name, set, cluster }: PlannedRelease): string {
-  if (name.endsWith(`-${cluster}`)) return name.slice(0, -cluster.length - 1);
+  if (name.endsWith(`-${cluster}`) || name.endsWith(`.${cluster}`)) return name.slice(0, -cluster.length - 1);
   return set ?? (name.startsWith(`${cluster}-`) ? name.slice(cluster.length + 1) : name);
 }
 

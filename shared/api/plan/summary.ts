@@ -1,5 +1,6 @@
 /** Groups and orders a report for people. The terminal, Markdown and the web UI all show this model. @module */
-import { formatCount, formatObjectRef } from "../../base/format/mod.ts";
+import { formatCount, formatNames, formatObjectRef, replaceWord } from "../../base/format/mod.ts";
+import { foldDiffs, MAX_UNFOLDED, type ShownDiff } from "./fold_diffs.ts";
 import { formatHeadline, type PlanOutcome, readPlanOutcome } from "./headline.ts";
 import { combineNotChecked } from "./not_checked.ts";
 import {
@@ -60,14 +61,16 @@ export interface SummaryDiff extends Scoped {
   objects: PlanDiff["objects"];
   /** A unified diff. */
   text: string;
-  /** A sentence about the changes of version labels, which `text` then omits. */
+  /** Says what `text` omits: the changes of version labels, or those of the objects that are folded. */
   labels: string | undefined;
+  /** Whether some of `objects` are folded. */
+  isFolded: boolean;
   /** Set if `text` is incomplete. It names the limit, and how to see the rest. */
   truncation: string | undefined;
 }
 
 export interface SummaryOptions {
-  /** Shows the diffs with their version labels, and without the limit for one diff. */
+  /** Shows the diffs unfolded, with their version labels, and without the limit for one diff. */
   isFull?: boolean | undefined;
 }
 
@@ -104,16 +107,20 @@ const TITLES: Record<SectionType, string> = {
 interface Finding extends Pick<SummaryEntry, "object" | "message"> {
   type: SectionType;
   members: Member[];
+  key?: PlanObject | undefined;
 }
 
-export function summarizePlan(report: PlanReport, { isFull }: SummaryOptions = {}): PlanSummary {
+export function summarizePlan(report: PlanReport, { isFull = false }: SummaryOptions = {}): PlanSummary {
   const withNamespace = new Set(listSubjects(report).map(({ namespace }) => namespace)).size > 1;
   const describe = (members: Member[]): Scoped => ({
     scope: describeScope(members, withNamespace),
     subjects: members,
     releases: members.flatMap(({ release }) => release ?? []),
   });
-  const findings = Map.groupBy(mergeSimilar(mergeEqual(listFindings(report))), ({ type }) => type);
+  // An approval has no option that unfolds its report.
+  const folds = !isFull && !report.comparedWith;
+  const merged = mergeSimilar(mergeEqual(listFindings(report, folds)));
+  const findings = Map.groupBy(folds ? foldObjects(merged) : merged, ({ type }) => type);
   const sections = (Object.keys(TITLES) as SectionType[]).filter((type) => findings.has(type)).map((type) => ({
     type,
     title: TITLES[type],
@@ -121,10 +128,17 @@ export function summarizePlan(report: PlanReport, { isFull }: SummaryOptions = {
       .sort(compareReach),
   }));
   const byDiff = Map.groupBy(report.releases, ({ diff }) => diff);
-  const diffs = report.diffs.map((diff, index) => ({
-    ...describe((byDiff.get(index) ?? []).map(toMember)),
-    counts: countChanges(diff),
-    ...selectText(report, diff, isFull && !diff.truncated ? undefined : diff.brief),
+  const shown = report.diffs.map((diff, index) => selectText(diff, byDiff.get(index) ?? [], isFull));
+  const diffs = (folds ? foldDiffs(report, shown) : shown).map((
+    { releases, objects, text, labels, folded, truncated },
+  ) => ({
+    ...describe(releases.map(toMember)),
+    counts: countChanges(objects),
+    objects,
+    text,
+    labels: [labels && describeVersionLabels(labels), folded].filter(Boolean).join(". ") || undefined,
+    isFolded: folded !== undefined,
+    truncation: truncated && describeTruncation(report, truncated, text),
   })).sort(compareReach);
   const outcome = readPlanOutcome(report);
   return {
@@ -171,18 +185,10 @@ export function describeCommit(
   return `Commit ${quote(revision)}${subject ? `: ${quote(subject)}` : ""}${author ? ` (${quote(author)})` : ""}`;
 }
 
-function selectText(
-  report: PlanReport,
-  diff: PlanDiff,
-  brief: PlanDiff["brief"],
-): Omit<SummaryDiff, keyof Scoped | "counts"> {
+function selectText(diff: PlanDiff, releases: PlannedRelease[], isFull: boolean): ShownDiff {
+  const brief = isFull && !diff.truncated ? undefined : diff.brief;
   const { text, truncated } = brief ?? diff;
-  return {
-    objects: diff.objects,
-    text,
-    labels: brief?.labels && describeVersionLabels(brief.labels),
-    truncation: truncated ? describeTruncation(report, diff, text) : undefined,
-  };
+  return { releases, objects: diff.objects, text, labels: brief?.labels, truncated: truncated ? diff : undefined };
 }
 
 function describeTruncation({ comparedWith }: PlanReport, diff: PlanDiff, shown: string): string {
@@ -203,10 +209,17 @@ function toMember(release: PlannedRelease): Member {
   return { kind: "Release", namespace: release.namespace, name: release.name, release };
 }
 
-function listFindings(report: PlanReport): Finding[] {
+function listFindings(report: PlanReport, countsOldWarnings: boolean): Finding[] {
+  let oldWarnings = 0;
   const findings: Finding[] = [];
   const add = (type: SectionType, member?: Member, message?: string, object?: PlanObject): void =>
-    void findings.push({ type, members: member ? [member] : [], message, object: object && formatObjectRef(object) });
+    void findings.push({
+      type,
+      members: member ? [member] : [],
+      message,
+      object: object && formatObjectRef(object),
+      key: object,
+    });
   const members = new Map<string, Member>();
   for (const release of report.releases) {
     const { action, consequences, diff, charts = [], holds = [] } = release;
@@ -214,10 +227,18 @@ function listFindings(report: PlanReport): Finding[] {
     members.set(formatSubject(member), member);
     if (action !== "Update" || (diff === undefined && consequences.length === 0)) add(action, member);
     for (const chart of charts) add("Chart", member, `${chart.name}: ${formatVersions(chart)}`);
-    for (const { type, message, object, image } of consequences) {
-      add(type, member, image ? `${image.name}: ${formatImageChange(image)}` : message, object);
+    for (const { type, message, object, image, isExisting } of consequences) {
+      if (isExisting && countsOldWarnings) oldWarnings++;
+      else add(type, member, image ? `${image.name}: ${formatImageChange(image)}` : message, object);
     }
     for (const hold of holds) if (hold !== OBSERVING_HOLD) add("Hold", member, hold);
+  }
+  if (oldWarnings > 0) {
+    add(
+      "Note",
+      undefined,
+      `Not shown: ${formatCount(oldWarnings, "warning")} that the cluster also gives without the change`,
+    );
   }
   for (const part of combineNotChecked(report)) {
     const { subject, message, object } = part;
@@ -247,6 +268,30 @@ function mergeSimilar(findings: Finding[]): Finding[] {
     .flatMap((group) => group.length > 3 ? merge(group.map(generalize)) : group);
 }
 
+/** Merges the findings that many applications have for their own objects. Every object that is destroyed keeps its name. */
+function foldObjects(findings: Finding[]): Finding[] {
+  const isDestructive = ({ type }: Finding): boolean => type === "Delete" || type === "Recreate";
+  const omitName = ({ message, key }: Finding): string | undefined =>
+    message && replaceWord(message, key?.name, "<name>");
+  const groups = Map.groupBy(
+    findings,
+    (one, index) => one.key ? JSON.stringify([one.type, omitName(one), isDestructive(one) && one.key.kind]) : index,
+  );
+  return [...groups.values()].flatMap((group) => {
+    const first = group[0]!;
+    const merged = merge(group);
+    const applications = new Set(merged.members.map(({ release, name }) => release ? getApplication(release) : name));
+    if (group.length <= MAX_UNFOLDED || applications.size <= MAX_UNFOLDED) return group;
+    const names = formatNames(group.map(({ object }) => object!), isDestructive(first) ? Infinity : MAX_UNFOLDED);
+    const isEqual = group.every(({ message }) => message === first.message);
+    return {
+      ...merged,
+      object: `${group.length} objects (${names})`,
+      message: isEqual ? first.message : omitName(first),
+    };
+  });
+}
+
 function generalize(finding: Finding): Finding {
   if (finding.members.length !== 1) return finding;
   const { name, kind, release } = finding.members[0]!;
@@ -257,18 +302,12 @@ function generalize(finding: Finding): Finding {
   return keepsNames ? finding : { ...finding, object: replace(finding.object), message: replace(finding.message) };
 }
 
-function replaceWord(text: string, word: string | undefined, replacement: string): string {
-  if (!word) return text;
-  const isInsideWord = (index: number): boolean => /\w/.test(text.charAt(index - 1) + text.charAt(index + word.length));
-  return text.replaceAll(word, (found, index: number) => isInsideWord(index) ? found : replacement);
-}
-
 /** Puts the entries about the whole plan first, and then those that concern the most Releases. */
 function compareReach(a: Scoped, b: Scoped): number {
   return Number(!b.scope) - Number(!a.scope) || b.subjects.length - a.subjects.length || compareNames(a.scope, b.scope);
 }
 
-function countChanges({ objects }: PlanDiff): string {
+function countChanges(objects: PlanDiff["objects"]): string {
   const words = { Added: "added", TakenOver: "taken over", Changed: "changed", Removed: "removed" };
   return Object.entries(words).flatMap(([type, word]) => {
     const { length } = objects.filter(({ change }) => change === type);

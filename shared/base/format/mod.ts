@@ -51,3 +51,10 @@ export function shortenCommits(text: string): string {
 export function quoteForShell(text: string): string {
   return /^(?!=)[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
+
+/** Replaces the occurrences that are not part of a longer word. */
+export function replaceWord(text: string, word: string | undefined, replacement: string): string {
+  if (!word) return text;
+  const isInsideWord = (index: number): boolean => /\w/.test(text.charAt(index - 1) + text.charAt(index + word.length));
+  return text.replaceAll(word, (found, index: number) => isInsideWord(index) ? found : replacement);
+}

@@ -14,10 +14,9 @@ import {
   readText,
   startWithFiles,
 } from "../../harness/fixtures/plan_apps.ts";
-import { planChange } from "../../harness/fixtures/plans.ts";
-import { hasCondition, NS, type System, targetResource } from "../../harness/system.ts";
+import { allowParents, planChange } from "../../harness/fixtures/plans.ts";
+import { hasCondition, type System } from "../../harness/system.ts";
 
-const RBAC = "rbac.authorization.k8s.io";
 const CLAIM = `apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: data, namespace: apps}
@@ -133,13 +132,7 @@ Deno.test("observing children are added, removed and exchange objects", async ()
     "base/base.yaml": configMap("base", {}),
   });
   await deployAs(system, TOOLS["flux-kustomize"], [...Object.values(APP), configMap("base", {})]);
-  await system.apply(targetResource(RBAC, "v1", "rolebindings", "RoleBinding"), {
-    apiVersion: `${RBAC}/v1`,
-    kind: "RoleBinding",
-    metadata: { name: "gitops", namespace: NS },
-    roleRef: { apiGroup: RBAC, kind: "ClusterRole", name: "cluster-admin" },
-    subjects: [{ kind: "ServiceAccount", name: "convoy-gitops", namespace: NS }],
-  });
+  await allowParents(system);
   await deploy(system, "root", { hub: {} });
   for (const name of ["web", "base"]) await untilObserved(system, name);
 
