@@ -1,6 +1,6 @@
 /** Derives the edits that a Release makes to the inputs of other Releases from its two renders. @module */
 import { CONFIG_MAPS, getClusterAccess, goesToHub, GROUP, type Release, SECRETS } from "../../../shared/api/mod.ts";
-import type { Gap, PlanObject } from "../../../shared/api/plan/mod.ts";
+import { type Gap, OBSERVING_HOLD, type PlanObject } from "../../../shared/api/plan/mod.ts";
 import { specContains } from "../../../shared/api/releaseset/mod.ts";
 import { findUnapplied, followsSource, hasAppliedObject, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
@@ -213,7 +213,8 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
   const { release, prediction, inheritedHolds } = source;
   const id = entryId(object);
   const { holds, isRolloutHeld, heldObjects } = prediction;
-  const hasHold = isDeleted ? holds.length > 0 || heldObjects !== undefined : isRolloutHeld || heldObjects?.has(id);
+  const isDeletionHeld = holds.some((hold) => hold !== OBSERVING_HOLD) || heldObjects !== undefined;
+  const hasHold = isRolloutHeld || (isDeleted ? isDeletionHeld : heldObjects?.has(id));
   const isLeftOut = release.status?.unapplied && !(after && hasAppliedObject(release.status, id, getWave(after)));
   // The prediction has no holds if the change leaves the Release as it is.
   const isHeld = prediction.isChanged ? hasHold : !followsSource(readReleaseState(release)) || isLeftOut;
