@@ -33,6 +33,8 @@ export interface PlanSummary {
   caveat: string | undefined;
   sections: SummarySection[];
   diffs: SummaryDiff[];
+  /** Whether `isFull` would unfold anything. */
+  isFolded: boolean;
 }
 
 export interface SummarySection {
@@ -120,7 +122,8 @@ export function summarizePlan(report: PlanReport, { isFull = false }: SummaryOpt
   // An approval has no option that unfolds its report.
   const folds = !isFull && !report.comparedWith;
   const merged = mergeSimilar(mergeEqual(listFindings(report, folds)));
-  const findings = Map.groupBy(folds ? foldObjects(merged) : merged, ({ type }) => type);
+  const listed = folds ? foldObjects(merged) : merged;
+  const findings = Map.groupBy(listed, ({ type }) => type);
   const sections = (Object.keys(TITLES) as SectionType[]).filter((type) => findings.has(type)).map((type) => ({
     type,
     title: TITLES[type],
@@ -151,6 +154,8 @@ export function summarizePlan(report: PlanReport, { isFull = false }: SummaryOpt
       undefined,
     sections,
     diffs,
+    isFolded: listed.length < merged.length || diffs.some(({ isFolded }) => isFolded) ||
+      (folds && report.releases.some(({ consequences }) => consequences.some(({ isExisting }) => isExisting))),
   };
 }
 

@@ -106,7 +106,7 @@ Deno.test("the roots of several clusters share one comment and one check", async
   await using system = await startVirtualSystem({ clusters: ["c1", "c2"], flags: { notificationHosts: host.origin } });
   const { apiURL, repository } = host;
   await system.repository.commit(ARGO_REPOSITORY.files as Record<string, string>);
-  await system.addRepository({ interval: "30s", pullRequests: { type: "GitHub", apiURL, repository } });
+  await system.addRepository({ interval: "30s", pullRequests: { type: "GitHub", apiURL, repository, limit: 50 } });
   await allowParents(system);
   for (const cluster of ["c1", "c2"]) await follow(system, ARGO_REPOSITORY, cluster, "cart");
   const metadata = { namespace: NS, name: "github" };

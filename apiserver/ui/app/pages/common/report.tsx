@@ -83,7 +83,7 @@ export function Report({ report }: { report: PlanReport }): JSX.Element {
         </div>
       )}
       {diffs.length > 0 && <h2>Diffs</h2>}
-      {report.diffs.some(({ brief, text }) => brief && text) && (
+      {(isFull || summary.isFolded || report.diffs.some(({ brief, text }) => brief && text)) && (
         <label class="check">
           <input type="checkbox" checked={isFull} onChange={() => setFull(!isFull)} />
           Show the diffs in full
