@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { Icon, useViewport, visibleRange } from "../components/mod.ts";
 import { parseOrigin } from "../../../../shared/api/state/mod.ts";
-import { Time } from "../pages/common/time.tsx";
+import { Time } from "../components/time.tsx";
 import { objectHref, withQuery } from "../router.ts";
 import { type FleetRelease, getHeadword, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
 import { compareRowVersions, type ShownVersion } from "./versions.ts";

@@ -13,7 +13,7 @@ import { formatObject } from "./common/format.ts";
 import { Banner, Fields, type ObjectKey, ObjectPage, Section, Tabs } from "./common/layout.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
-import { Time } from "./common/time.tsx";
+import { Time } from "../components/time.tsx";
 
 type Untracked = NonNullable<ClusterStatus["untracked"]>["objects"][number];
 

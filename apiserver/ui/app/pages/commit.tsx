@@ -21,7 +21,7 @@ import { useNamespace } from "../namespace.ts";
 import { objectHref } from "../router.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
 import { formatCount } from "./common/format.ts";
-import { Time } from "./common/time.tsx";
+import { Time } from "../components/time.tsx";
 import { findRemedy, listSetActions } from "./release_set/set_actions.ts";
 import { formatClusterNames } from "./release_set/steps.ts";
 import { CommitLink } from "./common/commit_list.tsx";

@@ -15,7 +15,7 @@ import { Banner, Fields, type ObjectKey, ObjectPage, Section, Tabs } from "./com
 import { getSourceObjectRef, type ObjectRef } from "./common/links.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
-import { Time } from "./common/time.tsx";
+import { Time } from "../components/time.tsx";
 import { planAction, PullRequests, RepositoryPlans } from "./plan/repository_plans.tsx";
 
 /** Has the fields of all source kinds. Those of the other kinds are unset. */

@@ -5,7 +5,7 @@ import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from ".
 import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
 import { abbreviateRevision, shortenCommits } from "./format.ts";
-import { Time } from "./time.tsx";
+import { Time } from "../../components/time.tsx";
 import { TONES } from "../../fleet/model.ts";
 
 export type Condition = NonNullable<ReleaseStatus["conditions"]>[number];

@@ -5,7 +5,7 @@ import { EVENTS, type KubeObject } from "../../api/resources.ts";
 import { Await, Badge, type Column, Empty, Table } from "../../components/mod.ts";
 import { abbreviateRevision } from "./format.ts";
 import type { ObjectKey } from "./layout.tsx";
-import { Time } from "./time.tsx";
+import { Time } from "../../components/time.tsx";
 
 interface Event extends KubeObject {
   type?: string;

@@ -6,7 +6,7 @@ import { PLANS } from "../../api/resources.ts";
 import { type Column, PageHeader } from "../../components/mod.ts";
 import { useNamespace } from "../../namespace.ts";
 import { ObjectList } from "../common/object_list.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { describePlannedChange, PlanBadge } from "./plan_state.tsx";
 
 const COLUMNS: Column<Plan>[] = [

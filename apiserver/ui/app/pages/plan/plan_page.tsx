@@ -9,7 +9,7 @@ import { Await, Empty, PageHeader } from "../../components/mod.ts";
 import { findCondition } from "../common/conditions.tsx";
 import { Banner, type ObjectKey, ObjectPage } from "../common/layout.tsx";
 import { ObjectLink } from "../common/links.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { describePlannedChange, formatCommit, isPlanOutdated } from "./plan_state.tsx";
 import { Report } from "../common/report.tsx";
 

@@ -4,7 +4,7 @@ import type { Release } from "../../../../../shared/api/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, Empty } from "../../components/mod.ts";
 import { Section } from "../common/layout.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 
 interface FieldSet {
   [key: string]: FieldSet;

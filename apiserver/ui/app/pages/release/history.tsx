@@ -14,7 +14,7 @@ import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { historyActions } from "../actions/release_actions.tsx";
 import { abbreviateRevision } from "../common/format.ts";
 import { HistoryGap } from "../common/history_gap.tsx";
-import { formatElapsed, Time } from "../common/time.tsx";
+import { formatElapsed, Time } from "../../components/time.tsx";
 
 const TONES: Record<HistoryEntry["result"], Tone> = {
   Progressing: "progress",

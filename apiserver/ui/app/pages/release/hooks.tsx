@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { HookRecord } from "../../../../../shared/api/mod.ts";
 import { type Column, Empty, Table } from "../../components/mod.ts";
 import { formatObject } from "../common/format.ts";
-import { formatElapsed, Time } from "../common/time.tsx";
+import { formatElapsed, Time } from "../../components/time.tsx";
 import { selectionHref } from "./tree_model.ts";
 import { hookObject, readHookState, type Staleness } from "../../../../../shared/api/state/mod.ts";
 import { ResultBadge } from "./entry_state.tsx";

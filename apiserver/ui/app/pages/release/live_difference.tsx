@@ -8,7 +8,7 @@ import { toYaml } from "../../../../../shared/base/yaml/mod.ts";
 import { Empty, Loading } from "../../components/mod.ts";
 import { formatCount, formatObject } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { useLive } from "./live_api.ts";
 import { LiveNotices } from "./live_notices.tsx";
 import { formatId, parseId, selectionHref } from "./tree_model.ts";

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { Unreadable } from "../../../../../shared/api/live/mod.ts";
 import { Banner } from "../common/layout.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { type Live, MissingPermission } from "./live_api.ts";
 
 const MAX_LISTED = 3;

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { LiveObject } from "../../../../../shared/api/live/mod.ts";
 import { Badge, Empty } from "../../components/mod.ts";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 
 export function ObjectEvents({ object: { events, unreadable, live } }: { object: LiveObject }): JSX.Element | null {
   if (events.length === 0) {

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { LiveContainer } from "../../../../../shared/api/live/mod.ts";
 import { formatCount, formatObject } from "../common/format.ts";
 import { Fields } from "../common/layout.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { ChangedBy } from "./live_difference.tsx";
 import { describeNode, type TreeContext } from "./node_state.tsx";
 import { selectionHref, type TreeNode } from "./tree_model.ts";

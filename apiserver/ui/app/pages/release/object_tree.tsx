@@ -4,7 +4,7 @@ import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { Icon, type IconName, useViewport, visibleRange } from "../../components/mod.ts";
 import { navigate } from "../../router.ts";
 import { StateBadge } from "../common/conditions.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { selectionHref, type TreeRow } from "./tree_model.ts";
 import { ResultBadge } from "./entry_state.tsx";

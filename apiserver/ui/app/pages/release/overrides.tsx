@@ -5,7 +5,7 @@ import { activePin, hasExpired } from "../../../../../shared/api/state/mod.ts";
 import { abbreviateRevision, formatCount, formatObject } from "../common/format.ts";
 import { Section } from "../common/layout.tsx";
 import { describeRender } from "../common/renders.ts";
-import { Time, useNow } from "../common/time.tsx";
+import { Time, useNow } from "../../components/time.tsx";
 
 type Request = Pick<NonNullable<Release["spec"]["pin"]>, "by" | "at" | "reason" | "expiresAt">;
 

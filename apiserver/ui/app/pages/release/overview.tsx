@@ -31,7 +31,7 @@ import { objectHref, withQuery } from "../../router.ts";
 import { Conditions } from "../common/conditions.tsx";
 import { abbreviateRevision, formatObject, formatRenderRef } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { describeEntryProblem, EntryBadges, ResultBadge, Waves } from "./entry_state.tsx";
 import { Overrides } from "./overrides.tsx";
 import { canOwnPods, type Inventory, selectionHref } from "./tree_model.ts";

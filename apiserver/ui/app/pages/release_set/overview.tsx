@@ -11,7 +11,7 @@ import { Badge, type Column, Icon, Table, type Tone } from "../../components/mod
 import { Conditions } from "../common/conditions.tsx";
 import { abbreviateRevision, shortenCommits } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { CLUSTER_STATES, ClusterBar } from "./cluster_bar.tsx";
 import type { SetAction } from "./set_action.ts";
 import { getRevision, listShownSteps, readSetHeadline } from "../../../../../shared/api/state/mod.ts";

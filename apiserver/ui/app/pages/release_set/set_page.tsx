@@ -16,7 +16,7 @@ import { selectActions, type SetAction } from "./set_action.ts";
 import { listSetActions } from "./set_actions.ts";
 import { StaleBanner } from "./stale_banner.tsx";
 import { HistoryGap } from "../common/history_gap.tsx";
-import { Time } from "../common/time.tsx";
+import { Time } from "../../components/time.tsx";
 import { Revision } from "./revision.tsx";
 import { formatStepName } from "./steps.ts";
 

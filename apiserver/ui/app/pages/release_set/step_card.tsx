@@ -16,7 +16,7 @@ import { formatNames } from "../../../../../shared/base/format/mod.ts";
 import { Badge, conditionTone, type Tone } from "../../components/mod.ts";
 import { ActionButtons } from "../actions/action_bar.tsx";
 import { Bar, Fields } from "../common/layout.tsx";
-import { formatDuration, Time, useNow } from "../common/time.tsx";
+import { formatDuration, Time, useNow } from "../../components/time.tsx";
 import { Revision } from "./revision.tsx";
 import { selectActions, type SetAction } from "./set_action.ts";
 import { describeSelection, formatClusterNames, formatStepName } from "./steps.ts";
