@@ -62,7 +62,8 @@ export class RemoteChecker {
 
 async function listRemotes(checkout: Checkout, folder: string, settings: RemoteSettings): Promise<MissingDependency[]> {
   try {
-    const isChart = checkout.file(posix.join(folder, "Chart.yaml")) && (settings.type ?? "Helm") === "Helm";
+    const isChart = checkout.file(posix.join(folder, "Chart.yaml")) &&
+      ["Auto", "Helm"].includes(settings.type ?? "Auto");
     const dependencies = isChart ? await readMissingDependencies(checkout, folder, "") : [];
     return [...dependencies, ...await findRemotes(checkout, folder, settings, "")];
   } catch (error) {

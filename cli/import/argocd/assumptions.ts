@@ -3,8 +3,8 @@ import { join } from "../../../shared/base/paths/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { Conversion } from "../../../shared/convert/conversion.ts";
-import { isFile, readText } from "../../../shared/convert/argocd/local_files.ts";
-import type { LocalFolders } from "../../../shared/convert/argocd/local_folders.ts";
+import { isFile, readText } from "./local_files.ts";
+import type { LocalFolders } from "./local_folders.ts";
 import { unsupportedAnnotations } from "../../../shared/cluster/apply/mod.ts";
 import { describePath } from "../disk_checkout.ts";
 import { Fields } from "../../../shared/convert/fields.ts";
@@ -62,27 +62,12 @@ export function reportRenderAssumptions(
   paths: readonly (string | undefined)[],
   folders: LocalFolders,
 ): void {
-  if (getField(spec, "source", "git") && paths.includes(undefined)) {
-    conversion.remind(
-      "a folder that is not in the input is assumed to have no .argocd-source files, only manifests, and no unsupported sync options: add a clone with -f",
-    );
-  }
   const local = paths.filter((path) => path !== undefined);
   reportManifestOptions(conversion, spec, local, folders);
-  if (getField(spec, "render", "kustomize")) {
-    conversion.remind(
-      "render.kustomize is an overlay, whereas Argo CD edits the kustomization: check the result with --observe",
-    );
-  }
   const type = getField(spec, "source", "chart") ? "Helm" : getField(spec, "render", "type");
   if (type ? type === "Helm" : local.some((path) => isFile(join(path, "Chart.yaml")))) {
     conversion.remind(
-      "a chart's lookup reads the cluster, and its install hooks run only in an install, unlike in Argo CD. With keepGenerated, its generated passwords stay",
-    );
-  }
-  if (local.some((path) => folders.hasHelmCharts(path))) {
-    conversion.remind(
-      "charts in helmCharts get Helm's default .Capabilities instead of the cluster's: set kubeVersion and apiVersions there",
+      "a chart's install hooks run only in an install, unlike in Argo CD. With keepGenerated, its generated passwords stay",
     );
   }
 }

@@ -15,11 +15,13 @@ import type { ArgoContext } from "./context.ts";
 import { Discovery, type Entry } from "./discovery.ts";
 import { isSyncedAndEmpty, useApplicationStatus } from "../../../shared/convert/argocd/live_status.ts";
 import { getConfigurationType } from "../../../shared/convert/argocd/kinds.ts";
-import { LocalFolders } from "../../../shared/convert/argocd/local_folders.ts";
+import { LocalFolders } from "./local_folders.ts";
+import { convertImages } from "./application/image_updater.ts";
+import { withFolder } from "./local_sources.ts";
 import { convertProject, type UsedSource } from "./project.ts";
 import { Repositories } from "../../../shared/convert/argocd/repositories.ts";
 import { reportAssumptions, reportRenderAssumptions } from "./assumptions.ts";
-import { reportDeleteHooks } from "../../../shared/convert/argocd/delete_hooks.ts";
+import { reportDeleteHooks } from "./delete_hooks.ts";
 import { type ApplicationRef, readImageUpdater } from "../../../shared/convert/argocd/image_rules.ts";
 import { convertSettings } from "./settings/mod.ts";
 import { addRelease, convertWindows } from "../../../shared/convert/argocd/sync_windows/mod.ts";
@@ -55,6 +57,9 @@ export class Converter {
     const { entries, configuration } = this.#discovery;
     const configMaps = configuration.filter(({ object }) => getConfigurationType(object) === "settings");
     this.#settings = await convertSettings(this.importer, this.#folders, configMaps, entries);
+    // Only a ConfigMap from the cluster is certain to have the namespace in which Argo CD runs.
+    const stored = configMaps.find(({ object }) => (object.metadata as JsonObject).uid);
+    this.#settings.namespace = stored && getNamespacedName(stored.object).namespace;
     this.#markers = await readUpdateComments(this.importer.input);
     this.#projects = entries.map(({ object }) => object).filter(({ kind }) => kind === "AppProject");
     reportUnreadObjects(this.importer);
@@ -181,7 +186,8 @@ export class Converter {
       return conversion.note(`replaced by the ReleaseSet for ApplicationSet ${owner}`, "Minor");
     }
     const application = convertApplication(fields, context);
-    const { destination, releases } = application;
+    const { destination } = application;
+    const releases = application.releases.map((source) => withFolder(source, this.#folders));
     reportDeleteHooks(conversion, releases.map(({ folder }) => folder), this.#folders);
     const metadata = conversion.copyMetadata();
     // These options protect the Application from its parent, and do the same for a Release that is kept in Git.
@@ -242,7 +248,8 @@ export class Converter {
       projects: this.#projects,
       updaters: [...this.#updaters.values()].flat(),
       needSecret: (origin) => conversion.needSecret(origin),
-      findFolder: (url, path) => this.#folders.find(url, path),
+      convertImages: (application, releases, context) =>
+        convertImages(application, releases.map((source) => withFolder(source, this.#folders)), context),
       addSource: (kind, source, repoURL = source.url) => {
         const access = this.#repositories.configure(conversion, kind, repoURL, project);
         const secretRef = source["secretRef"] ?? access["secretRef"];

@@ -9,11 +9,10 @@ import { getNamespacedName, type InputObject } from "../../../shared/convert/obj
 import { ConversionError, Fields } from "../../../shared/convert/fields.ts";
 import type { Importer } from "../importer.ts";
 import { isRemote } from "../../../shared/convert/local_kustomization.ts";
-import { previewApplication } from "../../../shared/convert/argocd/application/application.ts";
+import { type LocalSource, previewApplication } from "./local_sources.ts";
 import { getConfigurationType, isReplaced } from "../../../shared/convert/argocd/kinds.ts";
-import { findKustomizationPath, isFile, readYamlMap } from "../../../shared/convert/argocd/local_files.ts";
-import type { LocalFolders } from "../../../shared/convert/argocd/local_folders.ts";
-import type { ConvertedSource } from "../../../shared/convert/argocd/context.ts";
+import { findKustomizationPath, isFile, readYamlMap } from "./local_files.ts";
+import type { LocalFolders } from "./local_folders.ts";
 import { Clusters } from "../../../shared/convert/argocd/clusters.ts";
 import { unlessThrown } from "../../../shared/base/errors/mod.ts";
 import { Conversion } from "../../../shared/convert/conversion.ts";
@@ -71,7 +70,7 @@ export class Discovery {
   /** The entries by kind and name. */
   readonly #index = new Map<string, Entry[]>();
   readonly #builds = new Map<string, BuiltFolder | RenderError>();
-  readonly #sources = new Map<JsonObject, (ConvertedSource & { application: JsonObject })[]>();
+  readonly #sources = new Map<JsonObject, (LocalSource & { application: JsonObject })[]>();
   readonly #clusters = new Clusters(undefined);
 
   constructor(private readonly importer: Importer, private readonly folders: LocalFolders) {}
@@ -149,7 +148,7 @@ export class Discovery {
     const exact = renders.filter((one) => equalJson(listValues(one), listValues(render)));
     const results: (BuiltFolder | RenderError)[] = [];
     for (const one of exact.length > 0 ? exact : renders) {
-      // The patches that remove children run before the overlay, so they need the names without it.
+      // The set adds its own prefix and suffix to the names of the children, for each Release.
       const { kustomize: _, ...settings } = one;
       results.push(await this.#build(folder, this.#withLocalValues(folder, settings)));
     }
@@ -267,7 +266,7 @@ export class Discovery {
   }
 
   /** Returns the sources of an Application, or those of the Applications that a set generates. */
-  #listSources(object: JsonObject): (ConvertedSource & { application: JsonObject })[] {
+  #listSources(object: JsonObject): (LocalSource & { application: JsonObject })[] {
     const { importer, folders } = this;
     return this.#sources.getOrInsertComputed(object, () => {
       const applications = object.kind === "ApplicationSet"

@@ -80,5 +80,5 @@ Deno.test("a parent with a remote resource keeps its Release", async () => {
     }),
   });
   assert.deepEqual(Object.keys(releases), ["root", "web"]);
-  assert.deepEqual(releases.root!.render.kustomize!.patches!.map(({ target }) => target!.name), ["web"]);
+  assert.deepEqual(releases.root!.render.argocd!.exclude!.flatMap(({ names }) => names), ["web"]);
 });

@@ -86,9 +86,11 @@ Deno.test("an Application's status replaces assumptions", async () => {
   const repository = objects.find(({ metadata }) => metadata.name === releases.short!.source.git!.repository);
   assert.deepEqual(repository!.spec.ref, { commit: sha });
   assert.match(err, /short: note: .*OutOfSync/);
-  assert.deepEqual(releases.backup!.render.kustomize!.patches!.map(({ target }) => target), [
-    { group: "velero.io", kind: "Backup", name: "daily[.]1" },
-  ]);
+  assert.deepEqual(releases.backup!.render.argocd!.exclude, [{
+    groups: ["velero.io"],
+    kinds: ["Backup"],
+    names: ["daily.1"],
+  }]);
 });
 
 Deno.test("an ApplicationSet without output counts as converted only if it deploys nothing", async () => {
@@ -119,6 +121,6 @@ Deno.test("protections are carried over, and assumptions and update comments rea
   assert.match(result.err, /web: not carried over: spec.source.targetRevision: .*Renovate/);
   assert.match(readSummary(result, "Can delete data"), /PrunePropagationPolicy/);
   const section = readSummary(result, "Can change");
-  for (const text of [/Renovate/, /AppProject .* is not in the input/, /\.argocd-source/]) assert.match(section, text);
+  for (const text of [/Renovate/, /AppProject .* is not in the input/]) assert.match(section, text);
   assert.doesNotMatch(section, /backoff/);
 });

@@ -70,7 +70,7 @@ Deno.test("each difference from Argo CD has one line, for Applications and sets 
     ),
     "charts/one/Chart.yaml": "name: one",
   });
-  for (const pattern of [/is orphaned/, /prunes only/, /is an overlay/, /lookup.*keepGenerated/, /ignored fields/]) {
+  for (const pattern of [/is orphaned/, /prunes only/, /install hooks.*keepGenerated/, /ignored fields/]) {
     assert.equal(countLines(result, pattern), 1, `${pattern}\n${result.err}`);
   }
 });

@@ -35,6 +35,7 @@ const pinnedArtifact = z.object({
     include: atomicList(z.string()).optional().describe("Glob patterns of the files that are read."),
     exclude: atomicList(z.string()).optional().describe("Glob patterns of the files that are skipped."),
     recurse: render.shape.recurse,
+    argocd: z.boolean().optional().describe("Whether the directory is read by Argo CD's rules."),
     components: atomicList(z.string()).optional().describe("Directories of Kustomize components."),
   }).optional().describe("The directory whose chart dependencies and remote bases are needed, and how it is read."),
 });

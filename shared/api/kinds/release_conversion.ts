@@ -1,7 +1,7 @@
 /** Schemas of a root that follows an Argo CD or Flux repository, and of the Releases that it renders. @module */
 import * as z from "zod";
 import { anyObject, atomicList } from "../schema/common_schemas.ts";
-import { label, objectName, text } from "../schema/rules.ts";
+import { forbidPattern, label, objectName, text } from "../schema/rules.ts";
 
 /** The limits of the texts in `convertedFrom`. */
 export const CONVERTED_LIMITS = { text: 2048, differences: 20, parents: 40 } as const;
@@ -24,6 +24,34 @@ export const convert = z.object({
 }).describe(
   "Converts an Argo CD or Flux repository to Releases and sources at every commit. Set by convoy bootstrap --from. Needs hub and source.git.",
 );
+
+const patterns = (subject: string, limit: number) =>
+  atomicList(text(253), limit).optional().describe(
+    `${subject} to match, by default all. A leading * matches any text.`,
+  );
+
+export const argocd = z.object({
+  application: text(317, forbidPattern("^$|/", "must be the name of an Application")).describe(
+    "Name of the Application, as NAMESPACE_NAME outside Argo CD's namespace. It selects .argocd-source-NAME.yaml.",
+  ),
+  hasValuesObject: z.boolean().optional().describe(
+    "Whether helm.values comes from valuesObject, which an override file merges into instead of replacing it.",
+  ),
+  withoutParameters: anyObject().optional().describe(
+    "A merge patch that removes the Application's parameters from helm.values, for an override file that replaces them.",
+  ),
+  kubeVersion: text(63).optional().describe("The version of Kubernetes that charts see instead of the cluster's."),
+  apiVersions: atomicList(text(253), 1000).optional().describe(
+    "The API versions that charts see besides Helm's defaults, instead of the cluster's.",
+  ),
+  images: atomicList(text(1024), 100).optional().describe(
+    "Arguments of kustomize edit set image that kustomize.images cannot express, such as web=mirror/web:*.",
+  ),
+  exclude: atomicList(
+    z.object({ groups: patterns("API groups", 100), kinds: patterns("Kinds", 100), names: patterns("Names", 10_000) }),
+    200,
+  ).optional().describe("Objects to remove from the render, such as child Applications."),
+}).describe("Renders the source path by Argo CD's rules. Set by the conversion of an Application.");
 
 export const convertedFrom = z.object({
   tool: tool.describe("The tool that the object belongs to."),

@@ -15,7 +15,7 @@ import {
   variableName,
   withRules,
 } from "../schema/rules.ts";
-import { convert } from "./release_conversion.ts";
+import { argocd, convert } from "./release_conversion.ts";
 
 const prefix = (source: string) => text(63, pattern(source, 'must be lower-case letters, digits, "-" and "."'));
 
@@ -206,6 +206,7 @@ export const render = withRules(
         "Directories to search for imports, relative to the root of the source.",
       ),
     }).optional().describe("Evaluates the .jsonnet files among plain manifests. {} enables it without settings."),
+    argocd: argocd.optional(),
     convert: convert.optional(),
     substitute: z.object({
       variables: z.record(z.string(), z.string()).meta({ maxProperties: 1000 }).optional().describe(

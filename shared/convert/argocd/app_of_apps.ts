@@ -1,10 +1,11 @@
 /** Separates an app of apps from its children, which become Releases of their own. @module */
-import { isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
-import { GROUP, KINDS } from "./kinds.ts";
+import { isObject, type JsonObject } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
+import { addExclusions } from "./exclusions.ts";
+import { GROUP } from "./kinds.ts";
 import { getNamespacedName, type InputObject } from "../objects.ts";
 
 export const WAVE_ANNOTATION = "argocd.argoproj.io/sync-wave";
-const MAX_PATTERN_LENGTH = 1024;
 
 export function getWave({ object }: InputObject): number {
   const { annotations } = object.metadata as JsonObject;
@@ -12,30 +13,24 @@ export function getWave({ object }: InputObject): number {
 }
 
 /**
- * Adds patches to a Release's spec that remove these objects from its render.
- * @param names whether the objects were built with the overlay of the spec
+ * Removes these objects from the render of a Release's spec.
+ * @param names whether the objects were built with the Kustomize settings of the spec
  */
 export function removeChildren(
   spec: JsonObject,
   children: readonly InputObject[],
   names: "Renamed" | "Original",
 ): void {
-  const render = spec.render as JsonObject;
-  const kustomize = (render.kustomize ??= {}) as JsonObject;
-  const patches = (kustomize.patches ??= []) as JsonObject[];
-  // The patches run before the overlay renames the objects.
-  const [start, end] = [kustomize.namePrefix, kustomize.nameSuffix].map((affix) =>
-    names === "Renamed" ? String(affix ?? "").length : 0
+  const [prefix, suffix] = ["namePrefix", "nameSuffix"].map((key) =>
+    names === "Original" ? getField(spec, "render", "kustomize", key) ?? "" : ""
   );
-  for (const kind of KINDS) {
-    const patterns: string[] = [];
-    for (const { object } of children.filter(({ object }) => object.kind === kind)) {
-      const name = getNamespacedName(object).name.slice(start, -end! || undefined).replaceAll(".", "[.]");
-      const last = patterns.at(-1);
-      if (last && last.length + name.length < MAX_PATTERN_LENGTH) patterns[patterns.length - 1] += `|${name}`;
-      else patterns.push(name);
-    }
-    const patch = stringifyJson({ $patch: "delete", apiVersion: `${GROUP}/v1alpha1`, kind, metadata: { name: "any" } });
-    patches.push(...patterns.map((name) => ({ target: { group: GROUP, kind, name }, patch })));
-  }
+  const byKind = Map.groupBy(children, ({ object }) => String(object.kind));
+  addExclusions(
+    spec,
+    [...byKind].map(([kind, all]) => ({
+      groups: [GROUP],
+      kinds: [kind],
+      names: [...new Set(all.map(({ object }) => `${prefix}${getNamespacedName(object).name}${suffix}`))],
+    })),
+  );
 }

@@ -1,6 +1,8 @@
 /** What the conversion of an Application or an ApplicationSet needs from the rest of the import. @module */
 import type { JsonObject } from "../../base/json/mod.ts";
 import type { SecretOrigin, SourceKind, Spec } from "../conversion.ts";
+import type { Fields, Impact } from "../fields.ts";
+import type { Exclusion } from "./exclusions.ts";
 import type { Clusters } from "./clusters.ts";
 import type { ApplicationRef } from "./image_rules.ts";
 
@@ -8,6 +10,10 @@ import type { ApplicationRef } from "./image_rules.ts";
 export interface Settings {
   /** Rules for the `spec.drift.ignore` of every Release. */
   ignore: JsonObject[];
+  /** The namespace of Argo CD, if it is known. */
+  namespace?: string | undefined;
+  /** If set, it receives `resource.exclusions`, which is otherwise only reported. */
+  exclusions?: Exclusion[];
   /** How often sources are polled. */
   interval?: string;
   /** Whether a sync wave waits until the child Applications of earlier waves are healthy. */
@@ -25,26 +31,31 @@ export interface ConvertedSource {
   suffix: string;
   /** The Release's spec, without `cluster`. */
   spec: JsonObject;
-  /** The local copy of the source path, if there is one. */
-  folder: string | undefined;
+  /** The URL of the source, if it is a Git repository. */
+  repoURL: string | undefined;
 }
 
 export interface ApplicationContext {
   /** Adds a source object, or finds an equal one, and returns its name. `repoURL` selects credentials in place of `url`. */
   addSource(kind: SourceKind, spec: Spec & { url: string }, repoURL?: string): string;
-  /** Returns the absolute path of a directory of a Git repository, if it is available locally. */
-  findFolder(repoURL: string, path: string): string | undefined;
   /** Reports how to copy a Secret, and returns the name of the copy. Unset if the output is not printed. */
   needSecret?: ((origin: SecretOrigin) => string) | undefined;
   settings: Settings;
   /** The references of all ImageUpdaters. */
   updaters?: readonly ApplicationRef[];
-  /** Whether Image Updater keeps running, so that Git decides on the images. */
-  leavesImages?: boolean;
+  /** Converts Image Updater's settings. If unset, it keeps running, and Git decides on the images. */
+  convertImages?(application: Fields, releases: readonly ConvertedSource[], context: ApplicationContext): void;
+  /** Set for a following root. Returns whether a URL and a revision name its branch. */
+  isFollowed?(url: string, revision: string): boolean;
 }
 
 export interface ProjectContext extends ApplicationContext {
   clusters: Clusters;
   /** All AppProjects. */
   projects: readonly JsonObject[];
+}
+
+/** A hint helps with a one-time import, but is no difference that a following root should show at every commit. */
+export function getHintImpact(context: ApplicationContext): Impact {
+  return context.isFollowed ? "Minor" : "Deployment";
 }

@@ -7,6 +7,7 @@ import { SECRET_TYPE_LABEL } from "./secret_data.ts";
 export const SETTINGS = "argocd-cm";
 export const PARAMETERS = "argocd-cmd-params-cm";
 export const GROUP = "argoproj.io";
+export const HOOK_FINALIZER = /^(pre|post)-delete-finalizer\.argocd\.argoproj\.io/;
 /** The kinds that Convoy's objects replace. */
 export const KINDS: readonly string[] = ["Application", "ApplicationSet", "AppProject"];
 

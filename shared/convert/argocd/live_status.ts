@@ -1,5 +1,6 @@
 /** Uses the status of an Application that was read from a cluster. @module */
-import { type JsonObject, stringifyJson } from "../../base/json/mod.ts";
+import type { JsonObject } from "../../base/json/mod.ts";
+import { addExclusions } from "./exclusions.ts";
 import type { Fields } from "../fields.ts";
 
 /** What Argo CD found for one source. */
@@ -40,12 +41,7 @@ export function useApplicationStatus(application: Fields, specs: readonly JsonOb
     const excluded = /^Resource (\S*)\/(\w+) (\S+) is excluded/.exec(condition.string("message") ?? "");
     if (type !== "ExcludedResourceWarning" || !excluded) continue;
     const [, group = "", kind = "", name = ""] = excluded;
-    const patch = stringifyJson({ $patch: "delete", apiVersion: "v1", kind, metadata: { name: "any" } });
-    const target = { ...group && { group }, kind, name: name.replaceAll(".", "[.]") };
-    for (const { render } of specs) {
-      const kustomize = ((render as JsonObject).kustomize ??= {}) as JsonObject;
-      kustomize.patches = [...kustomize.patches as JsonObject[] ?? [], { target, patch }];
-    }
-    status.note("", `a patch removes ${kind} "${name}" from the render, because Argo CD excludes it`, "Minor");
+    for (const spec of specs) addExclusions(spec, [{ groups: [group], kinds: [kind], names: [name] }]);
+    status.note("", `${kind} "${name}" is removed from the render, because Argo CD excludes it`, "Minor");
   }
 }

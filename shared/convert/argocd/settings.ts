@@ -3,7 +3,8 @@ import { equalJson, isObject, type JsonValue } from "../../base/json/mod.ts";
 import { Fields, type Impact } from "../fields.ts";
 import type { Settings } from "./context.ts";
 import { convertIgnoreRule } from "./application/ignore_differences.ts";
-import { parseEmbedded } from "./local_files.ts";
+import type { Exclusion } from "./exclusions.ts";
+import { compact, parseEmbedded } from "./values.ts";
 
 const LUA =
   "Convoy does not run Lua, so rollouts may wait less or longer: check its built-in rules, or write a HealthRule";
@@ -66,6 +67,7 @@ export function readSetting(key: string, field: Fields, settings: Settings): voi
   if (type === "health") readHealthCheck(field, group, kind, settings);
   else if (type) readIgnoreRule(field, parseEmbedded(field.peek()), group, kind, settings);
   else if (key === "resource.customizations") readCustomizations(field, settings);
+  else if (key === "resource.exclusions" && settings.exclusions) settings.exclusions = readExclusions(field);
   else if (key === "timeout.reconciliation" && /^(?=.*[1-9])(\d+h)?(\d+m)?(\d+s)?$/.test(text)) {
     settings.interval = text;
   } else if (key === "globalProjects") {
@@ -86,6 +88,21 @@ export function readParameter(key: string, field: Fields, settings: Settings): v
   if (key === "applicationsetcontroller.enable.policy.override") settings.allowsPolicyOverride = text === "true";
   const reason = OTHER_PARAMETERS.find(([pattern]) => pattern.test(`${key}=${text}`))?.[1];
   if (reason) field.drop("", reason);
+}
+
+function readExclusions(field: Fields): Exclusion[] {
+  return new Fields(parseEmbedded(field.peek()), field.path).items().flatMap((rule) => {
+    const groups = rule.items("apiGroups").map((group) => group.string() ?? "");
+    const clusters = rule.strings("clusters");
+    if ((clusters.length === 0 || clusters.includes("*")) && groups.every((group) => /^\*?[\w.-]*$/.test(group))) {
+      return compact({ groups, kinds: rule.strings("kinds") }) as Exclusion;
+    }
+    field.report(
+      rule.path,
+      "the Releases render these objects, because the rule names clusters or has a complex pattern",
+    );
+    return [];
+  });
 }
 
 /** Reads the older form, which is one map by `GROUP/KIND`. */

@@ -1,10 +1,12 @@
 /** Converts the Applications that Argo CD reaches, each to its own Releases. @module */
-import { cloneJson, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
+import { cloneJson, type JsonObject } from "../../base/json/mod.ts";
 import { getWave, WAVE_ANNOTATION } from "../argocd/app_of_apps.ts";
 import { convertApplication } from "../argocd/application/application.ts";
 import { addDrafts, draftSet } from "../argocd/application_set/release_set/mod.ts";
 import { type ClusterReference, Clusters } from "../argocd/clusters.ts";
 import type { ProjectContext, Settings } from "../argocd/context.ts";
+import { addExclusions, type Exclusion } from "../argocd/exclusions.ts";
+import { type ApplicationRef, readImageUpdater } from "../argocd/image_rules.ts";
 import { getConfigurationType, GROUP, KINDS, SETTINGS } from "../argocd/kinds.ts";
 import { Repositories } from "../argocd/repositories.ts";
 import { readParameter, readSetting } from "../argocd/settings.ts";
@@ -13,16 +15,14 @@ import { compact } from "../argocd/values.ts";
 import type { Conversion, OutputObject } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
+import { listRestrictions, noteImageUpdater } from "./argocd_notes.ts";
 import { type ArgoTree, type Entry, findTree } from "./argocd_tree.ts";
 import { isPlaceholder, listLastReleases, type NameRelease } from "./assemble.ts";
 import type { Following } from "./following.ts";
 
 const MAX_DEPENDENCIES = 100;
 /** The children of an app of apps have their own Releases. */
-const DROP_CHILDREN = {
-  target: { group: GROUP, kind: KINDS.join("|") },
-  patch: stringifyJson({ $patch: "delete", apiVersion: "v1", kind: "Any", metadata: { name: "any" } }),
-};
+const CHILDREN: Exclusion = { groups: [GROUP], kinds: [...KINDS] };
 
 export async function followArgoCd(following: Following): Promise<NameRelease> {
   const tree = await findTree(following);
@@ -33,7 +33,8 @@ export async function followArgoCd(following: Following): Promise<NameRelease> {
 }
 
 class TreeConverter {
-  readonly #settings: Settings = { ignore: [] };
+  readonly #settings: Settings = { ignore: [], exclusions: [] };
+  readonly #updaters: ApplicationRef[] = [];
   readonly #repositories = new Repositories();
   readonly #clusters: Clusters;
   readonly #projects: JsonObject[];
@@ -43,8 +44,8 @@ class TreeConverter {
   constructor(private readonly following: Following, private readonly tree: ArgoTree) {
     this.#clusters = new Clusters(following.options.cluster);
     this.#projects = tree.entries.map(({ object }) => object).filter(({ kind }) => kind === "AppProject");
-    const [settings] = following.external.filter(({ object }) => getConfigurationType(object) === "settings");
-    this.#namespace = (settings && getNamespacedName(settings.object).namespace) || "argocd";
+    this.#namespace = tree.namespace ?? "argocd";
+    this.#settings.namespace = tree.namespace;
   }
 
   async run(): Promise<void> {
@@ -83,7 +84,8 @@ class TreeConverter {
       for (const [key, value] of Object.entries(fields.object("data") ?? {})) {
         if (value !== null && value !== "") read(key, fields.at("data").key(key), this.#settings);
       }
-    } else if (type !== "updater") this.#repositories.read(fields, type === "repo-creds");
+    } else if (type === "updater") this.#updaters.push(...readImageUpdater(conversion.createDraft().fields));
+    else this.#repositories.read(fields, type === "repo-creds");
     fields.ignore("");
   }
 
@@ -92,8 +94,17 @@ class TreeConverter {
    * @param earlier the Releases of the parent's previous sync wave
    */
   async #convertTree(entry: Entry, earlier: readonly OutputObject[]): Promise<OutputObject[]> {
-    if (entry.object.kind === "AppProject") return [];
     const { following } = this;
+    if (entry.object.kind === "AppProject") {
+      await following.convert(entry, (conversion) => {
+        conversion.fields.ignore("");
+        const keys = listRestrictions(entry.object).join(", ");
+        if (keys) {
+          conversion.note(`its restrictions (${keys}) do not limit Releases, so a plan can pass that Argo CD refuses`);
+        }
+      });
+      return [];
+    }
     const waves = Map.groupBy(entry.children, (child) => entry.object.kind === "Application" ? getWave(child) : 0);
     const releases: OutputObject[] = [];
     let previous = earlier;
@@ -131,7 +142,8 @@ class TreeConverter {
     const context = this.#createContext(conversion);
     const application = convertApplication(fields, context);
     // These instruct the parent, or configure what keeps running next to Argo CD.
-    fields.ignore("metadata.labels", "metadata.annotations");
+    fields.ignore("metadata.labels", "metadata.annotations", "operation");
+    noteImageUpdater(conversion, this.#updaters);
     const cluster = this.#clusters.resolve(application.destination, fields.at("spec.destination"));
     const until = this.#settings.assessesApplications ? undefined : "Applied";
     const dependsOn = earlier.slice(0, MAX_DEPENDENCIES).map(({ metadata: { name } }) => compact({ name, until }));
@@ -141,10 +153,7 @@ class TreeConverter {
     for (const { suffix, spec } of application.releases) {
       const holder = entry.holders.get(suffix);
       if (holder && !holder.hasOthers) continue;
-      if (holder) {
-        const kustomize = ((spec.render as JsonObject).kustomize ??= {}) as JsonObject;
-        kustomize.patches = [...kustomize.patches as JsonObject[] ?? [], DROP_CHILDREN];
-      }
+      addExclusions(spec, [...holder ? [CHILDREN] : [], ...this.#settings.exclusions!]);
       convertWindows(conversion, application, spec, context, "a Release cannot wait for a sync window");
       conversion.add("Release", this.nameRelease(entry, cluster, suffix), {
         cluster,
@@ -162,6 +171,7 @@ class TreeConverter {
     for (const draft of set.drafts) {
       // A commit must not instruct the hub through labels and annotations.
       draft.metadata = {};
+      addExclusions(draft.spec, this.#settings.exclusions!);
       const title = draft.title.replace(/^[-.]+|[-.]+$/g, "");
       const name = this.nameRelease(entry, draft.cluster, draft.suffix, title);
       const count = counts.set(name, (counts.get(name) ?? 0) + 1).get(name)!;
@@ -179,10 +189,11 @@ class TreeConverter {
       clusters: this.#clusters,
       settings: this.#settings,
       projects: this.#projects,
-      leavesImages: true,
-      findFolder: () => undefined,
+      isFollowed: (url, revision) => this.following.isFollowed(url, revision),
       addSource: (kind, source, repoURL = source.url) => {
-        const access = this.#repositories.configure(conversion, kind, repoURL, project);
+        // The root's own GitRepository has its credentials already.
+        const isOwn = kind === "GitRepository" && this.following.isFollowedSource(source);
+        const access = isOwn ? {} : this.#repositories.configure(conversion, kind, repoURL, project);
         return conversion.addSource(kind, {
           ...source,
           ...access,

@@ -33,6 +33,8 @@ export interface ArgoTree {
   entries: Entry[];
   /** The ConfigMaps with settings, and the Secrets of repositories and clusters. */
   configuration: InputObject[];
+  /** The namespace of Argo CD, if it is known. */
+  namespace: string | undefined;
 }
 
 /** Stops a tree in which each level generates new names. */
@@ -54,7 +56,12 @@ class TreeWalker {
   readonly #configured = new Map<Entry, InputObject[]>();
   readonly #paths = new Map<Entry, string[]>();
 
-  constructor(private readonly following: Following) {}
+  readonly #namespace: string | undefined;
+
+  constructor(private readonly following: Following) {
+    const settings = following.external.find(({ object }) => getConfigurationType(object) === "settings");
+    this.#namespace = (settings && getNamespacedName(settings.object).namespace) || undefined;
+  }
 
   async walk(): Promise<ArgoTree> {
     const roots = this.#add(this.following.external, undefined);
@@ -68,7 +75,7 @@ class TreeWalker {
     }
     const entries = [...this.#entries.values()];
     for (const entry of entries.filter((one) => isHolder(one) && !one.problem)) this.#remember(entry);
-    return { roots, entries, configuration: [...this.#configuration.values()] };
+    return { roots, entries, configuration: [...this.#configuration.values()], namespace: this.#namespace };
   }
 
   async #expand(entry: Entry): Promise<void> {
@@ -174,9 +181,8 @@ class TreeWalker {
       const fields = new Fields(cloneJson(object));
       const context = {
         addSource: nameSource,
-        findFolder: () => undefined,
-        settings: { ignore: [] },
-        leavesImages: true,
+        isFollowed: (url: string, revision: string) => following.isFollowed(url, revision),
+        settings: { ignore: [], namespace: this.#namespace },
       };
       const { destination, releases } = convertApplication(fields, context);
       const clusters = this.#readClusters();

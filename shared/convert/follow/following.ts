@@ -69,7 +69,7 @@ export class Following extends Collector {
     this.naming = {
       claim: (identity, _cluster, ...parts) => this.createName(createName(parts, identity)),
       placeSource: (kind, spec, name) =>
-        kind === "GitRepository" && this.#isFollowedSource(spec)
+        kind === "GitRepository" && this.isFollowedSource(spec)
           ? { name: root.repository, exists: true }
           : { name: this.createName(name) },
     };
@@ -122,7 +122,7 @@ export class Following extends Collector {
   }
 
   /** A source that verifies or withholds commits, or lists pull requests, needs its own GitRepository. */
-  #isFollowedSource({ url, ref, verify, suspend, pullRequests }: { url: string } & Record<string, unknown>): boolean {
+  isFollowedSource({ url, ref, verify, suspend, pullRequests }: { url: string } & Record<string, unknown>): boolean {
     const revision = ref ? getField(ref, "branch") ?? getField(ref, "name") : "HEAD";
     return typeof revision === "string" && !verify && !suspend && !pullRequests && this.isFollowed(url, revision);
   }

@@ -106,3 +106,11 @@ export { findWaveAnnotation, getWave } from "./annotations/waves.ts";
 export { keepLiveDigests } from "./manifests/config_digests.ts";
 export { type ConfigRead, findRead, listChangedReads, readConfigs } from "./manifests/config_readers.ts";
 export { decodeSecret, estimateClusterValues, keepClusterValues, type ValueReader } from "./secrets/cluster_values.ts";
+export { listNulls } from "./argocd/objects.ts";
+export {
+  expandBuildVariables,
+  LONG_INTEGER,
+  parseImageEntry,
+  parseParameter,
+  splitUnescaped,
+} from "./argocd/syntax.ts";

@@ -6,7 +6,8 @@ import { rendersSecrets } from "../../api/mod.ts";
 import { equalJson, parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { createRedactor } from "../../masking/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { objectId, parseChartOutput } from "./helm/chart.ts";
+import { findArgoDifferences, findIgnoredNulls, isExcluded } from "./argocd/objects.ts";
+import { objectId, parseChartOutput, withoutDuplicates } from "./helm/chart.ts";
 import { addDocument, type LocatedObject, readObjects } from "./common/documents.ts";
 import {
   EngineError,
@@ -72,8 +73,12 @@ interface ReleaseTools extends RenderTools {
  */
 export async function renderObjects(job: RenderJob, tools: RenderTools): Promise<RenderedObjects> {
   return await withMaskedErrors(job, tools, async () => {
-    const { objects, hooks, notes: found, ...rest } = await renderFiles(job, tools);
+    const { objects: allObjects, hooks: allHooks, notes: found, ...rest } = await renderFiles(job, tools);
     const { variables, settings } = job;
+    const isKept = ({ object }: LocatedObject): boolean => !isExcluded(settings, object);
+    const objects = allObjects.filter(isKept);
+    const hooks = allHooks.filter(isKept);
+    if (settings.argocd) found.push(...findArgoDifferences([...objects, ...hooks].map(({ object }) => object)));
     const overlay = job.type === "Kustomize" || job.postRender ? settings.kustomize : undefined;
     const unmatched = findUnmatchedImages(overlay, [...objects, ...hooks].map(({ object }) => object));
     const substitute = (located: LocatedObject[]) =>
@@ -150,7 +155,7 @@ async function renderPlainFolder(job: RenderJob & { type: "Manifests" }, tools: 
   const notes: RenderProblem[] = [];
   const { jsonnet } = job;
   const files = job.files.map(({ path, data }) => ({ path, read: () => Promise.resolve(data) }));
-  const objects = await readObjects(files, problems, notes);
+  const objects = await readObjects(files, problems, notes, Boolean(job.settings.argocd));
   const evaluated = jsonnet
     ? await runEngine(job.folder, [], () => tools.engines.jsonnet(jsonnet, tools.limits), shortenJsonnetError)
     : [];
@@ -161,7 +166,11 @@ async function renderPlainFolder(job: RenderJob & { type: "Manifests" }, tools: 
     }
   }
   if (problems.length > 0) throw new RenderError(problems);
-  const rendered = { objects, hooks: [], notes, outputs: [], isDeterministic: true };
+  // Argo CD deploys the last of several definitions.
+  const unique = job.settings.argocd
+    ? withoutDuplicates(objects, job.namespace, (copies) => copies.at(-1)!, notes)
+    : objects;
+  const rendered = { objects: unique, hooks: [], notes, outputs: [], isDeterministic: true };
   return job.postRender ? await postRender(job, job.postRender, rendered, tools) : rendered;
 }
 
@@ -178,6 +187,7 @@ async function renderChart(job: ChartJob, tools: RenderTools): Promise<RenderedO
   const deployed = new Set([...objects, ...hooks].map(({ file }) => file));
   const random = output.random.filter((file) => file === "" || deployed.has(file));
   notes.push(...chartNotes(job, { ...output, random }, tools).slice(0, MAX_PROBLEMS));
+  if (job.settings.argocd) notes.push(...findIgnoredNulls(job.job, output));
   const rendered = { objects, hooks, notes, outputs: [output], isDeterministic: random.length === 0 };
   return job.postRender && deployed.size > 0 ? await postRender(job, job.postRender, rendered, tools) : rendered;
 }

@@ -30,6 +30,10 @@ export interface RenderTools {
  */
 export async function runChart(chart: ChartJob, tools: RenderTools): Promise<HelmOutput> {
   const { reader } = tools;
+  // Argo CD's lookups find nothing. Without keepGenerated, they may be all that preserves a password.
+  if (chart.settings.argocd && chart.settings.helm?.keepGenerated) {
+    return { ...await tools.engines.helm(chart.job, tools.limits), lookups: [] };
+  }
   if (!reader) return await tools.engines.helm(chart.job, tools.limits);
   const responses = new Map<string, LookupResponse>();
   let job: HelmJob = { ...chart.job, lookups: [] };

@@ -70,14 +70,22 @@ Deno.test("a followed image replaces the override that Image Updater wrote", asy
     "write-back-method": "git",
   });
   const { releases } = await importFiles({
-    "apps.yaml": documents(application("web", {}, {}, settings), application("edited", {}, {}, settings)),
+    "apps.yaml": documents(
+      application("web", {}, {}, settings),
+      application("edited", {}, {}, settings),
+      application("own", { kustomize: { images: [`app=${WEB}:1.0.0`, "other:2"] } }, {}, settings),
+    ),
+    "own/kustomization.yaml": "resources: []",
     "web/kustomization.yaml": "resources: []",
     "web/.argocd-source-web.yaml": documents({ kustomize: { images: [`app=${WEB}:1.0.0`, "other:2"] } }),
     "edited/kustomization.yaml": documents({ images: [{ name: "app", newName: WEB, newTag: "1.0.0" }] }),
   });
   const { images, render } = releases.web!;
-  assert.deepEqual([images![0]!.replaces, images![0]!.semver, images![0]!.useDigest], ["app", "*", false]);
-  assert.deepEqual(render.kustomize!.images, [{ name: "other", newTag: "2" }]);
+  assert.deepEqual([images![0]!.replaces, images![0]!.semver, images![0]!.useDigest], [undefined, "*", false]);
+  // The render reads the override file, which gives the containers the followed name.
+  assert.deepEqual([render.kustomize, render.argocd], [undefined, { application: "web" }]);
+  assert.equal(releases.own!.images![0]!.replaces, "app");
+  assert.deepEqual(releases.own!.render.kustomize!.images, [{ name: "other", newTag: "2" }]);
   assert.equal(releases.edited!.images![0]!.replaces, undefined);
 });
 

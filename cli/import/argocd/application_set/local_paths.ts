@@ -1,5 +1,5 @@
 /** Adjusts a converted ApplicationSet to what its local directories render. @module */
-import { basename, join, relative } from "../../../../shared/base/paths/mod.ts";
+import { join } from "../../../../shared/base/paths/mod.ts";
 import type { JsonObject } from "../../../../shared/base/json/mod.ts";
 import { Fields } from "../../../../shared/convert/fields.ts";
 import type { SetContext } from "../../../../shared/convert/argocd/application_set/release_set/parameters.ts";
@@ -8,9 +8,9 @@ import { RenderError } from "../../../../shared/render/pipeline/mod.ts";
 import type { Conversion } from "../../../../shared/convert/conversion.ts";
 import { removeChildren } from "../../../../shared/convert/argocd/app_of_apps.ts";
 import { isReplaced } from "../../../../shared/convert/argocd/kinds.ts";
-import { isFile, listEntries } from "../../../../shared/convert/argocd/local_files.ts";
+import { isFile } from "../local_files.ts";
 import { reportRenderAssumptions } from "../assumptions.ts";
-import { reportDeleteHooks } from "../../../../shared/convert/argocd/delete_hooks.ts";
+import { reportDeleteHooks } from "../delete_hooks.ts";
 import type { Draft } from "../../../../shared/convert/argocd/application_set/release_set/draft.ts";
 import type { BuiltFolder } from "../../../../shared/convert/checkout.ts";
 import { getNamespacedName, type InputObject } from "../../../../shared/convert/objects.ts";
@@ -36,7 +36,7 @@ export async function adjustToLocalPaths(
   const { placeholders, folders } = context;
   const fields = new Fields(spec);
   const path = fields.string("source.git.path");
-  const root = repoURL && context.findFolder(repoURL, ".");
+  const root = repoURL && folders.find(repoURL, ".");
   const report = (paths: (string | undefined)[]): void => {
     reportDeleteHooks(conversion, paths, folders);
     reportRenderAssumptions(conversion, spec, paths, folders);
@@ -58,19 +58,10 @@ export async function adjustToLocalPaths(
   const render = spec["render"] as JsonObject;
   // The Application's name can be too long for a Helm release name, which only a chart needs.
   const hasChart = paths.some((path) => isFile(join(root, path, "Chart.yaml")));
-  if (hasGeneratedValue(path) && !isItem && render["type"] === undefined && paths.length > 0 && !hasChart) {
+  if (
+    hasGeneratedValue([path, draft.name]) && !isItem && render["type"] === undefined && paths.length > 0 && !hasChart
+  ) {
     delete render["helm"];
-  }
-
-  if (hasGeneratedValue([path, draft.name])) {
-    for (const { path: file } of paths.flatMap((path) => listEntries(join(root, path)))) {
-      if (!/^\.argocd-source(-.+)?\.yaml$/.test(basename(file))) continue;
-      if (!hasGeneratedValue(path) && basename(file) === ".argocd-source.yaml") continue;
-      set.report(
-        "spec.template",
-        `a ReleaseSet does not read ${relative(root, file)}: add its settings to spec.overrides`,
-      );
-    }
   }
 
   const empty: string[] = [];

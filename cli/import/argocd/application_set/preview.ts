@@ -31,7 +31,6 @@ export function previewApplicationSet(
     addSource: (_kind, { url }) => url,
     copySecret: ({ name }) => name,
     readMatches: createMatchReader(known),
-    findFolder: (url, path) => known.folders.find(url, path),
   };
   const render = (entry: Fields): JsonObject[] =>
     generate(entry, context).map((parameters) => ({

@@ -3,7 +3,8 @@ import { basename, resolve } from "../../../../shared/base/paths/mod.ts";
 import { asArray, asRecord, getField } from "../../../../shared/base/json_fields/mod.ts";
 import { type JsonObject, type JsonValue, setKey } from "../../../../shared/base/json/mod.ts";
 import { describePath } from "../../disk_checkout.ts";
-import { isFile, parseEmbedded, readText } from "../../../../shared/convert/argocd/local_files.ts";
+import { isFile, readText } from "../local_files.ts";
+import { parseEmbedded } from "../../../../shared/convert/argocd/values.ts";
 import { PARAMETERS, SETTINGS } from "../../../../shared/convert/argocd/kinds.ts";
 import type { SettingsSource } from "./source.ts";
 

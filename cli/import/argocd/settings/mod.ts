@@ -5,13 +5,8 @@ import { canonicalJson, equalJson } from "../../../../shared/base/json/mod.ts";
 import { getGroupKind, getNamespacedName, type InputObject } from "../../../../shared/convert/objects.ts";
 import type { Importer } from "../../importer.ts";
 import type { Settings } from "../../../../shared/convert/argocd/context.ts";
-import {
-  findKustomizationPath,
-  listFilesBelow,
-  readText,
-  readYamlMap,
-} from "../../../../shared/convert/argocd/local_files.ts";
-import type { LocalFolders } from "../../../../shared/convert/argocd/local_folders.ts";
+import { findKustomizationPath, listFilesBelow, readText, readYamlMap } from "../local_files.ts";
+import type { LocalFolders } from "../local_folders.ts";
 import {
   readApplicationValues,
   readHelmCharts,

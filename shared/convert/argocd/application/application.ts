@@ -1,22 +1,17 @@
 /** Converts an Argo CD Application to the specs of Releases. @module */
-import { join } from "../../../base/paths/mod.ts";
-import { cloneJson, type JsonObject, setKey } from "../../../base/json/mod.ts";
-import { mergePatch } from "../../../kube/patch/mod.ts";
+import type { JsonObject } from "../../../base/json/mod.ts";
 import { readArgoDestination } from "../destination.ts";
 import { type ApplicationIdentity, createExpansion } from "./build_environment.ts";
-import type { ApplicationContext, ConvertedSource } from "../context.ts";
+import { type ApplicationContext, type ConvertedSource, getHintImpact } from "../context.ts";
 import { convertDirectory } from "./directory.ts";
-import { ConversionError, Fields } from "../../fields.ts";
+import type { Fields } from "../../fields.ts";
 import { hasGeneratedValue } from "../placeholders.ts";
-import { HOOK_FINALIZER } from "../delete_hooks.ts";
-import { convertImages } from "./image_updater.ts";
+import { HOOK_FINALIZER } from "../kinds.ts";
 import { readSourceStatus, type SourceStatus, useApplicationStatus } from "../live_status.ts";
-import type { LocalFolders } from "../local_folders.ts";
 import { compact, dropIfSet, isSet } from "../values.ts";
-import { convertHelm } from "./helm.ts";
+import { convertHelm, noteNulls } from "./helm.ts";
 import { convertKustomize } from "./kustomize.ts";
-import { findKustomizationPath, isFile, readYamlMap } from "../local_files.ts";
-import { convertLocation, isOci, readPath } from "./location.ts";
+import { convertLocation } from "./location.ts";
 import { convertSyncPolicy } from "./sync_policy.ts";
 
 export interface ConvertedApplication extends ApplicationIdentity {
@@ -33,22 +28,6 @@ export class PluginError extends Error {
 const RENDER_TYPES = { helm: "Helm", kustomize: "Kustomize", directory: "Manifests" } as const;
 const MAX_RELEASE_NAME_LENGTH = 53;
 
-/** Returns the sources of an Application, with URLs in place of source names, or none if it cannot be converted. */
-export function previewApplication(object: JsonObject, folders: LocalFolders): ConvertedSource[] {
-  if (object.kind !== "Application") return [];
-  try {
-    return convertApplication(new Fields(cloneJson(object)), {
-      addSource: (_kind, { url }) => url,
-      findFolder: (url, path) => folders.find(url, path),
-      settings: { ignore: [] },
-    }).releases;
-  } catch (error) {
-    // The conversion reports it.
-    if (error instanceof ConversionError || error instanceof PluginError) return [];
-    throw error;
-  }
-}
-
 /**
  * Converts the `metadata` and `spec` of an Application or of an ApplicationSet's template.
  * @throws ConversionError
@@ -58,8 +37,12 @@ export function convertApplication(application: Fields, context: ApplicationCont
   const metadata = application.at("metadata");
   const spec = application.at("spec");
   const destination = spec.at("destination");
+  const name = metadata.requireString("name");
+  const home = context.settings.namespace;
+  const own = metadata.peek("namespace");
   const identity: ApplicationIdentity = {
-    name: metadata.requireString("name"),
+    name,
+    instance: home && own && own !== home ? `${own}_${name}` : name,
     namespace: destination.string("namespace"),
     project: spec.string("project") ?? "default",
   };
@@ -70,7 +53,7 @@ export function convertApplication(application: Fields, context: ApplicationCont
   }
   const count = spec.number("revisionHistoryLimit");
   const common = {
-    ...convertSyncPolicy(spec, readCascade(metadata), context.settings),
+    ...convertSyncPolicy(spec, readCascade(metadata), context),
     ...compact({
       retentionPolicy: count === undefined ? undefined : { count: Math.min(Math.max(count, 1), 1000) },
       suspend: metadata.at("annotations").key("argocd.argoproj.io/skip-reconcile").value() === "true" || undefined,
@@ -83,6 +66,8 @@ export function convertApplication(application: Fields, context: ApplicationCont
     const ref = source.string("ref");
     if (ref) references.set(ref, source);
   }
+  // An Application from a cluster has already lost what its parent dropped.
+  if (!metadata.has("uid") && !application.has("status")) sources.forEach(noteNulls);
   const rendered = sources.filter((s) =>
     sources.length === 1 || !isSet(s, "ref") || isSet(s, "path") || isSet(s, "chart")
   );
@@ -92,10 +77,11 @@ export function convertApplication(application: Fields, context: ApplicationCont
   }
   const releases = rendered.map((source, index) => {
     const status = readSourceStatus(application, sources.indexOf(source));
-    const { folder, ...converted } = convertSource(source, status, identity, references, context);
-    return { suffix: index === 0 ? "" : `-${index + 1}`, spec: { ...converted, ...structuredClone(common) }, folder };
+    const converted = convertSource(source, status, identity, references, context);
+    const repoURL = converted.source.git ? source.string("repoURL") : undefined;
+    return { suffix: index === 0 ? "" : `-${index + 1}`, spec: { ...converted, ...structuredClone(common) }, repoURL };
   });
-  if (!context.leavesImages) convertImages(application, releases, context);
+  context.convertImages?.(application, releases, context);
   useApplicationStatus(application, releases.map(({ spec }) => spec));
   return {
     ...identity,
@@ -126,18 +112,15 @@ function readSources(spec: Fields): Fields[] {
   return sources;
 }
 
+/** Reads no file, because the source can be at any revision. `render.argocd` leaves that to the Release's render. */
 function convertSource(
   source: Fields,
   status: SourceStatus,
   application: ApplicationIdentity,
   references: ReadonlyMap<string, Fields>,
   context: ApplicationContext,
-): { source: JsonObject; render: JsonObject; folder: string | undefined } {
+): { source: JsonObject; render: JsonObject } {
   const isChart = isSet(source, "chart");
-  const folder = isChart || isOci(source)
-    ? undefined
-    : context.findFolder(source.string("repoURL") ?? "", readPath(source));
-  if (folder) applyOverrideFiles(source, folder, application.name);
   if (source.has("plugin") || status.type === "Plugin") {
     throw new PluginError(
       `${source.path}.plugin: Convoy runs no render plugins: render in CI, and publish to Git or OCI`,
@@ -145,7 +128,7 @@ function convertSource(
   }
   const explicit = Object.entries(RENDER_TYPES).filter(([key]) => isSet(source, key));
   if (explicit.length > 1) source.fail(explicit[1]![0], `cannot be combined with ${explicit[0]![0]}`);
-  const detected = status.type?.replace("Directory", "Manifests") ?? (folder ? detectType(folder) : "Auto");
+  const detected = status.type?.replace("Directory", "Manifests") ?? "Auto";
   const type = isChart ? "Helm" : explicit[0]?.[1] ?? detected;
   const releaseName = source.string("helm.releaseName") ?? application.name;
   // Helm rejects a longer name in Argo CD too, so a source of unknown type is then not a chart.
@@ -158,33 +141,23 @@ function convertSource(
   }
   source.ignore(...Object.keys(RENDER_TYPES).filter((key) => !isSet(source, key)));
 
-  const expand = createExpansion(application, source);
+  const expand = createExpansion(application, source, getHintImpact(context));
   const mayBe = (name: string) => type === name || type === "Auto";
+  const helm = mayBe("Helm") && fitsHelm
+    ? convertHelm(source, { application, references, expand, context })
+    : undefined;
+  const kustomize = mayBe("Kustomize") ? convertKustomize(source.at("kustomize"), expand) : undefined;
+  const tool = source.at(type === "Kustomize" ? "kustomize" : "helm");
   const render = {
     ...compact({ type: type === "Auto" || isChart ? undefined : type, targetNamespace: application.namespace }),
-    ...mayBe("Manifests") && convertDirectory(source.at("directory"), folder, expand),
-    ...compact({
-      helm: mayBe("Helm") && fitsHelm ? convertHelm(source, { application, references, expand, context }) : undefined,
-      kustomize: mayBe("Kustomize") ? convertKustomize(source.at("kustomize"), folder, expand) : undefined,
-    }),
+    ...mayBe("Manifests") && convertDirectory(source.at("directory"), expand),
+    ...compact({ helm: helm?.helm, kustomize: kustomize?.kustomize }),
+    argocd: {
+      application: application.instance,
+      ...compact({ kubeVersion: tool.string("kubeVersion"), apiVersions: tool.strings("apiVersions") }),
+      ...helm?.argocd,
+      ...kustomize?.argocd,
+    },
   };
-  return { source: convertLocation(source, context, status.revision), render, folder };
-}
-
-/** Unlike Convoy, Argo CD prefers the kustomization in a directory that also has a chart. */
-function detectType(folder: string): string {
-  return findKustomizationPath(folder) ? "Kustomize" : isFile(join(folder, "Chart.yaml")) ? "Helm" : "Manifests";
-}
-
-/** Merges the repository's override files into the source, in place, so that their fields are tracked too. */
-function applyOverrideFiles(source: Fields, folder: string, application: string): void {
-  for (const name of [".argocd-source.yaml", `.argocd-source-${application}.yaml`]) {
-    if (!isFile(join(folder, name))) continue;
-    const { chart: _chart, path: _path, repoURL: _url, targetRevision: _revision, ...patch } =
-      readYamlMap(join(folder, name)) ?? source.fail("path", `${name} is not a YAML map`);
-    const settings = source.peek() as JsonObject;
-    const merged = mergePatch(settings, patch) as JsonObject;
-    for (const key of Object.keys(patch)) setKey(settings, key, merged[key] ?? null);
-    source.note("path", `the settings in ${name} were copied: Convoy does not read later changes to this file`);
-  }
+  return { source: convertLocation(source, context, status.revision), render };
 }

@@ -1,13 +1,20 @@
 /** Converts the `helm` settings of an Application's source. @module */
 import { posix } from "node:path";
-import { cloneJson, isObject, type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
+import { formatNames } from "../../../base/format/mod.ts";
+import { cloneJson, equalJson, isObject, type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
 import { parseYaml, YamlError } from "../../../base/yaml/mod.ts";
 import type { ApplicationIdentity, Expand } from "./build_environment.ts";
 import type { ApplicationContext } from "../context.ts";
 import type { Fields } from "../../fields.ts";
 import { compact, dropIfSet, isSet } from "../values.ts";
 import { addGitRepository, isOci } from "./location.ts";
-import { removeEscapes } from "../../../render/pipeline/mod.ts";
+import {
+  listNulls,
+  LONG_INTEGER,
+  parseParameter,
+  removeEscapes,
+  splitUnescaped,
+} from "../../../render/pipeline/mod.ts";
 
 export interface HelmContext {
   application: ApplicationIdentity;
@@ -20,8 +27,8 @@ export interface HelmContext {
 /** Helm's limit. */
 const MAX_INDEX = 65_536;
 
-/** Returns the Release's `spec.render.helm`. */
-export function convertHelm(source: Fields, options: HelmContext): JsonObject {
+/** Returns the Release's `spec.render.helm`, and fields of `spec.render.argocd`. */
+export function convertHelm(source: Fields, options: HelmContext): { helm: JsonObject; argocd: JsonObject } {
   const helm = source.at("helm");
   const { application, expand } = options;
   if (isSet(helm, "fileParameters")) {
@@ -32,14 +39,12 @@ export function convertHelm(source: Fields, options: HelmContext): JsonObject {
   }
   if (helm.string("version") === "v2") helm.drop("version", "Convoy does not include Helm 2");
   dropIfSet(helm, "skipSchemaValidation", "Convoy always checks values against values.schema.json");
-  for (const key of ["kubeVersion", "apiVersions"]) {
-    dropIfSet(helm, key, ".Capabilities always describe the target cluster");
-  }
   helm.ignore("skipTests");
-  const values = readValues(helm);
+  const inline = readValues(helm);
+  const values = cloneJson(inline);
   const skipCrds = helm.boolean("skipCrds");
   applyParameters(helm, values, expand);
-  return compact({
+  const converted = compact({
     releaseName: helm.string("releaseName") ?? application.name,
     ...convertValueFiles(source, options),
     ignoreMissingValuesFiles: helm.boolean("ignoreMissingValueFiles") || undefined,
@@ -49,6 +54,8 @@ export function convertHelm(source: Fields, options: HelmContext): JsonObject {
     // Otherwise the takeover would replace generated passwords and certificates.
     keepGenerated: true,
   });
+  const hasValuesObject = helm.has("valuesObject") || undefined;
+  return { helm: converted, argocd: compact({ hasValuesObject, withoutParameters: createUndo(inline, values) }) };
 }
 
 function readValues(helm: Fields): JsonObject {
@@ -101,9 +108,7 @@ function applyParameters(helm: Fields, values: JsonObject, expand: Expand): void
   const isString = (parameter: Fields): number => Number(parameter.boolean("forceString") ?? false);
   for (const parameter of helm.items("parameters").toSorted((a, b) => isString(a) - isString(b))) {
     const text = expand(parameter.at("value"));
-    const parse = (item: string): JsonValue =>
-      isString(parameter) ? removeEscapes(item) : typed(removeEscapes(item), parameter);
-    const value = /^\{.*\}$/s.test(text) ? split(text.slice(1, -1), ",").map(parse) : parse(text);
+    const value = parseParameter(text, Boolean(isString(parameter)), () => parameter.drop("value", LONG_INTEGER));
     const steps = parseName(parameter);
     let parent: JsonObject | JsonValue[] = values;
     for (const [index, step] of steps.entries()) {
@@ -127,7 +132,7 @@ function applyParameters(helm: Fields, values: JsonObject, expand: Expand): void
 }
 
 function parseName(parameter: Fields): (string | number)[] {
-  return split(parameter.string("name") ?? "", ".").flatMap((segment) => {
+  return splitUnescaped(parameter.string("name") ?? "", ".").flatMap((segment) => {
     const [, key, indexes] = /^((?:[^\\[=,]|\\.)+)((?:\[\d+\])*)$/s.exec(segment) ?? [];
     const numbers = (indexes?.match(/\d+/g) ?? []).map(Number);
     if (key === undefined || numbers.some((index) => index > MAX_INDEX)) {
@@ -137,21 +142,23 @@ function parseName(parameter: Fields): (string | number)[] {
   });
 }
 
-/** Splits text at each separator that no backslash escapes. */
-function split(text: string, separator: string): string[] {
-  const parts = [""];
-  for (const [token] of text.matchAll(/\\?./gs)) {
-    if (token === separator) parts.push("");
-    else parts[parts.length - 1] += token;
-  }
-  return parts;
+/** Returns a merge patch that turns `changed` into `original`, which has no key that `changed` lacks. */
+function createUndo(original: JsonObject, changed: JsonObject): JsonObject {
+  return Object.fromEntries(
+    Object.entries(changed).flatMap(([key, value]) => {
+      const old = Object.hasOwn(original, key) ? original[key]! : undefined;
+      if (equalJson(old, value)) return [];
+      return [[key, isObject(old) && isObject(value) ? createUndo(old, value) : old ?? null]];
+    }),
+  );
 }
 
-function typed(text: string, parameter: Fields): JsonValue {
-  if (/^(true|false|null)$/i.test(text)) return JSON.parse(text.toLowerCase());
-  if (!/^(0|[1-9]\d*|[-+]\d+)$/.test(text)) return text;
-  if (Math.abs(Number(text)) < 1e6) return Number(text);
-  // Helm reads a number in values as a float, which a template prints as 1e+06.
-  parameter.drop("value", "an integer of seven or more digits becomes a string: check the rendered objects");
-  return text;
+export function noteNulls(source: Fields): void {
+  const paths = listNulls(source.peek("helm.valuesObject")).map((path) => path.join("."));
+  if (paths.length === 0) return;
+  source.note(
+    "helm.valuesObject",
+    `null at ${formatNames(paths, 10)} removes the chart's default in Convoy, but is lost if the Application is ` +
+      "applied client-side, as a parent does by default: write it in helm.values",
+  );
 }

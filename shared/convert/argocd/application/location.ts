@@ -1,7 +1,7 @@
 /** Converts the `repoURL`, `targetRevision`, `path` and `chart` of an Application's source. @module */
 import { posix } from "node:path";
 import type { JsonObject } from "../../../base/json/mod.ts";
-import type { ApplicationContext } from "../context.ts";
+import { type ApplicationContext, getHintImpact } from "../context.ts";
 import type { Fields } from "../../fields.ts";
 import { compact } from "../values.ts";
 
@@ -36,14 +36,14 @@ export function isOci(source: Fields): boolean {
   return source.string("repoURL")?.startsWith("oci://") ?? false;
 }
 
-export function readPath(source: Fields): string {
+function readPath(source: Fields): string {
   return posix.normalize(source.string("path") ?? ".").replace(/(?<=.)\/$/, "");
 }
 
 /** Adds the GitRepository of a source and returns its name. */
 export function addGitRepository(source: Fields, context: ApplicationContext, resolved?: string): string {
   // Argo CD fetches submodules by default.
-  const spec = { url: readGitUrl(source), ref: convertRevision(source, resolved), recurseSubmodules: true };
+  const spec = { url: readGitUrl(source), ref: convertRevision(source, context, resolved), recurseSubmodules: true };
   return context.addSource("GitRepository", spec);
 }
 
@@ -67,11 +67,16 @@ function isRange(revision: string): boolean {
 }
 
 /** Argo CD looks a name up among branches and tags, but a GitRepository has to state which of them it is. */
-function convertRevision(source: Fields, resolved: string | undefined): JsonObject | undefined {
+function convertRevision(
+  source: Fields,
+  context: ApplicationContext,
+  resolved: string | undefined,
+): JsonObject | undefined {
   const revision = source.string("targetRevision") ?? "HEAD";
   if (revision === "HEAD") return undefined;
   if (/^([0-9a-f]{40}|[0-9a-f]{64})$/i.test(revision)) return { commit: revision.toLowerCase() };
   if (revision.startsWith("refs/")) return { name: revision };
+  if (context.isFollowed?.(readGitUrl(source), revision)) return { branch: revision };
   if (isRange(revision)) return { semver: revision };
   if (/^[0-9a-f]{7,39}$/i.test(revision) && resolved?.startsWith(revision.toLowerCase())) return { commit: resolved };
   if (/^[0-9a-f]{7,39}$/i.test(revision) && !resolved) {
@@ -83,6 +88,7 @@ function convertRevision(source: Fields, resolved: string | undefined): JsonObje
     source.note(
       "targetRevision",
       `assumed to be a ${assumed}: if it is a ${other}, change the GitRepository's spec.ref`,
+      getHintImpact(context),
     );
   }
   return isTag ? { tag: revision } : { branch: revision };

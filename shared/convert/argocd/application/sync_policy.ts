@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../../base/json/mod.ts";
 import type { Fields } from "../../fields.ts";
 import { compact, dropIfSet, isSet } from "../values.ts";
-import type { Settings } from "../context.ts";
+import { type ApplicationContext, getHintImpact } from "../context.ts";
 import { convertIgnoreRule } from "./ignore_differences.ts";
 
 /** Options that are converted, are Argo CD's default, or describe what Convoy always does. */
@@ -27,7 +27,8 @@ const DEFAULT_RETRIES = 5;
 const MAX_RETRIES = 1000;
 
 /** Returns fields of the Release's spec. `cascades` is whether deleting the Application deletes its objects. */
-export function convertSyncPolicy(spec: Fields, cascades: boolean, settings: Settings): JsonObject {
+export function convertSyncPolicy(spec: Fields, cascades: boolean, context: ApplicationContext): JsonObject {
+  const { settings } = context;
   const policy = spec.at("syncPolicy");
   const automated = policy.at("automated");
   const isAutomatic = automated.boolean("enabled") ?? automated.has();
@@ -44,6 +45,7 @@ export function convertSyncPolicy(spec: Fields, cascades: boolean, settings: Set
     spec.note(
       "ignoreDifferences",
       "rollouts do not update the ignored fields either, as with RespectIgnoreDifferences=true",
+      getHintImpact(context),
     );
   }
   const retries = readRetries(policy, isAutomatic);

@@ -34,11 +34,12 @@ export async function readObjects(
   files: readonly ManifestFile[],
   problems: RenderProblem[],
   warnings: RenderProblem[],
+  allowsDuplicateKeys = false,
 ): Promise<LocatedObject[]> {
   const out: LocatedObject[] = [];
-  const budget = new ParseBudget();
+  const options = { budget: new ParseBudget(), warnings, ...allowsDuplicateKeys && { notes: warnings } };
   for (const file of files) {
-    if (isManifest(file.path)) readFile(file.path, await file.read(), out, problems, { budget, warnings });
+    if (isManifest(file.path)) readFile(file.path, await file.read(), out, problems, options);
   }
   return out;
 }

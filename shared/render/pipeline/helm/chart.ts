@@ -144,7 +144,7 @@ export function objectId({ apiVersion, kind, metadata }: Unstructured, defaultNa
 }
 
 /** Drops duplicate objects instead of failing, because Helm accepts them and users cannot edit a third-party chart. */
-function withoutDuplicates(
+export function withoutDuplicates(
   all: readonly LocatedObject[],
   namespace: string,
   select: (copies: LocatedObject[]) => LocatedObject,

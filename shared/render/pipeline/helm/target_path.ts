@@ -44,17 +44,17 @@ export function resolveTargetPaths(entries: readonly ChartValues[], inline: Char
   return [...ordered, ...last];
 }
 
-/** Returns a document that sets one string on top of `documents`. @throws RenderError for an invalid path */
+/** Returns a document that sets one value on top of `documents`. @throws RenderError for an invalid path */
 export function overrideValue(
   documents: readonly ChartValues[],
   targetPath: string,
-  text: string,
+  item: JsonValue,
   name: string,
 ): ChartValues {
   const path = parsePath(targetPath, name);
   const listAt = path.findIndex((step) => typeof step === "number");
   const keys = listAt < 0 ? path : path.slice(0, listAt);
-  const value = withValue(listAt < 0 ? undefined : findLast(documents, keys), path.slice(keys.length), text);
+  const value = withValue(listAt < 0 ? undefined : findLast(documents, keys), path.slice(keys.length), item);
   return { name, text: stringifyJson(withValue(undefined, keys, value)) };
 }
 

@@ -1,5 +1,7 @@
 /** Reads the files of a render. No later step has access to the source, so these reads are all of its inputs. @module */
 import type { ReleaseSpec } from "../../../api/mod.ts";
+import { editLikeArgoCd, withoutSkippedFiles } from "../argocd/source.ts";
+import { withKustomization } from "../kustomize/edit.ts";
 import { collectChart } from "../helm/chart.ts";
 import type { EngineFile, JsonnetJob, KustomizeJob } from "../engine/contract.ts";
 import { createFileError, createProblem, RenderError, type RenderProblem } from "../common/error.ts";
@@ -63,7 +65,11 @@ export async function collectFiles(
     const problem = `render.include and render.exclude select plain manifests, but this path is rendered with ${type}`;
     throw createFileError(path || ".", `${problem}: remove them, or set render.type: Manifests`);
   }
-  if (type === "Kustomize") return { type, job: await createKustomizeJob(files, path, settings.kustomize, decryption) };
+  if (type === "Kustomize") {
+    const isEdited = settings.argocd && settings.kustomize?.mode === "Edit";
+    const source = isEdited ? await withKustomization(files, path, (own) => editLikeArgoCd(own, settings)) : files;
+    return { type, job: await createKustomizeJob(source, path, isEdited ? undefined : settings.kustomize, decryption) };
+  }
   return {
     type,
     values: await readValuesFiles(files, path, settings.helm, valuesRepository),
@@ -103,8 +109,10 @@ async function readPlainFolder(
 ): Promise<PlainFolder> {
   const selected = selectFiles(source, path, settings);
   const notes: RenderProblem[] = [];
-  const bases = await findKustomizations(selected, path);
-  const loose = selected.filter((file) => !isInside(file.path, bases));
+  const bases = settings.argocd ? new Set<string>() : await findKustomizations(selected, path);
+  const loose = settings.argocd
+    ? await withoutSkippedFiles(selected)
+    : selected.filter((file) => !isInside(file.path, bases));
   const manifests = loose.filter((file) => isManifest(file.path));
   const programs = loose.filter((file) => file.path.endsWith(".jsonnet"));
 
@@ -114,7 +122,10 @@ async function readPlainFolder(
     notes.push(...programs.map((file) => createProblem(file.path, 0, message)));
     if (notes.length > 0 && manifests.length + bases.size === 0) throw new RenderError(notes);
   }
-  notes.push(...findUnmatchedPatterns(settings, source.listFiles(path).map((file) => toRelative(file, path))));
+  // One of Argo CD's patterns becomes several, of which not all need to match.
+  if (!settings.argocd) {
+    notes.push(...findUnmatchedPatterns(settings, source.listFiles(path).map((file) => toRelative(file, path))));
+  }
   const skipped = await listSkippedObjects(selectFiles(source, path, settings, true), selected);
   notes.push(...describeSkipped(skipped));
   const usesOverlay = !ignoresOverlay || bases.size > 0;

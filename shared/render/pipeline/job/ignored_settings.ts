@@ -98,8 +98,8 @@ export function findMissingTests({ helm }: Settings, objects: readonly Unstructu
 }
 
 /** Whether the settings have the switches of both manifests and charts, as an import writes them if it cannot see the files. */
-function coversAnyType({ type = "Auto", jsonnet, helm }: Settings): boolean {
-  return type === "Auto" && Boolean(jsonnet && helm?.upgradeCRDs && helm.keepGenerated);
+function coversAnyType({ type = "Auto", jsonnet, helm, argocd }: Settings): boolean {
+  return type === "Auto" && Boolean(argocd || (jsonnet && helm?.upgradeCRDs && helm.keepGenerated));
 }
 
 export function createNote(field: string, cause: string, fix = "remove it"): RenderProblem {

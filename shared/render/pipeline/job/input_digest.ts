@@ -6,6 +6,8 @@
  */
 import { canonicalJson } from "../../../base/json/mod.ts";
 import { ArtifactError, type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
+import { resolveSource } from "../argocd/source.ts";
+import type { RenderSettings } from "./job.ts";
 import { collectFiles } from "./collect_files.ts";
 import type { ManifestFile } from "../common/documents.ts";
 import { RenderError } from "../common/error.ts";
@@ -78,7 +80,8 @@ export function recordSourceReads(
     if (!files.file(folder) && !files.isFolder(folder)) return folder === "" ? "Unknown" : "Local";
     const source = new SourceWithPlaceholders(files);
     try {
-      await collectFiles(source, folder, settings, { decryption: KEEP_ENCRYPTED, valuesRepository: NO_FILES });
+      const resolved = await resolveSource(source, folder, settings as RenderSettings);
+      await collectFiles(source, folder, resolved.settings, { decryption: KEEP_ENCRYPTED, valuesRepository: NO_FILES });
     } catch (error) {
       // The same reads end with the same error, so other files are no inputs. A placeholder can cause one by itself.
       if (!(error instanceof RenderError) || source.inputs !== "Local") throw error;

@@ -5,6 +5,9 @@ import { isHubOnly, type Release, type ReleaseSpec } from "../../../api/mod.ts";
 import type { SelectedImage } from "../../../api/state/mod.ts";
 import { listAssignments } from "../images/assignments.ts";
 import { canonicalJson, stringifyJson } from "../../../base/json/mod.ts";
+import type { Source } from "../argocd/override_file.ts";
+import { resolveSource } from "../argocd/source.ts";
+import { isChartFile } from "../kustomize/kustomize_charts.ts";
 import { collectFiles, type PlainFolder } from "./collect_files.ts";
 import type { DecryptionKeys } from "../../sops/mod.ts";
 import { Decryptor } from "../secrets/decryption.ts";
@@ -137,14 +140,16 @@ export async function prepareRender(
 async function createJob(
   files: SourceFiles,
   folder: string,
-  settings: RenderSettings,
+  written: RenderSettings,
   context: RenderContext,
   secrets: SecretTexts,
 ): Promise<RenderJob> {
-  if (settings.convert) {
+  if (written.convert) {
     throw createFileError(folder, "render.convert works only in the Release controller and in plans: use convoy plan");
   }
   const path = cleanPath(folder);
+  const { settings, parameters, notes } = await resolveSource(files, path, written);
+  if (settings.argocd) context = { ...context, ...pinCapabilities(settings.argocd, context.capabilities) };
   const namespace = settings.targetNamespace ?? context.namespace ?? "default";
   const decryption = new Decryptor(context, secrets);
   secrets.addValues(context.values ?? []);
@@ -164,7 +169,7 @@ async function createJob(
   for (const { name } of listAssignments(images, "variable")) unreadable.delete(name);
   const collected = await collectFiles(files, path, settings, { ...context, decryption });
   const { type } = collected;
-  const notes = [...findIgnoredSettings(settings, collected), ...type === "Manifests" ? collected.notes : []];
+  notes.push(...findIgnoredSettings(written, collected), ...type === "Manifests" ? collected.notes : []);
   const { plainInputs } = decryption;
   for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
   const base = { ...common, secrets, plainInputs, unreadable, notes, imagePolicies: context.imagePolicies };
@@ -173,10 +178,15 @@ async function createJob(
     const digest = computeDigest(type, common, read, collected.jsonnet?.paths);
     return { ...collected, digest, ...base };
   }
-  if (type === "Kustomize") return { ...collected, digest: computeDigest(type, common, collected.job.files), ...base };
+  if (type === "Kustomize") {
+    const { job, capabilities } = settings.argocd
+      ? await withCapabilities(collected.job, context)
+      : { job: collected.job };
+    return { type, job, digest: computeDigest(type, common, job.files, capabilities), ...base };
+  }
   const { postRender } = collected;
   const helm = resolved && isForValues ? substituteValues(settings, resolved, unreadable) : settings.helm;
-  const job = await createHelmJob(collected.chart, { ...settings, helm }, namespace, {
+  const job = await createHelmJob(collected.chart, { ...settings, helm }, namespace, parameters, {
     ...context,
     values: await decryption.decryptValues([...collected.values, ...context.values ?? []]),
   });
@@ -191,10 +201,12 @@ async function createJob(
       components: postRender?.files.slice(1).map(({ data }) => sha256(data)).sort(),
     },
   );
-  const mentionsRevision = searchTemplates(job.files, job.values, /\b(IsInstall|IsUpgrade|Revision)\b/);
+  const mentionsRevision = !settings.argocd &&
+    searchTemplates(job.files, job.values, /\b(IsInstall|IsUpgrade|Revision)\b/);
   // `tpl` can run any file, and a template can pass `.Release` on as a whole.
   const isPerRollout = mentionsRevision ||
-    job.files.some(({ data }) => /\.Release\b(?!\.(Name|Service))/.test(new TextDecoder().decode(data)));
+    !settings.argocd &&
+      job.files.some(({ data }) => /\.Release\b(?!\.(Name|Service))/.test(new TextDecoder().decode(data)));
   const chart = { type, digest: "", ...base, job, mentionsRevision, isPerRollout, sourceDigest, postRender };
   return atRevision(chart, context.rollout ?? 1, context.isUpgrade);
 }
@@ -203,6 +215,8 @@ async function createJob(
 export function atRevision<T extends RenderJob>(job: T, revision: number, isUpgrade: boolean = revision > 1): T {
   if (job.type !== "Helm") return job;
   const { folder, settings, namespace, variables, images, postRender } = job;
+  // Argo CD runs `helm template`, which always renders a first install.
+  if (settings.argocd) [revision, isUpgrade] = [1, false];
   const { files, revision: _revision, isUpgrade: _isUpgrade, ...rest } = job.job;
   const head = job.mentionsRevision ? { ...rest, revision, isUpgrade } : rest;
   const digest = computeDigest(
@@ -235,6 +249,7 @@ async function createHelmJob(
   files: readonly EngineFile[],
   settings: RenderSettings,
   namespace: string,
+  parameters: Source["parameters"],
   context: RenderContext,
 ): Promise<HelmJob> {
   const { releaseName = context.releaseName, values: inline } = settings.helm ?? {};
@@ -242,11 +257,12 @@ async function createHelmJob(
     context.values ?? [],
     inline && { name: "spec.render.helm.values", text: stringifyJson(inline) },
   );
+  for (const { file, name, value } of parameters) values.push(overrideValue(values, name, value, file));
   for (const { name, value } of listAssignments(context.images, "value")) {
     values.push(overrideValue(values, name, value, "spec.images"));
   }
   const usesCapabilities = context.capabilities !== undefined &&
-    searchTemplates(files, values, /\bCapabilities\b|^kubeVersion:/m);
+    searchTemplates(files, values, USES_CAPABILITIES);
   return {
     files,
     releaseName,
@@ -255,6 +271,41 @@ async function createHelmJob(
     ...(usesCapabilities ? await context.capabilities!() : {}),
   };
 }
+
+/** Replaces the cluster's capabilities with those that the Application sets. */
+function pinCapabilities(
+  { kubeVersion, apiVersions }: NonNullable<RenderSettings["argocd"]>,
+  load: RenderContext["capabilities"],
+): Pick<RenderContext, "capabilities"> {
+  if (!kubeVersion && !apiVersions) return {};
+  return {
+    capabilities: async () => {
+      const { apiVersions: served, ...cluster } = await load?.() ?? {};
+      const versions = apiVersions ? { moreApiVersions: apiVersions } : served && { apiVersions: served };
+      return { ...cluster, ...kubeVersion && { kubeVersion }, ...versions };
+    },
+  };
+}
+
+/** Argo CD passes the cluster's capabilities to the charts of a kustomization, in place of their own settings. */
+async function withCapabilities(
+  job: KustomizeJob,
+  context: RenderContext,
+): Promise<{ job: KustomizeJob; capabilities?: Capabilities }> {
+  const charts = job.files.filter(isChartFile).map(({ chart }) => chart.job);
+  if (!context.capabilities || !charts.some(({ files, values }) => searchTemplates(files, values, USES_CAPABILITIES))) {
+    return { job };
+  }
+  const capabilities = await context.capabilities();
+  const files = job.files.map((file) =>
+    isChartFile(file)
+      ? { ...file, chart: { ...file.chart, job: { ...file.chart.job, moreApiVersions: [], ...capabilities } } }
+      : file
+  );
+  return { job: { ...job, files }, capabilities };
+}
+
+const USES_CAPABILITIES = /\bCapabilities\b|^kubeVersion:/m;
 
 /** Searches the templates and the values, which `tpl` can execute. A packaged subchart is assumed to match. */
 function searchTemplates(files: readonly EngineFile[], values: readonly ChartValues[], pattern: RegExp): boolean {

@@ -76,7 +76,6 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
     updaters: context.updaters?.filter(({ pattern }) =>
       names.some((one) => matchPattern(pattern, one) !== Match.None)
     ) ?? [],
-    findFolder: (url, path) => hasGeneratedValue(path) ? undefined : context.findFolder(url, path),
     addSource(kind, spec, repoURL) {
       if (spec.url.startsWith(UNKNOWN_URL)) return spec.url.slice(UNKNOWN_URL.length);
       const isHead = equalJson(spec["ref"], { name: HEAD_REF });

@@ -1,8 +1,8 @@
 /** Warns about what Argo CD runs and deletes when an Application is removed after its takeover. @module */
-import type { Conversion } from "../conversion.ts";
+import type { Conversion } from "../../../shared/convert/conversion.ts";
+import { HOOK_FINALIZER } from "../../../shared/convert/argocd/kinds.ts";
 import type { LocalFolders } from "./local_folders.ts";
 
-export const HOOK_FINALIZER = /^(pre|post)-delete-finalizer\.argocd\.argoproj\.io/;
 const HOOK = /(helm\.sh|argocd\.argoproj\.io)\/hook["']?\s*:.*\b(pre|post)-?delete/i;
 const ADVICE = "Use convoy switch instead of deleting it";
 

@@ -1,10 +1,9 @@
 /** Reads the files of a source that is available locally. @module */
 import { readdirSync, statSync } from "node:fs";
-import { join } from "../../base/paths/mod.ts";
-import { readFileStart, readTextFileSync, tryDecodeText } from "../../base/text/mod.ts";
-import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
-import { parseYaml, YamlError } from "../../base/yaml/mod.ts";
-import { unlessThrown } from "../../base/errors/mod.ts";
+import { join } from "../../../shared/base/paths/mod.ts";
+import { readFileStart, readTextFileSync, tryDecodeText } from "../../../shared/base/text/mod.ts";
+import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 
 /** Returns the path of the folder's kustomization file, if it has one. */
 export function findKustomizationPath(folder: string): string | undefined {
@@ -27,14 +26,6 @@ export function readYamlMap(path: string): JsonObject | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Parses YAML that is embedded in a string, and returns any other value as it is. Invalid YAML gives undefined. */
-export function parseEmbedded(value: JsonValue | undefined): JsonValue | undefined {
-  return unlessThrown(
-    YamlError,
-    () => typeof value === "string" ? parseYaml(value, { duplicates: "report" }).value : value,
-  );
 }
 
 /** Returns a file, or the files at any depth of a folder. */

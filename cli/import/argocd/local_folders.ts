@@ -1,8 +1,8 @@
 /** Finds the folders of the local repositories that hold Argo CD's objects. @module */
 import { existsSync } from "node:fs";
-import { join, relative, resolve } from "../../base/paths/mod.ts";
-import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
-import { type Checkout, isWithin, normalizeGitUrl } from "../checkout.ts";
+import { join, relative, resolve } from "../../../shared/base/paths/mod.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { type Checkout, isWithin, normalizeGitUrl } from "../../../shared/convert/checkout.ts";
 import { findKustomizationPath, isFile, listEntries, listFilesBelow, readText, readYamlMap } from "./local_files.ts";
 
 /** Matches block and flow YAML, JSON, and templates, but not a reference such as a patch's target alone. */

@@ -1,21 +1,24 @@
 /** Converts Argo CD Image Updater's settings to the `spec.images` of Releases. @module */
-import { releaseSpec } from "../../../api/mod.ts";
-import { isObject, type JsonObject } from "../../../base/json/mod.ts";
-import { normalizeImageName } from "../../../render/pipeline/mod.ts";
-import { Fields } from "../../fields.ts";
-import { Names } from "../../names.ts";
-import { hasGeneratedValue } from "../placeholders.ts";
-import type { ApplicationContext, ConvertedSource } from "../context.ts";
-import { findKustomizationPath, readYamlMap } from "../local_files.ts";
-import { compact } from "../values.ts";
-import { findRules, type ImageRule } from "../image_rules.ts";
+import { releaseSpec } from "../../../../shared/api/mod.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
+import { normalizeImageName, parseImageEntry } from "../../../../shared/render/pipeline/mod.ts";
+import { Fields } from "../../../../shared/convert/fields.ts";
+import { Names } from "../../../../shared/convert/names.ts";
+import { hasGeneratedValue } from "../../../../shared/convert/argocd/placeholders.ts";
+import type { ApplicationContext } from "../../../../shared/convert/argocd/context.ts";
+import { asArray, getField } from "../../../../shared/base/json_fields/mod.ts";
+import { join } from "../../../../shared/base/paths/mod.ts";
+import type { LocalSource } from "../local_sources.ts";
+import { findKustomizationPath, isFile, readYamlMap } from "../local_files.ts";
+import { compact } from "../../../../shared/convert/argocd/values.ts";
+import { findRules, type ImageRule } from "../../../../shared/convert/argocd/image_rules.ts";
 
 const SUBJECT = "Image Updater";
 
 /** Adds the followed images to the Releases of an Application. An image that cannot be followed keeps its tag. */
 export function convertImages(
   application: Fields,
-  releases: readonly ConvertedSource[],
+  releases: readonly LocalSource[],
   context: ApplicationContext,
 ): void {
   const names = new Names();
@@ -97,9 +100,11 @@ function findWantedType({ target, helmName, helmTag, helmSpec, kustomizeName }: 
   return kustomizeName && "Kustomize";
 }
 
-function getType({ spec }: ConvertedSource): string {
+function getType({ spec, folder }: LocalSource): string {
   const fields = new Fields(spec);
-  return fields.has("source.chart") ? "Helm" : fields.string("render.type") ?? "Auto";
+  const type = fields.has("source.chart") ? "Helm" : fields.string("render.type");
+  if (type || !folder) return type ?? "Auto";
+  return findKustomizationPath(folder) ? "Kustomize" : isFile(join(folder, "Chart.yaml")) ? "Helm" : "Manifests";
 }
 
 function parseName(name: string): { host: string; repository: string } {
@@ -152,19 +157,25 @@ function listAssignments({ strategy, helmName, helmTag, helmSpec }: ImageRule, n
   return [{ value: helmName ?? "image.name", format: name }, compact({ value: helmTag ?? "image.tag", format })];
 }
 
-/** Removes the entry of `kustomize.images` that Image Updater wrote. Returns the name that the containers then have. */
-function removeOverride({ spec, folder }: ConvertedSource, { kustomizeName, target }: ImageRule, name: string): string {
-  const original = kustomizeName?.replace(/:[^:/]*$/, "") ?? name;
-  const render = spec.render as JsonObject;
-  const { images = [], ...overlay } = (render.kustomize ?? {}) as { images?: JsonObject[] };
-  const own = folder && readYamlMap(findKustomizationPath(folder) ?? "")?.images;
-  const renamed = Array.isArray(own)
-    ? own.filter(isObject).find((entry) => entry.name === original)?.newName
-    : undefined;
-  const current = String(renamed ?? (!folder && target?.startsWith("kustomization") ? name : original));
-  render.kustomize = compact({ ...overlay, images: images.filter((entry) => entry.name !== current) });
-  if (Object.keys(render.kustomize).length === 0) delete render.kustomize;
-  return current;
+/** Removes the image that Image Updater wrote to the Application. Returns the name that the containers then have. */
+function removeOverride({ spec, folder }: LocalSource, rule: ImageRule, name: string): string {
+  const original = rule.kustomizeName?.replace(/:[^:/]*$/, "") ?? name;
+  const render = spec.render as { kustomize?: JsonObject; argocd: JsonObject };
+  const parse = (entry: JsonValue) => typeof entry === "string" ? parseImageEntry(entry) : entry as JsonObject | null;
+  const isWritten = (entry: JsonValue): boolean => parse(entry)?.name === original;
+  for (const key of ["kustomize", "argocd"] as const) {
+    const images = asArray(render[key]?.images).filter((entry) => !isWritten(entry));
+    render[key] = compact({ ...render[key], images });
+  }
+  if (!render.argocd.images && Object.keys(render.kustomize!).every((key) => key === "mode")) delete render.kustomize;
+  if (!folder) return rule.writesToGit || rule.target?.startsWith("kustomization") ? name : original;
+  const overrides = [`.argocd-source-${render.argocd.application}.yaml`, ".argocd-source.yaml"]
+    .map((file) => getField(readYamlMap(join(folder, file)), "kustomize", "images"));
+  const entries = [
+    ...asArray(overrides.find(Boolean)),
+    ...asArray(readYamlMap(findKustomizationPath(folder) ?? "")?.images),
+  ];
+  return String(parse(entries.find(isWritten) ?? null)?.newName ?? original);
 }
 
 function convertPullSecret(

@@ -1,0 +1,48 @@
+/** Names what keeps depending on Argo CD while a root follows its repository. @module */
+import { cloneJson, type JsonObject } from "../../base/json/mod.ts";
+import { objectItems } from "../../base/json_fields/mod.ts";
+import { type ApplicationRef, findRules } from "../argocd/image_rules.ts";
+import { isSet } from "../argocd/values.ts";
+import type { Conversion } from "../conversion.ts";
+import { Fields } from "../fields.ts";
+
+const OTHER_RESTRICTIONS = [
+  "clusterResourceBlacklist",
+  "namespaceResourceBlacklist",
+  "permitOnlyProjectScopedClusters",
+  "destinationServiceAccounts",
+  "signatureKeys",
+  "sourceIntegrity",
+];
+
+export function noteImageUpdater(conversion: Conversion, updaters: readonly ApplicationRef[]): void {
+  // Image Updater keeps running, so its other settings need no report.
+  const metadata = new Fields(cloneJson(conversion.fields.peek("metadata") ?? {}));
+  const images = findRules(metadata, updaters).filter(({ writesToGit }) => !writesToGit);
+  if (images.length === 0) return;
+  conversion.note(
+    `Image Updater writes the tags of ${images.map(({ image }) => image.replace(/:[^/]*$/, "")).join(", ")} to the ` +
+      "Application on the cluster, and the Release renders those in Git: set its write-back method to git",
+  );
+}
+
+/** Returns the fields with which an AppProject limits its Applications. */
+export function listRestrictions(project: JsonObject): string[] {
+  const spec = new Fields(project).at("spec");
+  const hasEntry = (key: string, isOpen: (entry: JsonObject) => boolean): boolean =>
+    objectItems(spec.peek(key)).some(isOpen);
+  const hasAllKinds = (key: string): boolean => hasEntry(key, ({ group, kind }) => group === "*" && kind === "*");
+  const repositories = spec.strings("sourceRepos");
+  const isLimited = {
+    sourceRepos: !repositories.includes("*") || repositories.some((url) => url.startsWith("!")),
+    destinations:
+      !hasEntry("destinations", ({ server, name, namespace }) => namespace === "*" && [server, name].includes("*")) ||
+      hasEntry("destinations", (entry) => Object.values(entry).some((text) => String(text).startsWith("!"))),
+    clusterResourceWhitelist: !hasAllKinds("clusterResourceWhitelist"),
+    namespaceResourceWhitelist: isSet(spec, "namespaceResourceWhitelist") && !hasAllKinds("namespaceResourceWhitelist"),
+  };
+  return [
+    ...Object.entries(isLimited).filter(([, limits]) => limits).map(([key]) => key),
+    ...OTHER_RESTRICTIONS.filter((key) => isSet(spec, key)),
+  ];
+}
