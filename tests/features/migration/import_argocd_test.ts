@@ -1,7 +1,7 @@
 /** Imports Argo CD's objects from a folder and from a cluster, and deploys the result. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { GIT_REPOSITORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { GIT_REPOSITORIES, RELEASE_SETS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { application, argoObject, argoSecret, documents, runImport } from "../../support/import/argocd.ts";
@@ -129,4 +129,59 @@ Deno.test("a live cluster is imported without its Secret values", async () => {
   } finally {
     client.close();
   }
+});
+
+Deno.test("generated paths are read by Argo CD's rules at each commit, and a chart keeps its password", async () => {
+  await using system = await startVirtualSystem();
+  const { url, folder } = system.repository;
+  const chart = "{apiVersion: v2, name: chart, version: 1.0.0}";
+  await system.repository.git("remote", "add", "origin", url);
+  await system.repository.commit({
+    "set.yaml": documents(argoObject("ApplicationSet", "apps", {
+      generators: [{ git: { repoURL: url, revision: "HEAD", directories: [{ path: "apps/*" }] } }],
+      template: {
+        metadata: { name: "{{path.basename}}" },
+        spec: {
+          project: "default",
+          source: { repoURL: url, path: "{{path}}" },
+          destination: { name: "in-cluster", namespace: "default" },
+          syncPolicy: { automated: { prune: true } },
+        },
+      },
+    })),
+    "apps/both/Chart.yaml": chart,
+    "apps/both/templates/a.yaml": configMap("both", { a: "chart" }, "default"),
+    "apps/both/kustomization.yaml": "resources: [a.yaml]",
+    "apps/both/a.yaml": configMap("both", { a: "kustomization" }, "default"),
+    "apps/plain/a.yaml": configMap("plain", { a: "plain" }, "default"),
+    "apps/plain/config.yaml": "team: shop",
+    "apps/db/Chart.yaml": chart,
+    "apps/db/values.yaml": "tag: v1",
+    "apps/db/templates/a.yaml": `{{ if .Release.IsInstall }}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: db}, data: {a: "{{ .Values.tag }} {{ .Release.Revision }}"}}
+{{ end }}
+---
+{{- $old := lookup "v1" "Secret" "default" "db" }}
+{apiVersion: v1, kind: Secret, metadata: {name: db},
+  data: {password: {{ dig "data" "password" (randAlphaNum 12 | b64enc) $old | quote }} }}`,
+  });
+  const client = await system.cluster().client();
+  const metadata = { name: "db", namespace: "default" };
+  const data = { password: btoa("from-argo-cd") };
+  const secret = { apiVersion: "v1", kind: "Secret", metadata, data };
+  await client.apply(SECRETS, secret, WRITE);
+  const { objects, code, err } = await runImport("-f", folder, "--cluster", "c1", "-n", "default");
+  assert.equal(code, 0, err);
+  for (const one of objects) await system.apply(one.kind === "ReleaseSet" ? RELEASE_SETS : GIT_REPOSITORIES, one);
+  const expect = (expected: string): Promise<boolean> =>
+    eventually(async () => {
+      const { items } = await client.list<Unstructured>(CONFIG_MAPS, { namespace: "default" });
+      assert.equal(items.flatMap((one) => Object(one["data"]).a ?? []).join(), expected);
+      assert.deepEqual((await client.get<Unstructured>(SECRETS, metadata))["data"], data);
+      return true;
+    });
+  await expect("kustomization,v1 1,plain");
+  await system.repository.commit({ "apps/db/.argocd-source-db.yaml": "helm: {parameters: [{name: tag, value: v2}]}" });
+  await expect("kustomization,v2 1,plain");
+  await client.close();
 });
