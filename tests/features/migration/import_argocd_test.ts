@@ -172,7 +172,10 @@ Deno.test("generated paths are read by Argo CD's rules at each commit, and a cha
   await client.apply(SECRETS, secret, WRITE);
   const { objects, code, err } = await runImport("-f", folder, "--cluster", "c1", "-n", "default");
   assert.equal(code, 0, err);
-  for (const one of objects) await system.apply(one.kind === "ReleaseSet" ? RELEASE_SETS : GIT_REPOSITORIES, one);
+  for (const one of objects) {
+    if (one.kind === "ReleaseSet") await system.apply(RELEASE_SETS, one);
+    else await system.apply(GIT_REPOSITORIES, { ...one, spec: { ...one.spec, interval: "1s" } });
+  }
   const expect = (expected: string): Promise<boolean> =>
     eventually(async () => {
       const { items } = await client.list<Unstructured>(CONFIG_MAPS, { namespace: "default" });

@@ -106,8 +106,9 @@ function applyHelm(source: Source, file: string, override: z.output<typeof helmS
   if (valuesObject) {
     values = mergePatch(argocd.hasValuesObject ? values : {}, valuesObject);
     argocd.hasValuesObject = true;
-  } else if (override.values !== undefined && !argocd.hasValuesObject) {
-    values = parseMap(file, override.values, "helm.values");
+  } else if (override.values !== undefined) {
+    const replacement = parseMap(file, override.values, "helm.values");
+    if (!argocd.hasValuesObject) values = replacement;
   }
   if (parameters) {
     delete argocd.withoutParameters;

@@ -18,6 +18,7 @@ const MAX_RELEASE_NAME_LENGTH = 53;
 
 /**
  * Returns the settings with the directory's override files and its type. Without `render.argocd`, nothing changes.
+ * The digest of the inputs passes only the settings that name files, so no other setting may prevent an error.
  * @throws RenderError
  */
 export async function resolveSource(
@@ -48,15 +49,15 @@ export async function resolveSource(
   const resolved = source.settings;
   if ((resolved.type ?? "Auto") === "Auto") resolved.type = detectArgoType(files, path);
   if (resolved.type === "Manifests") resolved.jsonnet ??= {};
-  if (resolved.type === "Helm") {
-    const releaseName = resolved.helm?.releaseName || application.split("_").at(-1)!;
-    if (releaseName.length > MAX_RELEASE_NAME_LENGTH) {
-      const problem = `the Helm release name "${releaseName}" has more than ${MAX_RELEASE_NAME_LENGTH} characters`;
-      throw createFileError(path || ".", `${problem}: set helm.releaseName`);
-    }
-    resolved.helm = { includeCRDs: true, ...resolved.helm, releaseName };
-  }
   return source;
+}
+
+/** Returns the Helm release name that Argo CD uses if none is set. @throws RenderError if Helm rejects it */
+export function getReleaseName(application: string): string {
+  const name = application.split("_").at(-1)!;
+  if (name.length <= MAX_RELEASE_NAME_LENGTH) return name;
+  const problem = `the Helm release name "${name}" has more than ${MAX_RELEASE_NAME_LENGTH} characters`;
+  throw createFileError("", `${problem}: set helm.releaseName`);
 }
 
 /** Unlike Convoy, Argo CD prefers the kustomization in a directory that also has a chart. */

@@ -6,7 +6,7 @@ import type { SelectedImage } from "../../../api/state/mod.ts";
 import { listAssignments } from "../images/assignments.ts";
 import { canonicalJson, stringifyJson } from "../../../base/json/mod.ts";
 import type { Source } from "../argocd/override_file.ts";
-import { resolveSource } from "../argocd/source.ts";
+import { getReleaseName, resolveSource } from "../argocd/source.ts";
 import { isChartFile } from "../kustomize/kustomize_charts.ts";
 import { collectFiles, type PlainFolder } from "./collect_files.ts";
 import type { DecryptionKeys } from "../../sops/mod.ts";
@@ -252,7 +252,9 @@ async function createHelmJob(
   parameters: Source["parameters"],
   context: RenderContext,
 ): Promise<HelmJob> {
-  const { releaseName = context.releaseName, values: inline } = settings.helm ?? {};
+  const { argocd } = settings;
+  const { releaseName = argocd ? getReleaseName(argocd.application) : context.releaseName, values: inline } =
+    settings.helm ?? {};
   const values = resolveTargetPaths(
     context.values ?? [],
     inline && { name: "spec.render.helm.values", text: stringifyJson(inline) },
