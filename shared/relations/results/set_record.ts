@@ -185,7 +185,11 @@ export function readMemberRecord(scope: CommitScope, member: Release, set: Relea
   const passed = carriers[step - 1];
   if (!passed && recorded.state === "Failed") return { ...recorded, state: "Stopped" };
   // Most open commits wait for a step that has not started them, and a step can have a thousand Releases.
-  const own = passed?.attempt ? findMemberCarrier(scope, member, passed) : UNSTARTED;
+  // A step passes without a cluster that is unreachable or held, and updates it when it returns.
+  const isCatchingUp = passed?.result === "Succeeded" && listSteps(set)[step - 1]?.state === "Progressing" &&
+    findCarrier(scope, member).result === "Pending" &&
+    scope.changes!.concerns(member, scope.age!);
+  const own = passed?.attempt && !isCatchingUp ? findMemberCarrier(scope, member, passed) : UNSTARTED;
   const result = own.attempt && readCarrier(scope, member, own);
   if (result?.state === "Failed") return result;
   if (recorded.state === "Failed" || recorded.state === "Superseded") return recorded;
