@@ -3,11 +3,10 @@ import { Buffer } from "node:buffer";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { getObject, getString } from "../../shared/base/json_fields/mod.ts";
 import { toYaml, tryParseDocuments } from "../../shared/base/yaml/mod.ts";
-import { findCredential, removeCredentials } from "../../shared/convert/credentials.ts";
+import { findCredential, REDACTED, removeCredentials } from "../../shared/convert/credentials.ts";
 
 /** Lists the fields of an object whose values were replaced. */
 export const REDACTED_FIELDS = "convoy.kumodo.io/redacted";
-const REDACTED = "<redacted>";
 
 /** Shorter values occur by chance. */
 const MIN_SECRET_LENGTH = 4;

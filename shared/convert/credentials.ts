@@ -3,6 +3,9 @@ import { isObject, type JsonValue } from "../base/json/mod.ts";
 import { describeProblem, type RenderError } from "../render/pipeline/mod.ts";
 import { tryParseDocuments } from "../base/yaml/mod.ts";
 
+/** Replaces a credential in the objects that a following root stores. */
+export const REDACTED = "<redacted>";
+
 /** Returns the first problem without the objects and patches that Kustomize quotes, which may be Secrets. */
 export function describeRenderError({ problems: [first] }: RenderError): string {
   const text = describeProblem(first!).replace(

@@ -1,8 +1,14 @@
 /** Records what became of each of the other tool's objects in one conversion. @module */
+import { stringifyJson } from "../../base/json/mod.ts";
 import type { Findings } from "../collector.ts";
 import type { Conversion, OutputObject, SecretOrigin } from "../conversion.ts";
+import { REDACTED } from "../credentials.ts";
 import type { Impact } from "../fields.ts";
 import { getObjectKey, type InputObject } from "../objects.ts";
+
+const LACKS_CREDENTIAL =
+  `it has ${REDACTED} in place of a credential of the entry point, which the root does not store: ` +
+  "move that value to a Secret, and run convoy bootstrap again";
 
 export interface Outcome {
   from: InputObject;
@@ -24,6 +30,7 @@ export class Outcomes implements Findings {
     for (const { path, reason, impact } of [...fields.listDropped(), ...fields.notes, ...notes]) {
       if (impact !== "Minor") differences.push(path ? `${path}: ${reason}` : reason);
     }
+    if (stringifyJson(outputs).includes(REDACTED)) differences.push(LACKS_CREDENTIAL);
     this.all.set(getObjectKey(from.object), { from, outputs, differences });
     for (const [name, origin] of secretOrigins) this.secrets.set(name, origin);
   }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
+import { REDACTED } from "../../../shared/convert/credentials.ts";
 import { ARGO_REPOSITORY, FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
 import { FollowingRoot, testFollowing } from "../../support/following/root.ts";
 
@@ -77,4 +78,11 @@ testFollowing("a broken build concerns only the commits that edit its files", FL
   assert.deepEqual((await root.get("apps.c1")).spec, before);
   await root.push(blocked);
   assert.notDeepEqual((await root.get("apps.c1")).spec, before);
+});
+
+testFollowing("a value that the root does not store is named as a difference", ARGO_REPOSITORY, async (root) => {
+  await root.push({ "root/tags/cart": REDACTED });
+  const specs = await root.listSpecs();
+  assert.match(String(specs["cart.c1"]!.convertedFrom!.differences), /in place of a credential/);
+  assert.equal(specs["pay.c1"]!.convertedFrom!.differences, undefined);
 });
