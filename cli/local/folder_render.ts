@@ -18,6 +18,7 @@ import {
   resolveRender,
   TargetReader,
   withHiddenSpans,
+  withoutIgnored,
 } from "../../shared/render/pipeline/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { addMissingDependencies, readReleaseRegistries } from "./chart_dependencies.ts";
@@ -82,9 +83,14 @@ export async function renderFolder(
     const capabilities = async () => await cluster?.capabilities() ?? {};
     const context = { ...getRenderDefaults(release), ...inputs, capabilities, valuesRepository, images };
     const registries = () => readReleaseRegistries(convoy, release);
-    await using chart = await addMissingDependencies(files, folder, release.spec.render, registries, clock);
     const { git, oci } = release.spec.source;
     const root = cleanPath((git ?? oci)?.path ?? ".");
+    const visible = withoutIgnored(
+      files,
+      release.spec.render.ignore,
+      cleanPath(join(folder, relative(`/${root}`, "/"))),
+    );
+    await using chart = await addMissingDependencies(visible, folder, release.spec.render, registries, clock);
     const job = await prepareRender(
       chart.files,
       folder,

@@ -10,3 +10,4 @@ export { isSecret, listSecretValues } from "./manifests.ts";
 export { MASK, Mask, type MaskObject } from "./mask.ts";
 export { createRedactor, createRenderRedactor, type Redact, type RedactorOptions } from "./redactor.ts";
 export { MIN_SECRET_LENGTH } from "./search.ts";
+export { REDACTED } from "./search.ts";

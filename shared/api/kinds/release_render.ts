@@ -108,6 +108,9 @@ export const render = withRules(
     exclude: globs(
       "Glob patterns of the plain manifests and subdirectories to skip. They take precedence over include.",
     ),
+    ignore: atomicList(text(1024), 500).optional().describe(
+      "Rules in the syntax of .gitignore, relative to the root of the source. Every renderer takes the matching files to be absent.",
+    ),
     recurse: z.boolean().optional().describe(
       "Whether plain manifests in subdirectories are read. Defaults to true. Has no effect on a chart or a kustomization.",
     ),
@@ -149,6 +152,9 @@ export const render = withRules(
       ),
       runTests: z.boolean().optional().describe(
         "Runs the chart's test hooks in each rollout, once it is healthy. A failed test fails the rollout.",
+      ),
+      expectsNewVersion: z.boolean().optional().describe(
+        "Warns while the chart's files have changed without a new version, which Flux would not deploy.",
       ),
       keepGenerated: z.boolean().optional().describe(
         "Preserves generated values (passwords, certificates, times) from the last Render, or else from the live objects.",
@@ -241,6 +247,12 @@ export const render = withRules(
       ),
       strict: z.boolean().default(true).describe(
         "Fails the render if a variable is unset. If false, an empty string is substituted.",
+      ),
+      strategy: z.enum(["Always", "WithVariables"]).optional().describe(
+        "With WithVariables, nothing is substituted while no variable is set, as in Flux. Defaults to Always.",
+      ),
+      required: atomicList(variableName(), 1000).optional().describe(
+        "Variables without which the render fails, even if it does not use them.",
       ),
     }).optional().describe(
       "Replaces ${NAME} in the rendered objects, except those annotated with convoy.kumodo.io/substitute: Disabled.",

@@ -23,8 +23,10 @@ import {
   resolveRender,
   selectManagedObjects,
   type SourceFiles,
+  withoutIgnored,
 } from "../../render/pipeline/mod.ts";
 import { Blocked } from "../common/mod.ts";
+import { withChartVersionNote } from "./chart_version_note.ts";
 import { addCharts, resolveDependencies } from "./charts.ts";
 import { type ConvertTools, prepareConvertedJob } from "./converted_job.ts";
 import {
@@ -118,14 +120,15 @@ async function readJob(
   // Git does not store empty folders, so a missing folder has no objects.
   if (!listed) return await prepareRender(new ListedFiles([]), source.path, { type: "Manifests" }, context);
   if (release.spec.render.convert) return await prepareConvertedJob(release, meter.files(listed), context, tools);
-  const mounted = await mountRemotes(listed, source.remotes, artifacts);
+  const mounted = await mountRemotes(withoutIgnored(listed, release.spec.render.ignore), source.remotes, artifacts);
   const files = meter.files(addCharts(mounted, source.charts, artifacts));
   const valuesRepository = source.values && meter.files(await listArtifact(artifacts, source.values));
-  return await prepareRender(files, source.path, release.spec.render, {
+  const job = await prepareRender(files, source.path, release.spec.render, {
     ...context,
     valuesRepository,
     images: source.images,
   });
+  return await withChartVersionNote(job, release, tools.load);
 }
 
 /** Returns undefined if the path does not exist and `spec.allowEmpty` permits that. */

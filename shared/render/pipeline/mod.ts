@@ -114,3 +114,5 @@ export {
   parseParameter,
   splitUnescaped,
 } from "./argocd/syntax.ts";
+export { withoutIgnored } from "./files/ignored_files.ts";
+export { DELETE_PATCH } from "./job/unmatched_patches.ts";

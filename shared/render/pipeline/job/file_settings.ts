@@ -6,7 +6,7 @@ type Render = ReleaseSpec["render"];
 /** The settings that determine which files are read. */
 export type FileSettings =
   & { [K in "type" | "include" | "exclude" | "recurse" | "jsonnet" | "kustomize" | "convert"]?: Render[K] | undefined }
-  & Pick<Partial<Render>, "argocd" | "targetNamespace">
+  & Pick<Partial<Render>, "argocd" | "targetNamespace" | "ignore">
   & { helm?: ValuesFileSettings | undefined };
 
 /** Drops the settings that refer to no file, so that Releases which differ only in those share their record. */
@@ -18,6 +18,7 @@ export function selectFileSettings(render: FileSettings): FileSettings {
     type,
     include,
     exclude,
+    ...render.ignore && { ignore: render.ignore },
     recurse,
     jsonnet: jsonnet && {
       libraries: jsonnet.libraries,

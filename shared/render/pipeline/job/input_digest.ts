@@ -12,6 +12,7 @@ import { collectFiles } from "./collect_files.ts";
 import type { ManifestFile } from "../common/documents.ts";
 import { RenderError } from "../common/error.ts";
 import { type FileSettings, selectFileSettings } from "./file_settings.ts";
+import { withoutIgnored } from "../files/ignored_files.ts";
 import { ReadCache } from "../files/read_cache.ts";
 import { findMount } from "../kustomize/remote_mounts.ts";
 import { RenderGate } from "../files/render_gate.ts";
@@ -78,7 +79,7 @@ export function recordSourceReads(
   const settings = selectFileSettings(render);
   return record(artifacts, artifact, [folder, settings], tenant, async (files) => {
     if (!files.file(folder) && !files.isFolder(folder)) return folder === "" ? "Unknown" : "Local";
-    const source = new SourceWithPlaceholders(files);
+    const source = new SourceWithPlaceholders(withoutIgnored(files, settings.ignore));
     try {
       const resolved = await resolveSource(source, folder, settings as RenderSettings);
       await collectFiles(source, folder, resolved.settings, { decryption: KEEP_ENCRYPTED, valuesRepository: NO_FILES });

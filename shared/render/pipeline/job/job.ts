@@ -8,6 +8,7 @@ import { canonicalJson, stringifyJson } from "../../../base/json/mod.ts";
 import type { Source } from "../argocd/override_file.ts";
 import { getReleaseName, resolveSource } from "../argocd/source.ts";
 import { isChartFile } from "../kustomize/kustomize_charts.ts";
+import { formatNames } from "../../../base/format/mod.ts";
 import { collectFiles, type PlainFolder } from "./collect_files.ts";
 import type { DecryptionKeys } from "../../sops/mod.ts";
 import { Decryptor } from "../secrets/decryption.ts";
@@ -92,7 +93,7 @@ export type RenderJob =
     plainInputs: readonly (EngineFile | string)[];
     /** The problems of variables whose values are not text, by name. */
     unreadable: ReadonlyMap<string, string | undefined>;
-    /** What a following root stores with its Render. */
+    /** What the next render of a following root, or of a chart with `expectsNewVersion`, needs to know of this one. */
     outlines?: string | undefined;
   }
   & (
@@ -228,21 +229,29 @@ export function atRevision<T extends RenderJob>(job: T, revision: number, isUpgr
   return { ...job, digest, job: { ...job.job, revision, isUpgrade } };
 }
 
+/** Returns undefined if nothing is substituted. @throws RenderError if a required variable is not set */
 function resolveVariables(
-  { variables: inline = {} }: NonNullable<RenderSettings["substitute"]>,
+  { variables: inline = {}, strategy, required = [] }: NonNullable<RenderSettings["substitute"]>,
   { variables = [], images }: RenderContext,
   secrets: SecretTexts,
-): ReadonlyMap<string, string> {
+): ReadonlyMap<string, string> | undefined {
   for (const { value } of variables.filter(({ isSecret }) => isSecret)) {
     secrets.add([value, value.replaceAll("\n", "")]);
     // A substituted value is parsed as YAML, which removes its quotes.
     secrets.addYaml(value);
   }
-  return mergeVariables([
+  const merged = mergeVariables([
     ...variables,
     ...Object.entries(inline).map(([name, value]) => ({ name, value })),
     ...listAssignments(images, "variable"),
   ]);
+  if (merged.size === 0 && strategy === "WithVariables") return undefined;
+  const unset = required.filter((name) => !merged.has(name));
+  if (unset.length === 0) return merged;
+  const problem = `the required variable ${
+    formatNames(unset, 5)
+  } is not set: set it, or correct its name where it is used`;
+  throw createFileError("spec.render.substitute", problem);
 }
 
 async function createHelmJob(

@@ -4,6 +4,7 @@ import { type ArtifactRef, sha256 } from "../../artifact/mod.ts";
 import { RenderError } from "../common/error.ts";
 import type { InputStore } from "./input_digest.ts";
 import { getDependencyKey, type MissingDependency, readMissingDependencies } from "../helm/missing_dependencies.ts";
+import { withoutIgnored } from "../files/ignored_files.ts";
 import { ReadCache } from "../files/read_cache.ts";
 import { findRemotes, getRemoteSettings, type RemoteSettings } from "./remote_finder.ts";
 import { type FetchedRemote, getMountPath, mountRemotes } from "../kustomize/remote_mounts.ts";
@@ -52,7 +53,10 @@ export class MissingDependencyCache {
       const found = await this.#read(
         artifact,
         [path, settings, mounts],
-        async (files) => await findRemotes(await mountRemotes(files, fetched, this.artifacts), path, settings, ""),
+        async (files) => {
+          const mounted = await mountRemotes(withoutIgnored(files, settings.ignore), fetched, this.artifacts);
+          return await findRemotes(mounted, path, settings, "");
+        },
       );
       const remotes = await this.#withContent(found, artifact, path, settings.kustomize?.components);
       for (const dependency of remotes.filter((remote) => !seen.has(getDependencyKey(remote)))) {

@@ -10,14 +10,14 @@ import type { MissingDependency } from "../helm/missing_dependencies.ts";
 import { cleanPath, type SourceFiles } from "../files/source_files.ts";
 
 /** The settings that determine which kustomizations are built. */
-export type RemoteSettings = Pick<RenderSettings, "type" | "include" | "exclude" | "recurse" | "convert"> & {
+export type RemoteSettings = Pick<RenderSettings, "type" | "include" | "exclude" | "recurse" | "convert" | "ignore"> & {
   kustomize?: { components?: string[] | undefined } | undefined;
   argocd?: object | boolean | undefined;
 };
 
 /** Returns only the settings that {@link findRemotes} reads, so that equal results can be shared. */
 export function getRemoteSettings(
-  { type = "Auto", include, exclude, recurse, kustomize, convert, argocd }: RemoteSettings,
+  { type = "Auto", include, exclude, recurse, kustomize, convert, argocd, ignore }: RemoteSettings,
 ): RemoteSettings & { argocd?: boolean } {
   // A conversion skips remotes.
   if (convert) return { type: "Manifests", recurse: false };
@@ -27,6 +27,7 @@ export function getRemoteSettings(
     ...(argocd && { argocd: true }),
     ...(include && { include }),
     ...(exclude && { exclude }),
+    ...(ignore && { ignore }),
     ...(recurse === false && { recurse }),
     ...(components.length > 0 && { kustomize: { components } }),
   };

@@ -15,6 +15,8 @@ type Overlay = NonNullable<ReleaseSpec["render"]["kustomize"]>;
 type Patch = NonNullable<Overlay["patches"]>[number];
 
 const MARKER = "convoy.kumodo.io/patch-";
+/** A conversion adds this patch for the objects that a folder may have, so it need not match any. */
+export const DELETE_PATCH = "{apiVersion: v1, kind: Any, metadata: {name: any}, $patch: delete}";
 
 /**
  * Where the output does not show a match, this builds the overlay again with patches that only mark their targets.
@@ -54,8 +56,12 @@ export async function findUnmatchedPatches(
 }
 
 /** A patch without a target fails the build if it matches nothing. */
-function isEvident({ target }: Patch, { namePrefix, nameSuffix }: Overlay, output: readonly Unstructured[]): boolean {
-  if (!target) return true;
+function isEvident(
+  { target, patch }: Patch,
+  { namePrefix, nameSuffix }: Overlay,
+  output: readonly Unstructured[],
+): boolean {
+  if (!target || patch === DELETE_PATCH) return true;
   const { name, group, version, kind, ...selectors } = target;
   if (Object.values(selectors).some(Boolean) || (name && (namePrefix || nameSuffix))) return false;
   return output.some((object) => {

@@ -62,7 +62,7 @@ interface SubstitutionOptions {
   /** Called for each required variable that is not set, which then evaluates to "". */
   onMissing(name: string, path: string): void;
   /** Called for an invalid expression or a result that is invalid YAML. The message contains no variable values. */
-  onError(path: string, message: string): void;
+  onError(path: string, message: string, isInvalidExpression?: boolean): void;
 }
 
 /**
@@ -135,7 +135,7 @@ export class Substitution {
       this.options.onError(path, INVALID_YAML_MESSAGE);
     } catch (error) {
       if (!(error instanceof ExpressionError)) throw error;
-      this.options.onError(path, `${error.message}; write $\${ for a literal \${`);
+      this.options.onError(path, `${error.message}; write $\${ for a literal \${`, true);
     }
     return text;
   }

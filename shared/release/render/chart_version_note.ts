@@ -1,0 +1,25 @@
+/** Implements `render.helm.expectsNewVersion`. @module */
+import { activeRender, type Release } from "../../api/mod.ts";
+import { sha256 } from "../../render/artifact/mod.ts";
+import { createProblem, readChartVersion, type RenderJob } from "../../render/pipeline/mod.ts";
+import type { ConvertTools } from "./converted_job.ts";
+
+/** Adds a warning if the chart's files differ from those that it had when the Release first rendered its version. */
+export async function withChartVersionNote(
+  job: RenderJob,
+  { spec, status }: Release,
+  load: ConvertTools["load"],
+): Promise<RenderJob> {
+  const version = spec.render.helm?.expectsNewVersion && readChartVersion(job)?.version;
+  if (!version || job.type !== "Helm") return job;
+  const files = job.job.files.filter(({ path }) => !path.endsWith(".md"));
+  const content = sha256(files.map(({ path, data }) => `${path} ${sha256(data)}`).sort().join("\n"));
+  const identity = `${sha256(JSON.stringify([spec.source, version]))} `;
+  const renderRef = (status?.sourceRender ?? activeRender(status))?.renderRef;
+  const last = renderRef && (await load(renderRef))?.outlines;
+  const outlines = last && last.startsWith(identity) ? last : identity + content;
+  if (outlines.endsWith(content)) return { ...job, outlines };
+  const message = `the chart's files have changed, but its version is still ${version}, so Flux keeps deploying the ` +
+    "earlier files: raise the version, or set reconcileStrategy: Revision in the HelmRelease";
+  return { ...job, outlines, notes: [...job.notes, createProblem("Chart.yaml", 0, message)] };
+}
