@@ -41,6 +41,7 @@ import type { CrdSchemas } from "./crd_schemas.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
 import { keepsPodsRunning } from "../../shared/api/state/mod.ts";
 import { readWantedPods } from "../live/mod.ts";
+import { compareWithoutSuffix } from "./flux_version.ts";
 
 const MAX_FIELDS = 50;
 const MAX_AUTHORS = 5;
@@ -206,12 +207,13 @@ async function findDriftedPaths(
   input: CheckInput,
 ): Promise<string[]> {
   const ignore = [...ignored, ...UNCOMPARED_ANNOTATIONS];
+  const isSuffix = compareWithoutSuffix(input.release, live);
   let hasEqualQuantities = false;
   const paths = diffPaths(live, desired, {
     ignore,
-    same(_path, a, b) {
+    same(path, a, b) {
       hasEqualQuantities ||= sameQuantity(a, b);
-      return false;
+      return isSuffix?.(path, a, b) ?? false;
     },
   });
   if (!hasEqualQuantities) return paths;
@@ -221,7 +223,7 @@ async function findDriftedPaths(
   if (schema === undefined) return paths;
   return diffPaths(live, desired, {
     ignore,
-    same: (path, a, b) => sameQuantity(a, b) && isQuantitySchema(schema, path),
+    same: (path, a, b) => isSuffix?.(path, a, b) || (sameQuantity(a, b) && isQuantitySchema(schema, path)),
   });
 }
 
