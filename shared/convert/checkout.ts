@@ -16,6 +16,7 @@ import {
   renderObjects,
   type RenderSettings,
   type SourceFiles,
+  withoutIgnored,
 } from "../render/pipeline/mod.ts";
 import { removeCredentials } from "./credentials.ts";
 import { type Omissions, toLocalKustomization } from "./local_kustomization.ts";
@@ -34,8 +35,8 @@ export interface BuiltFolder {
 export interface FolderView {
   /** The text of kustomizations that are added or changed, by path. */
   replaced?: ReadonlyMap<string, string>;
-  /** Selects among the files of a folder without a kustomization. */
-  isIncluded?(path: string): boolean;
+  /** Rules that hide files, as in `render.ignore`. */
+  ignore?: readonly string[];
   /** If no input of the build matches this, no engine runs, and the result has no objects. */
   mentions?: RegExp;
 }
@@ -81,12 +82,8 @@ export abstract class Checkout implements SourceFiles {
     return engines.helm(job, limits);
   }
 
-  protected select({ isIncluded = () => true }: FolderView): SourceFiles {
-    return {
-      file: (path) => this.file(path),
-      isFolder: (path) => this.isFolder(path),
-      listFiles: (path) => this.listFiles(path).filter((file) => isIncluded(file.path)),
-    };
+  protected select({ ignore }: FolderView): SourceFiles {
+    return withoutIgnored(this, ignore);
   }
 
   /** Reads nothing but `source`. */

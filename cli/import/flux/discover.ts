@@ -213,7 +213,7 @@ function isFragment(object: JsonObject): boolean {
 
 /** Returns the Kustomization that applies an entry point. If the folder does not contain it, it is implied. */
 async function createRoot({ checkout, path, root, source }: EntryPoint, cluster: FluxCluster): Promise<FluxNode> {
-  const { objects } = await buildLikeFlux(checkout, path, undefined, (file) => !/(^|\/)\./.test(file));
+  const { objects } = await buildLikeFlux({ checkout, path, ignore: findKustomization(checkout, path) ? [] : [".*"] });
   const found = objects.find(({ object }) =>
     isFluxObject(object) && object.kind === "Kustomization" && getNamespacedName(object).name === root
   );

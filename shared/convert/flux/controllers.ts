@@ -1,6 +1,6 @@
 /** Recognizes the objects of Flux's installation, and reads the flags of its controllers. @module */
-import { getField } from "../../base/json_fields/mod.ts";
-import { type JsonObject, stringifyJson } from "../../base/json/mod.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
+import { isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { getGroupKind, getNamespacedName } from "../objects.ts";
 import type { Findings } from "../collector.ts";
 import { deploys, type FluxCluster, isFluxObject } from "./objects.ts";
@@ -9,7 +9,6 @@ const CONTROLLER_KINDS = new Map([["kustomize-controller", "Kustomization"], ["h
 const CONTROLLER_NAME =
   /(source|kustomize|helm|notification|image-(reflector|automation))-controller|source-watcher|flux-operator/;
 const INSTANCE = "fluxcd.controlplane.io/FluxInstance";
-const STRICT = "--feature-gates=StrictPostBuildSubstitutions=true";
 /** The flags that only tune or connect a controller, and those that the import carries over. */
 const KNOWN_FLAG = new RegExp(
   "^--(log-|events-addr|enable-leader|leader-election|concurrent|kube-api-|metrics-|health-addr|storage-|requeue-|" +
@@ -53,11 +52,20 @@ export function readController(cluster: FluxCluster, object: JsonObject): void {
   if (object.kind === "Deployment" && CONTROLLER_KINDS.has(name)) {
     addFlags(cluster, name, stringifyJson(object.spec ?? null).replace(/("--[\w-]+)","(?!-)/g, "$1="));
   }
-  // The chart that creates a FluxInstance has its spec in the value `instance`.
-  const spec = getGroupKind(object) === INSTANCE
-    ? object.spec
-    : isFluxObject(object) && getField(object, "spec", "values", "instance");
-  if (!spec || !["distribution", "cluster", "sync", "kustomize"].some((key) => getField(spec, key))) return;
+  if (object.kind === "Deployment" && name === "kustomize-controller") {
+    const text = stringifyJson(getField(object, "spec", "template", "spec", "containers") ?? null);
+    // A patch for the Deployment has no image, and only some of its arguments.
+    if (text.includes('"image"')) cluster.behavior.strictFlag = undefined;
+    readStrictFlag(cluster, text);
+    const label = getField(object, "metadata", "labels", "app.kubernetes.io/version");
+    const [, minor, patch] = /kustomize-controller[\w-]*:v?1\.(\d+)\.(\d+)/.exec(text) ?? [];
+    if (minor) setVersion(cluster, Number(minor), Number(patch) >= 4);
+    else if (/kustomize-controller:v0\./.test(text)) setVersion(cluster, 0, false);
+    else readFluxVersion(cluster, label);
+  }
+  const spec = findInstance(object);
+  if (!spec) return;
+  readFluxVersion(cluster, getField(spec, "distribution", "version"));
   const account = getField(spec, "cluster", "tenantDefaultServiceAccount") ?? "default";
   const lockdown = `--default-service-account=${account} --no-cross-namespace-refs=true --no-remote-bases=true`;
   const patches = getField(spec, "kustomize", "patches");
@@ -65,6 +73,7 @@ export function readController(cluster: FluxCluster, object: JsonObject): void {
     const own = (Array.isArray(patches) ? patches : []).filter((patch) =>
       String(getField(patch, "target", "name") ?? controller).includes(controller)
     );
+    if (controller === "kustomize-controller") readStrictFlag(cluster, stringifyJson(own));
     addFlags(
       cluster,
       controller,
@@ -73,6 +82,28 @@ export function readController(cluster: FluxCluster, object: JsonObject): void {
       ),
     );
   }
+}
+
+/** Returns the fields of the spec that {@link readController} reads, if there are any. */
+export function reduceController(object: JsonObject): JsonObject | undefined {
+  if (object.kind === "Deployment" && CONTROLLER_KINDS.has(getNamespacedName(object).name)) {
+    const containers = getItems(object, "spec", "template", "spec", "containers")
+      .map(({ image = null, args = null }) => ({ image, args }));
+    return { template: { spec: { containers } } };
+  }
+  const instance = findInstance(object);
+  if (!instance) return undefined;
+  const { distribution = null, cluster = null, kustomize = null } = instance;
+  const settings = { distribution, cluster, kustomize, sync: {} };
+  return isFluxObject(object) ? { values: { instance: settings } } : settings;
+}
+
+/** Returns the spec of a FluxInstance. The chart that creates one has it in the value `instance`. */
+function findInstance(object: JsonObject): JsonObject | undefined {
+  const spec = getGroupKind(object) === INSTANCE
+    ? object.spec
+    : isFluxObject(object) && getField(object, "spec", "values", "instance");
+  return isObject(spec) && ["distribution", "cluster", "sync", "kustomize"].some((key) => spec[key]) ? spec : undefined;
 }
 
 function addFlags(cluster: FluxCluster, controller: string, text: string): void {
@@ -86,11 +117,44 @@ function addFlags(cluster: FluxCluster, controller: string, text: string): void 
   }
 }
 
-export function hasStrictSubstitutions({ flags }: FluxCluster): boolean {
-  return flags?.has(STRICT) ?? false;
+function readStrictFlag({ behavior }: FluxCluster, text: string): void {
+  const value = [...text.matchAll(/StrictPostBuildSubstitutions=(\w+)/g)].at(-1)?.[1];
+  if (value) behavior.strictFlag = /^(1|t|true)$/i.test(value);
 }
 
-export function reportFlags({ flags, nodes, label, isUnreached }: FluxCluster, report: Findings): void {
+/** Reads a version of Flux as a whole, such as `v2.9.3` or `2.9.x`. A wider range tells nothing. */
+function readFluxVersion(cluster: FluxCluster, version: unknown): void {
+  const [, minor, patch] = /^[v~]?2\.(\d+)(?:\.(\d+|[x*]))?(?:$|[-+])/.exec(String(version)) ?? [];
+  if (minor) setVersion(cluster, Number(minor), !(Number(patch) < 3));
+}
+
+/** Flux 2.N has kustomize-controller 1.N. The merging of images came with Flux 2.9.3, which has 1.9.4. */
+function setVersion({ behavior }: FluxCluster, minor: number, hasImageFix: boolean): void {
+  behavior.isStrictByDefault = minor >= 9;
+  behavior.mergesImages = minor > 9 || (minor === 9 && hasImageFix);
+}
+
+/**
+ * Whether Flux refuses a variable that is not set. If that is unknown, a root assumes so, because nobody reviews its
+ * commits for empty values.
+ */
+export function hasStrictSubstitutions({ behavior, isFollowed }: FluxCluster): boolean {
+  return behavior.strictFlag ?? behavior.isStrictByDefault ?? isFollowed;
+}
+
+/** Returns what {@link hasStrictSubstitutions} assumes, unless it is known or no Kustomization has variables. */
+export function describeAssumption({ behavior, isFollowed, nodes }: FluxCluster): string | undefined {
+  if ((behavior.strictFlag ?? behavior.isStrictByDefault) !== undefined) return undefined;
+  if (!nodes.values().some(({ object }) => getField(object, "spec", "postBuild"))) return undefined;
+  return isFollowed
+    ? "Flux's version is unknown, so a variable that is not set is assumed to be an error, as since Flux 2.9: " +
+      "run convoy bootstrap --from flux with access to the Deployment kustomize-controller"
+    : "Flux's version is unknown, so a variable that is not set is assumed to be empty, as before Flux 2.9: " +
+      "add the Deployment kustomize-controller with -f, or remove strict: false";
+}
+
+export function reportFlags(cluster: FluxCluster, report: Findings): void {
+  const { flags, nodes, label, isUnreached } = cluster;
   if (isUnreached || ![...nodes.values()].some(deploys)) return;
   if (!flags) {
     const text = "the flags of Flux's controllers were not found, so no default ServiceAccount, tenant lockdown or " +
@@ -100,4 +164,6 @@ export function reportFlags({ flags, nodes, label, isUnreached }: FluxCluster, r
   for (const flag of [...flags ?? []].filter((flag) => !KNOWN_FLAG.test(flag))) {
     report.addReminder(`the flag ${flag} of Flux's controllers is not carried over`, "Deployment", label, flag);
   }
+  const assumption = describeAssumption(cluster);
+  if (assumption) report.addReminder(assumption, "Deployment", label);
 }

@@ -6,8 +6,9 @@ import { hasStrictSubstitutions, reportFlags } from "./controllers.ts";
 import { convertDependencies, type FindRelease } from "./dependencies.ts";
 import { followGeneratedNames } from "./generated_names.ts";
 import { convertHelmRelease, readHookPolicy } from "./helm_release.ts";
+import { readIgnoreFiles } from "./ignore.ts";
 import { convertKustomization, isOmitted, readOmitted } from "./kustomization.ts";
-import { findCheckout, guessCheckout, type SourcePath } from "./locate.ts";
+import { describeMissingSource, findCheckout, guessCheckout, type SourcePath } from "./locate.ts";
 import { type ConvertNode, deploys, type FluxCluster, type FluxNode } from "./objects.ts";
 import { DEFAULT_CLUSTER, type ReleaseContext } from "./release.ts";
 import { type ConvertedSource, convertSource } from "./sources.ts";
@@ -23,8 +24,10 @@ export interface ConverterHooks {
   listImages?(node: FluxNode, conversion: Conversion): Spec[] | undefined;
   /** Whether the chart of the Release, which is the last output, is known to render no objects. */
   isChartEmpty?(node: FluxNode, conversion: Conversion): Promise<boolean>;
-  /** Whether an object has a Release even if it is not converted. */
-  keepsReleases?: boolean;
+  /** Returns why a source was not converted, unless the report lists that next to its users. */
+  explainFailure?(source: FluxNode): string | undefined;
+  /** Returns `spec.render` of the last Release of an object that `isKept`. @throws ConversionError */
+  recallRender?(node: FluxNode): Spec;
 }
 
 export class Converter {
@@ -89,7 +92,6 @@ export class Converter {
     const name = this.hooks.nameRelease(node);
     // An object in a dependency cycle refers to this name while the conversion is in progress.
     this.#releases.set(node, name);
-    if (node.isKept) return name;
     let canRollOut = false;
     const isConverted = await this.convertNode(node, async (conversion) => {
       if (!isOmitted(node)) canRollOut = await this.#addRelease(node, name, conversion);
@@ -100,7 +102,8 @@ export class Converter {
       }
     });
     if (!isConverted) this.outputs.delete(node);
-    const hasRelease = isConverted ? canRollOut : this.hooks.keepsReleases;
+    // While following, an object has a Release even if it is not converted.
+    const hasRelease = isConverted ? canRollOut : node.cluster.isFollowed;
     return this.#releases.set(node, hasRelease ? name : undefined).get(node);
   }
 
@@ -123,7 +126,11 @@ export class Converter {
     // An active Release would wait forever for a suspended one. Suspended ones need their order when they are resumed.
     const findRelease: FindRelease = async (other) =>
       other.isInactive && !node.isInactive ? undefined : await this.convertRelease(other);
-    await followGeneratedNames(context, release, findRelease);
+    if (node.isKept) {
+      const { helm, substitute } = this.hooks.recallRender!(node) as { helm?: Spec; substitute?: Spec };
+      const render = Object.assign(release.render as { helm: Spec }, { substitute });
+      Object.assign(render.helm, { values: helm?.values, valuesFrom: helm?.valuesFrom });
+    } else await followGeneratedNames(context, release, findRelease);
     const dependsOn = await convertDependencies(node, spec, findRelease);
     const suspend = Boolean(spec.boolean("suspend") || release.suspend || node.absence) || undefined;
     if (node.absence) conversion.note(`${node.absence}, so its Release is suspended`);
@@ -146,7 +153,11 @@ export class Converter {
     }
     this.outputs.set(node, { name, spec: release });
     const { labels, annotations } = conversion.copyMetadata();
-    conversion.add("Release", name, { ...release, images, dependsOn: unlessEmpty(dependsOn), suspend }, {
+    const { content, cluster: { isFollowed } } = node;
+    const isBlank = content?.isComplete && content.objects.length === 0;
+    // The root has seen that the folder exists, and a commit cannot add this field.
+    const allowEmpty = (isFollowed && isBlank) || undefined;
+    conversion.add("Release", name, { ...release, allowEmpty, images, dependsOn: unlessEmpty(dependsOn), suspend }, {
       labels,
       annotations: unlessEmpty({
         ...annotations as Spec,
@@ -154,42 +165,51 @@ export class Converter {
         ...(isProtected(node) && { "convoy.kumodo.io/prune": "Disabled" }),
       }),
     });
-    const { content } = node;
-    const isEmpty = content
-      ? content.isComplete && content.objects.length === 0
-      : isChart && await this.hooks.isChartEmpty?.(node, conversion);
-    if (isEmpty) conversion.noteEmpty();
+    if (content ? isBlank && !allowEmpty : isChart && await this.hooks.isChartEmpty?.(node, conversion)) {
+      conversion.noteEmpty();
+    }
     return !release.suspend;
   }
 
   async #getSource(user: FluxNode, key: string): Promise<ConvertedSource> {
     const node = user.cluster.find(key);
-    if (!node) throw new ConversionError(`its source ${key} is not in the input: add it with -f`);
+    if (!node) throw new ConversionError(describeMissingSource(user.cluster, key));
     const source = await this.convertSource(node);
-    if (!source) throw new ConversionError(`its source ${key} was not converted`);
-    return source;
+    if (source) return source;
+    const cause = this.hooks.explainFailure?.(node);
+    const place = cause && node.location ? ` in ${node.location}` : "";
+    throw new ConversionError(`its source ${key}${place} was not converted${cause ? `: ${cause}` : ""}`);
   }
 
-  async #getFolderSource(node: FluxNode, conversion: Conversion, folder: SourcePath): Promise<Spec> {
+  async #getFolderSource(
+    node: FluxNode,
+    conversion: Conversion,
+    folder: SourcePath,
+  ): ReturnType<ReleaseContext["getFolderSource"]> {
     const { source: key } = folder;
     const path = folder.path || ".";
     const { checkouts } = this.collector.input;
     const checkout = node.cluster.find(key)
       ? undefined
       : findCheckout(node.cluster, key, checkouts) ?? guessCheckout(node.cluster, folder, checkouts);
+    const ignore = checkout && unlessEmpty(await readIgnoreFiles(checkout));
     if (checkout?.url) {
       conversion.remind(`${key} is not in the input, so the default branch of the Git remote ${checkout.url} is used`);
-      return { git: { repository: conversion.addSource("GitRepository", { url: checkout.url }), path } };
+      return {
+        source: { git: { repository: conversion.addSource("GitRepository", { url: checkout.url }), path } },
+        ignore,
+      };
     }
     if (checkout) {
       const repository = key.split("/").at(-1);
       conversion.fields.report(key, `it is not in the input: create a GitRepository named ${repository}`);
-      return { git: { repository, path } };
+      return { source: { git: { repository, path } }, ignore };
     }
-    const { kind, spec, artifact } = await this.#getSource(node, key);
+    const { kind, spec, artifact, ...rest } = await this.#getSource(node, key);
     const name = conversion.addSource(kind, spec);
     if (kind === "HelmRegistry") throw new ConversionError(`its source ${key} has charts, not folders`);
-    return artifact ? { oci: { registry: name, ...artifact, path } } : { git: { repository: name, path } };
+    const source = artifact ? { oci: { registry: name, ...artifact, path } } : { git: { repository: name, path } };
+    return { ...rest, source };
   }
 
   convertNode(node: FluxNode, convert: Parameters<ConvertNode>[1]): Promise<boolean> {

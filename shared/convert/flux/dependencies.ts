@@ -32,7 +32,7 @@ export async function convertDependencies(node: FluxNode, spec: Fields, findRele
 
   async function addReady(other: FluxNode): Promise<void> {
     // While following, an object that is not converted keeps its Release.
-    const isLost = other.problem && !other.cluster.findFollowed;
+    const isLost = other.problem && !other.cluster.isFollowed;
     if (other === node || isLost || !isNew("ready", other)) return;
     if (other.kind === "HelmRelease") return await addRelease(other, skipsWait(other) ? "Applied" : "Healthy");
     const waits = other.spec.boolean("wait");
@@ -59,8 +59,9 @@ export async function convertDependencies(node: FluxNode, spec: Fields, findRele
       const other = node.cluster.nodes.get(key);
       if (other) await addReady(other);
       if (of !== node) continue;
-      if (!other) item.drop("", `${key} is not in the input`);
-      else if (!isOmitted(other) && await findRelease(other) === undefined) {
+      if (!other) {
+        item.drop("", node.cluster.isFollowed ? `the root does not reach ${key}` : `${key} is not in the input`);
+      } else if (!isOmitted(other) && await findRelease(other) === undefined) {
         item.drop("", `${key} has no Release that is rolled out, so waiting for it would never end`);
       }
     }

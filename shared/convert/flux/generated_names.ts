@@ -49,6 +49,7 @@ export async function followGeneratedNames(
         continue;
       }
       entry.optional = undefined;
+      if (node.cluster.isFollowed) continue;
       const cause = generator
         ? `${generator.key}, which generates it, has no Release that is rolled out`
         : "no Release of its cluster is known to generate it";
@@ -117,6 +118,8 @@ function hasRoom(entries: readonly Entry[] = []): boolean {
 
 /** Reports the generated names that remain, such as those in a patch or inside a longer text. */
 function reportFixedNames({ node, spec }: ReleaseContext, { helm, substitute, kustomize }: Render): void {
+  // A root writes the current names at every commit.
+  if (node.cluster.isFollowed) return;
   for (
     const name of new Set(
       stringifyJson([helm?.values, substitute?.variables, kustomize]).replace(/\\./g, " ").match(/[\w.-]+/g),

@@ -24,6 +24,7 @@ interface Chart {
   /** The chart's name, folder or OCI repository. */
   name: string;
   helm?: Spec;
+  ignore?: string[] | undefined;
 }
 
 /** Whether Flux considers the release ready without waiting for its objects. */
@@ -42,7 +43,8 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
     spec.fail("values", "with kubeConfig, the variables in it are not on the target: use valuesFrom");
   }
   const installsFlux = FLUX_CHARTS.test(chart.name);
-  if (installsFlux) conversion.note("it installs Flux, so its Release is suspended and never deletes anything");
+  const isSuspended = installsFlux && !node.cluster.isFollowed;
+  if (isSuspended) conversion.note("it installs Flux, so its Release is suspended and never deletes anything");
   readUninstall(spec);
   ignoreEquivalents(spec);
   if (["upgrade", "rollback"].filter((action) => spec.boolean(`${action}.cleanupOnFail`)).length > 0) {
@@ -59,6 +61,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
     source: chart.source,
     render: {
       type: "Helm",
+      ignore: chart.ignore,
       targetNamespace,
       helm: {
         releaseName: readReleaseName(node, spec),
@@ -89,7 +92,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
     },
     // A parent's expressions also apply to the objects of a chart, if its healthChecks name them.
     healthRules: unlessEmpty([...convertHealthRules(spec), ...listInheritedRules(node)]),
-    ...(installsFlux && { suspend: true, prune: false, deletionPolicy: "Orphan" }),
+    ...(installsFlux && { suspend: isSuspended || undefined, prune: false, deletionPolicy: "Orphan" }),
   };
 }
 
@@ -112,15 +115,19 @@ async function readChart(context: ReleaseContext): Promise<Chart> {
   const key = node.readReference(spec.at("chartRef"));
   const template = node.cluster.find(key);
   if (template?.kind === "HelmChart") {
-    if (template.problem) throw new ConversionError(`${key} was not converted`);
+    if (template.problem) {
+      throw new ConversionError(`${key} in ${template.location} was not converted: ${template.problem}`);
+    }
     const fields = template.spec;
     const chart = await readChartTemplate(context, template, fields);
     for (const { path, reason } of fields.listDropped()) spec.report(`${path} of ${key}`, reason);
     return chart;
   }
-  const source = await context.getFolderSource(readSourcePath(node, spec.at("chartRef"), spec.at("chartRef.path")));
+  const { source, ignore } = await context.getFolderSource(
+    readSourcePath(node, spec.at("chartRef"), spec.at("chartRef.path")),
+  );
   context.conversion.remind(VERSION_SUFFIX);
-  return { source, name: String((source.oci as Spec | undefined)?.repository) };
+  return { source, ignore, name: String((source.oci as Spec | undefined)?.repository) };
 }
 
 const VERSION_SUFFIX = "Flux appends a digest or commit to the version of a chart from chartRef or with " +
@@ -153,12 +160,13 @@ async function readChartTemplate(context: ReleaseContext, owner: FluxNode, chart
   }
   if (name.endsWith(".tgz")) chart.fail("chart", "Convoy reads a chart in Git from a folder: unpack the archive");
   if (followsRevision) context.conversion.remind(VERSION_SUFFIX);
-  else {
+  else if (!owner.cluster.isFollowed) {
     const reason = "Flux waits for a new version in Chart.yaml, and Convoy deploys every change of the chart's files";
     chart.report(`${chart.path}.reconcileStrategy`, reason);
   }
   const source = await context.getFolderSource(readSourcePath(owner, chart.at("sourceRef"), chart.at("chart")));
-  return { source, name, helm };
+  const expectsNewVersion = (owner.cluster.isFollowed && !followsRevision) || undefined;
+  return { ...source, name, helm: { ...helm, expectsNewVersion } };
 }
 
 /** The status of a live object shows where Helm's record is, even if the spec has changed since. */

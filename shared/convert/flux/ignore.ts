@@ -22,27 +22,66 @@ const DEFAULT_EXCLUDE = [
   ".flux.yaml",
 ];
 
-/** Combines `spec.ignore` with the `.sourceignore` at the root. A negation can be converted only after `/*`. */
-export async function readIgnoreRules(
+/** The other files that Flux omits by default. A chart can read them. */
+const DEFAULT_BINARIES = ["*.jpg", "*.jpeg", "*.gif", "*.png", "*.wmv", "*.flv", "*.tar.gz", "*.zip"];
+
+const fileRules = new WeakMap<Checkout, Promise<string[]>>();
+
+/** Returns the rules by which Flux omits files from a source, as in `render.ignore`. Any rule turns off the defaults. */
+export async function listIgnoreRules(spec: Fields, checkout: Checkout | undefined): Promise<string[]> {
+  const inFiles = checkout ? await readIgnoreFiles(checkout) : [];
+  const own = [...inFiles, ...splitRules(spec.string("ignore"))];
+  const sparse = spec.strings("sparseCheckout").map((folder) => `!${posix.resolve("/", folder)}`);
+  return [
+    ...sparse.length > 0 ? ["/*", ...sparse] : [],
+    ...own.length > 0 ? own : [...DEFAULT_BINARIES, ...DEFAULT_EXCLUDE],
+  ];
+}
+
+/** Returns the rules of all `.sourceignore` files relative to the root. Those of a folder follow those of its parent. */
+export function readIgnoreFiles(checkout: Checkout): Promise<string[]> {
+  return fileRules.getOrInsertComputed(checkout, readAllFiles);
+}
+
+async function readAllFiles(checkout: Checkout): Promise<string[]> {
+  const rules = await readSourceIgnore(checkout, "");
+  for (const folder of listNestedFiles(checkout).map(posix.dirname).sort()) {
+    const prefix = `/${folder.replace(/[\\*?[]/g, "\\$&")}/`;
+    for (const line of await readSourceIgnore(checkout, folder)) {
+      const pattern = line.replace(/^!/, "");
+      const relative = /\/./.test(pattern) ? pattern.replace(/^\//, "") : `**/${pattern}`;
+      rules.push(`${pattern === line ? "" : "!"}${prefix}${relative}`);
+    }
+  }
+  return rules;
+}
+
+function listNestedFiles(checkout: Checkout): string[] {
+  return checkout.listFiles("").map(({ path }) => path).filter((path) => path.endsWith("/.sourceignore"));
+}
+
+/**
+ * Converts `spec.ignore` and the `.sourceignore` at the root to the patterns of a GitRepository, which can have a negation
+ * only after `/*`. Unless the result `isExact`, its Releases need {@link listIgnoreRules}.
+ */
+export async function convertIgnoreRules(
   spec: Fields,
   checkout: Checkout | undefined,
-): Promise<{ include: string[]; exclude: string[] }> {
+): Promise<{ include: string[]; exclude: string[]; isExact: boolean }> {
   const inline = spec.string("ignore");
   const lines = [...await readSourceIgnore(checkout, ""), ...splitRules(inline)];
   const include: string[] = [];
   const exclude = inline === undefined ? [...DEFAULT_EXCLUDE] : [];
+  const sparse = spec.strings("sparseCheckout").map((dir) => `/${dir}`);
   const excludesAll = lines.includes("/*");
   for (const line of lines.filter((line) => line !== "/*")) {
     if (!line.startsWith("!")) exclude.push(line);
     else if (excludesAll && !exclude.some((rule) => compileRule(rule)(line.replace(/^!\/?/, "")))) {
       include.push(line.slice(1));
-    } else {
-      const subject = inline === undefined ? ".sourceignore" : "spec.ignore";
-      spec.report(subject, `the negation ${line} has no equivalent, so no file is ignored: set include and exclude`);
-      return { include: [], exclude: [] };
-    }
+    } else return { include: [], exclude: [], isExact: false };
   }
-  return { include: include.length > 0 ? include : spec.strings("sparseCheckout").map((dir) => `/${dir}`), exclude };
+  const isExact = !checkout || listNestedFiles(checkout).length === 0;
+  return { include: include.length > 0 ? include : sparse, exclude, isExact };
 }
 
 /** Returns whether the `.sourceignore` files of its checkout exclude an absolute path. The last matching rule decides. */

@@ -1,17 +1,17 @@
 /** Converts a Kustomization. @module */
-import { equalJson, type JsonObject } from "../../base/json/mod.ts";
-import { getField } from "../../base/json_fields/mod.ts";
-import type { Unstructured } from "../../kube/client/mod.ts";
-import { finishObjects, hasHookAnnotation, type RenderSettings } from "../../render/pipeline/mod.ts";
+import { posix } from "node:path";
+import type { JsonObject } from "../../base/json/mod.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
+import { DELETE_PATCH, hasHookAnnotation, withoutIgnored } from "../../render/pipeline/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import { parseDuration } from "../../api/mod.ts";
 import { type Spec, unlessEmpty } from "../conversion.ts";
-import { ConversionError, type Fields } from "../fields.ts";
+import type { Fields } from "../fields.ts";
 import { getNamespacedName } from "../objects.ts";
-import { findKustomization, readComponents } from "./build.ts";
+import { findKustomization, readEdits, readKustomization } from "./build.ts";
 import { readSourcePath } from "./locate.ts";
 import { type Content, deploys, FLUX_GROUPS, FLUX_NAMESPACE, type FluxNode } from "./objects.ts";
-import { convertOverlayImages, type Patch, readPatches, readStrings } from "./overlay.ts";
+import type { Overlay, Patch } from "./overlay.ts";
 import {
   convertHealthRules,
   convertTargetCluster,
@@ -22,11 +22,10 @@ import {
 import { convertSecretRef } from "./sources.ts";
 import { readPostBuild } from "./variables.ts";
 
-const DELETE = "{apiVersion: v1, kind: Any, metadata: {name: any}, $patch: delete}";
-const DROP_FLUX_OBJECTS: Patch[] = [{ patch: DELETE, target: { group: FLUX_GROUPS.join("|") } }];
+const DROP_FLUX_OBJECTS: Patch[] = [{ patch: DELETE_PATCH, target: { group: FLUX_GROUPS.join("|") } }];
 const DROP_CONTROLLERS: Patch[] = [
-  { patch: DELETE, target: { labelSelector: "app.kubernetes.io/part-of=flux" } },
-  { patch: DELETE, target: { kind: "FluxInstance" } },
+  { patch: DELETE_PATCH, target: { labelSelector: "app.kubernetes.io/part-of=flux" } },
+  { patch: DELETE_PATCH, target: { kind: "FluxInstance" } },
 ];
 const DEFAULT_TIMEOUT_MS = 300_000;
 
@@ -42,35 +41,39 @@ export async function convertKustomization(context: ReleaseContext): Promise<Spe
   const { node, conversion, spec } = context;
   const { content } = node;
   const location = readSourcePath(node, spec.at("sourceRef"), spec.at("path"));
-  const source = await context.getFolderSource(location);
+  const { source, ignore } = await context.getFolderSource(location);
   const target = spec.string("targetNamespace");
   const serviceAccountName = readServiceAccount(context, target);
+  const folder = content?.folder;
+  const hasKustomization = folder && findKustomization(withoutIgnored(folder.checkout, folder.ignore), folder.path);
   const render = {
-    ...selectFiles(content),
+    ...selectFiles(content, Boolean(hasKustomization)),
+    // A kustomization names each of its files, and cannot be converted if one is ignored.
+    ignore: hasKustomization ? undefined : ignore,
     targetNamespace: target ?? (serviceAccountName && node.namespace),
     overrideNamespace: target ? true : undefined,
-    kustomize: readOverlay(spec, node),
+    kustomize: await readOverlay(spec, node),
   };
-  if (content?.folder) await compareWithFlux(content.folder, render as RenderSettings);
-  if (!content) {
+  if (!content && !node.cluster.isFollowed) {
     conversion.note(
       `its folder in ${location.source} is not in the input, so Flux objects in it are not converted: add a clone with -f`,
     );
-  } else if (!content.folder) {
+  } else if (!content && !spec.has("kubeConfig")) {
+    conversion.note(
+      `the root does not read ${location.source}. If the folder has Flux objects, they are left out and need their own root`,
+    );
+  } else if (content && !folder) {
     conversion.remind(
       "the folders were not read, so hooks, JSON files and overlays that Convoy treats differently are not detected: import a clone with -f",
     );
   }
-  const folder = content?.folder;
-  if (!content || (folder && !findKustomization(folder.checkout, folder.path))) {
+  if (!content || (folder && !hasKustomization)) {
     conversion.remind(
       'unlike Flux, Convoy deploys a JSON file in a folder without a kustomization, unless render.exclude has "*.json". The import sets that where it sees one',
     );
   }
   if (content?.hasFluxControllers) conversion.note("Flux's own controllers are left out of the Release", "Minor");
-  const hooks = content?.folder?.objects.filter((object) =>
-    hasHookAnnotation(getField(object, "metadata", "annotations"))
-  );
+  const hooks = content?.objects.filter((object) => hasHookAnnotation(getField(object, "metadata", "annotations")));
   if (hooks?.length) spec.report("spec.path", `${listObjects(hooks)} will run as hooks, which Flux applies as objects`);
 
   const prune = spec.boolean("prune") ?? false;
@@ -115,6 +118,7 @@ export function readOmitted(node: FluxNode, spec: Fields): void {
   );
   spec.drop("ignore", "the Flux objects on the cluster may differ from Git, which the Releases follow");
   for (const item of spec.items("dependsOn")) node.readReference(item, node.kind);
+  if (node.cluster.isFollowed) return spec.ignore("healthChecks", "wait");
   const failed = node.children.filter((child) => deploys(child) && child.problem).map(({ key }) => key);
   if (failed.length > 0) {
     spec.report("spec.path", `keep it in Flux, because nothing else applies "${formatNames(failed, 3)}"`);
@@ -135,37 +139,58 @@ function readHealthChecks({ content, children }: FluxNode, spec: Fields): void {
 }
 
 /** Flux never renders a chart for a Kustomization, and skips JSON files in a folder without a kustomization. */
-function selectFiles(content: Content | undefined): Spec {
+function selectFiles(content: Content | undefined, hasKustomization: boolean): Spec {
   if (!content?.folder) return {};
-  const { checkout, path } = content.folder;
-  if (findKustomization(checkout, path)) return checkout.file(`${path}/Chart.yaml`) ? { type: "Kustomize" } : {};
-  const hasJson = checkout.listFiles(path).some((file) => /\.json$/i.test(file.path));
-  return hasJson ? { exclude: ["*.json"] } : {};
+  const { checkout, path, ignore } = content.folder;
+  const files = withoutIgnored(checkout, ignore);
+  if (hasKustomization) return files.file(posix.join(path, "Chart.yaml")) ? { type: "Kustomize" } : {};
+  return files.listFiles(path).some((file) => /\.json$/i.test(file.path)) ? { exclude: ["*.json"] } : {};
 }
 
-function readOverlay(spec: Fields, { content, children, key }: FluxNode): Spec | undefined {
+async function readOverlay(spec: Fields, node: FluxNode): Promise<Spec | undefined> {
+  const { content, children, key, cluster } = node;
   // The bootstrap Kustomization applies Flux itself, even if its folder is not available.
   const isBootstrap = key === `Kustomization ${FLUX_NAMESPACE}/${FLUX_NAMESPACE}` && !content?.isComplete;
-  const target = spec.string("targetNamespace");
-  // Unlike overrideNamespace, Flux's targetNamespace also renames a Namespace object.
-  const renames = target && content?.objects.some(({ kind }) => kind === "Namespace");
+  // A Release can read a commit that adds a Flux object before its root has converted that commit.
+  const hasFluxObjects = content?.hasFluxObjects || (cluster.isFollowed && !spec.has("kubeConfig"));
+  const edits = readEdits(spec);
   const patches = [
-    ...readPatches(spec).filter(({ target }) =>
-      !content?.hasFluxObjects || (target?.kind !== "HelmRelease" && target?.kind !== "Kustomization")
+    ...edits.patches!.filter(({ target }) =>
+      !hasFluxObjects || !(deploys({ kind: target?.kind }) || FLUX_GROUPS.includes(target?.group ?? ""))
     ),
-    ...renames
-      ? [{ patch: `- {op: replace, path: /metadata/name, value: "${target}"}`, target: { kind: "Namespace" } }]
-      : [],
-    ...content?.hasFluxObjects || children.length > 0 || isBootstrap ? DROP_FLUX_OBJECTS : [],
+    ...hasFluxObjects || children.length > 0 || isBootstrap ? DROP_FLUX_OBJECTS : [],
     ...content?.hasFluxControllers || isBootstrap ? DROP_CONTROLLERS : [],
   ];
-  const overlay = {
-    ...readStrings(spec, ["namePrefix", "nameSuffix"]),
-    components: unlessEmpty(readComponents(spec, content?.folder)),
-    images: unlessEmpty(convertOverlayImages(spec)),
-  };
-  // With plain manifests, the overlay takes effect only if patches is set.
-  return patches.length > 0 || unlessEmpty(overlay) ? { ...overlay, patches } : undefined;
+  const ignoresMissing = spec.boolean("ignoreMissingComponents") && edits.components!.length > 0;
+  const overlay = unlessEmpty({
+    ...edits,
+    components: unlessEmpty(edits.components),
+    ignoreMissingComponents: ignoresMissing || undefined,
+    images: unlessEmpty(await mergeImages(spec, node, edits.images!)),
+    patches: unlessEmpty(patches),
+  });
+  return overlay && { mode: "Edit", ...overlay };
+}
+
+/** An entry replaces that of the kustomization. Since Flux 2.9.3, it keeps the name or version that it does not set. */
+async function mergeImages(
+  spec: Fields,
+  { content, cluster }: FluxNode,
+  images: NonNullable<Overlay["images"]>,
+): Promise<Spec[]> {
+  const { mergesImages } = cluster.behavior;
+  if (images.length === 0 || mergesImages === false || !content?.folder) return images;
+  const own = getItems(await readKustomization(content.folder).catch(() => undefined), "images");
+  return images.map((image) => {
+    const { newName, newTag, digest } = own.find(({ name }) => name === image.name) ?? {};
+    const version = image.newTag || image.digest ? undefined : digest ? { digest } : { newTag };
+    const kept = unlessEmpty({ ...!image.newName && { newName }, ...version });
+    if (kept && !(mergesImages && cluster.isFollowed)) {
+      const assumption = mergesImages ? "" : ", assuming Flux 2.9.3 or later";
+      spec.note("images", `${image.name} has a copy of the fields that the kustomization sets for it${assumption}`);
+    }
+    return { ...kept, ...image };
+  });
 }
 
 function readSubstitute({ node, spec }: ReleaseContext): Spec | undefined {
@@ -173,7 +198,7 @@ function readSubstitute({ node, spec }: ReleaseContext): Spec | undefined {
   if (substitute?.variablesFrom && spec.has("kubeConfig")) {
     spec.fail("postBuild.substituteFrom", "with kubeConfig, these objects are not on the target: use substitute");
   }
-  return substitute;
+  return node.substitute ?? substitute;
 }
 
 function readDecryption({ node, conversion, spec }: ReleaseContext): Spec | undefined {
@@ -200,35 +225,6 @@ function readTimeout(spec: Fields): string | undefined {
   if (timeout) return undefined;
   const ms = (parseDuration(spec.string("interval") ?? "") ?? 0) - 30_000;
   return waits && ms > DEFAULT_TIMEOUT_MS ? `${Math.floor(ms / 60_000)}m${Math.floor(ms % 60_000 / 1000)}s` : undefined;
-}
-
-/**
- * Flux edits the folder's kustomization, while a Release adds an overlay, and the results can differ.
- * @throws ConversionError if they do
- */
-async function compareWithFlux(folder: NonNullable<Content["folder"]>, render: RenderSettings): Promise<void> {
-  const { checkout, path, objects, isIncluded } = folder;
-  const { targetNamespace } = render;
-  const built = await checkout.build(path, render, {}, { isIncluded });
-  const finish = (objects: readonly JsonObject[], overrideNamespace: boolean): Map<string, JsonObject> => {
-    const located = objects.map((object) => ({ object: object as unknown as Unstructured, file: path, line: 0 }));
-    const finished = finishObjects(located, { overrideNamespace, ...(targetNamespace && { targetNamespace }) }).objects;
-    return new Map(finished.map((object) => {
-      // The scope of a custom kind is unknown offline. Kustomize takes it to be namespaced.
-      const metadata = { ...object.metadata, namespace: object.metadata.namespace ?? targetNamespace ?? "" };
-      if (Object.keys(metadata.annotations ?? {}).length === 0) delete metadata.annotations;
-      const id = `${object.apiVersion}/${object.kind}/${metadata.namespace}/${metadata.name}`;
-      return [id, { ...object, metadata } as unknown as JsonObject];
-    }));
-  };
-  const flux = finish(objects, false);
-  const convoy = finish(built.objects.map((o) => o.object), !!render.overrideNamespace);
-  const different = [...new Map([...convoy, ...flux])].filter(([id]) => !equalJson(flux.get(id), convoy.get(id)));
-  if (different.length === 0) return;
-  throw new ConversionError(
-    `a Release would render ${listObjects(different.map(([, object]) => object))} differently from Flux: ` +
-      "move the Kustomization's patches, components, images and name settings into the folder's kustomization.yaml",
-  );
 }
 
 function listObjects(objects: readonly JsonObject[]): string {

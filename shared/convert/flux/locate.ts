@@ -104,7 +104,7 @@ export function guessCheckout(
   { source, path }: SourcePath,
   checkouts: readonly Checkout[],
 ): Checkout | undefined {
-  if (cluster.findFollowed || !source.startsWith("GitRepository ") || path === "") return undefined;
+  if (cluster.isFollowed || !source.startsWith("GitRepository ") || path === "") return undefined;
   const isDefined = cluster.find(source) !== undefined;
   return checkouts.find((checkout) =>
     checkout.isFolder(path) &&
@@ -116,4 +116,10 @@ function readGitUrl(cluster: FluxCluster, source: string): string | undefined {
   const node = cluster.find(source);
   const url = node?.kind === "GitRepository" ? node.spec.peek("url") : undefined;
   return typeof url === "string" ? normalizeGitUrl(url) : undefined;
+}
+
+export function describeMissingSource({ isFollowed }: FluxCluster, source: string): string {
+  return isFollowed
+    ? `its source ${source} is not among the objects that the root reaches: add it to the repository, or run convoy bootstrap again if the cluster has it`
+    : `its source ${source} is not in the input: add it with -f`;
 }

@@ -66,14 +66,25 @@ export interface Content {
   hasFluxControllers: boolean;
   /** False if remote resources add further objects. */
   isComplete: boolean;
-  /** Set if the folder was built. `objects` are those of the field above, before variables are substituted. */
-  folder?: {
-    checkout: Checkout;
-    path: string;
-    objects: JsonObject[];
-    files: ReadonlySet<string>;
-    isIncluded(path: string): boolean;
-  };
+  /** Set if the folder is available. `objects` are those of the field above, before variables are substituted. */
+  folder?: Folder & { objects: JsonObject[]; files: ReadonlySet<string> };
+}
+
+/** A folder of a source whose files are available. */
+export interface Folder {
+  checkout: Checkout;
+  path: string;
+  /** The rules by which Flux omits files from the source. */
+  ignore: readonly string[];
+}
+
+/** How kustomize-controller's behavior depends on its version and flags. A field is unset if that is unknown. */
+export interface Behavior {
+  /** The feature gate StrictPostBuildSubstitutions, if a flag sets it. */
+  strictFlag?: boolean | undefined;
+  isStrictByDefault?: boolean;
+  /** Whether an entry of `spec.images` keeps the other fields of the kustomization's entry for that image. */
+  mergesImages?: boolean;
 }
 
 /** A Flux object as it is on one cluster, after the patches and substitutions of its parents. */
@@ -91,13 +102,13 @@ export class FluxNode implements InputObject {
   creator: FluxNode | undefined;
   /** Why the object cannot be converted. */
   problem: string | undefined;
-  /** For a HelmRelease, the settings that substitute the variables that are still in its values. */
+  /** The settings of the Release that substitute the variables of a folder, or those that are still in a chart's values. */
   substitute: Substitute | undefined;
   /** For a Kustomization. Undefined if its source is not available. */
   content: Content | undefined;
   /** Whether the object stands for one that Flux's installation creates outside the repository. */
   isImplied = false;
-  /** Whether only an outline of the object is known, because its parent cannot be built. Its Release stays as it is. */
+  /** Whether only an outline of the object is known, because its parent is suspended or cannot be built. */
   isKept = false;
   /** Why a kustomization probably keeps the object from Flux. */
   omission: string | undefined;
@@ -163,6 +174,8 @@ export class FluxCluster {
   readonly spareSources = new Map<string, FluxNode>();
   /** The entries of known ConfigMaps and Secrets. The value of a confidential entry is undefined. */
   readonly configs = new Map<string, ReadonlyMap<string, string | undefined>>();
+  /** Those of the configs that were copied from the cluster when the root was created. */
+  readonly externalConfigs = new Set<string>();
   /** The repository from which Flux was bootstrapped. */
   bootstrap: { checkout: Checkout; source: string } | undefined;
   /** Set while following: returns the checkout if a source is the followed branch. No other source has one. */
@@ -171,6 +184,7 @@ export class FluxCluster {
   readonly defaultAccounts = new Map<string, string>();
   /** The flags of the controllers. Undefined if these are not in the input. */
   flags: Set<string> | undefined;
+  readonly behavior: Behavior = {};
   /** Whether these are the objects that no entry point reaches. */
   isUnreached = false;
 
@@ -183,6 +197,10 @@ export class FluxCluster {
   /** The name of the Cluster without its namespace. */
   get name(): string | undefined {
     return this.target?.split("/").at(-1);
+  }
+
+  get isFollowed(): boolean {
+    return this.findFollowed !== undefined;
   }
 
   find(key: string): FluxNode | undefined {

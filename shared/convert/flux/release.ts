@@ -18,8 +18,8 @@ export interface ReleaseContext {
   spec: Fields;
   /** Converts the source with this key. @throws ConversionError if it is missing or cannot be converted */
   getSource(key: string): Promise<ConvertedSource>;
-  /** Returns a Release's `spec.source` for a folder of a Git repository or an OCI artifact. */
-  getFolderSource(folder: SourcePath): Promise<Spec>;
+  /** Returns a Release's `spec.source` and `render.ignore` for a folder of a Git repository or an OCI artifact. */
+  getFolderSource(folder: SourcePath): Promise<{ source: Spec } & Pick<ConvertedSource, "ignore">>;
 }
 
 /** Returns the target Cluster. For `spec.kubeConfig`, it adds one. */

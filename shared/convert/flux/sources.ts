@@ -3,7 +3,7 @@ import type { Checkout } from "../checkout.ts";
 import { type Conversion, type SourceKind, type Spec, unlessEmpty } from "../conversion.ts";
 import { removeCredentials } from "../credentials.ts";
 import { ConversionError, type Fields } from "../fields.ts";
-import { readIgnoreRules } from "./ignore.ts";
+import { convertIgnoreRules, listIgnoreRules } from "./ignore.ts";
 import { readBranch } from "./locate.ts";
 import type { FluxNode } from "./objects.ts";
 import { readStrings } from "./overlay.ts";
@@ -13,6 +13,8 @@ export interface ConvertedSource {
   spec: Spec & { url: string };
   /** For an OCIRegistry, the fields of a Release's `source.oci` that select the artifact. */
   artifact?: Spec;
+  /** The rules for `render.ignore`, if the Release's source has files that Flux omits. */
+  ignore?: string[] | undefined;
 }
 
 /** Convoy selects these layers itself. */
@@ -40,8 +42,11 @@ export async function convertSource(
   if (node.kind === "GitRepository") {
     if (spec.has("include")) spec.fail("include", "Convoy cannot combine repositories: use submodules instead");
     spec.ignore("gitImplementation");
-    const { include, exclude } = await readIgnoreRules(spec, checkout);
-    reportAssumptions(node, conversion, checkout);
+    const { include, exclude, isExact } = await convertIgnoreRules(spec, checkout);
+    // The root's GitRepository, which a followed source usually shares, has all files.
+    const isShared = checkout && node.cluster.isFollowed;
+    const ignore = isShared || !isExact ? await listIgnoreRules(spec, checkout) : undefined;
+    if (!node.cluster.isFollowed) reportAssumptions(node, conversion, checkout);
     const git = {
       // Flux's default is master, and Convoy's is the remote's HEAD.
       ref: readFirst(spec.at("ref"), ["commit", "name", "semver", "tag", "branch"]) ?? { branch: "master" },
@@ -55,7 +60,7 @@ export async function convertSource(
         }
         : undefined,
     };
-    return { kind: "GitRepository", spec: { ...common, ...git } };
+    return { kind: "GitRepository", spec: { ...common, ...git }, ignore };
   }
   const insecure = spec.boolean("insecure") || undefined;
   if (node.kind === "HelmRepository") {
@@ -86,12 +91,6 @@ function reportAssumptions({ key }: FluxNode, conversion: Conversion, checkout: 
   if (branch && branch !== readBranch(conversion.fields.at("spec.ref"))) {
     conversion.note(
       `the working tree has the branch "${branch}", which is not the source's ref: check that out, and import again`,
-    );
-  }
-  for (const { path } of checkout.listFiles("").filter(({ path }) => path.endsWith("/.sourceignore"))) {
-    conversion.fields.report(
-      ".sourceignore",
-      `only the one at the root is converted: add the rules of ${path} to exclude`,
     );
   }
 }

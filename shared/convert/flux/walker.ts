@@ -1,28 +1,63 @@
 /** Builds the folders of Kustomizations, and adds the Flux objects in them to their cluster. @module */
-import { compileGlobs, GlobError } from "../../base/globs/mod.ts";
-import { RenderError, SubstitutionLimitError } from "../../render/pipeline/mod.ts";
+import { GlobError } from "../../base/globs/mod.ts";
+import { RenderError, SubstitutionLimitError, withoutIgnored } from "../../render/pipeline/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import type { BuiltFolder, Checkout } from "../checkout.ts";
 import { describeRenderError } from "../credentials.ts";
 import { ConversionError, Fields } from "../fields.ts";
-import { getGroupKind, getNamespacedName, getObjectKey } from "../objects.ts";
+import { getGroupKind, getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
 import { buildLikeFlux } from "./build.ts";
-import { isControllerDeployment, isFluxController, isInstallationObject, readController } from "./controllers.ts";
-import { readIgnoreRules } from "./ignore.ts";
-import { findCheckout, guessCheckout, readSourcePath } from "./locate.ts";
-import { type Content, FLUX_NAMESPACE, FluxNode, isFluxObject, OTHER_KINDS } from "./objects.ts";
-import { addConfig, listConfigKeys, readPostBuild, substituteObject } from "./variables.ts";
+import {
+  describeAssumption,
+  hasStrictSubstitutions,
+  isControllerDeployment,
+  isFluxController,
+  isInstallationObject,
+  readController,
+} from "./controllers.ts";
+import { listIgnoreRules } from "./ignore.ts";
+import { describeMissingSource, findCheckout, guessCheckout, readSourcePath } from "./locate.ts";
+import {
+  type Content,
+  deploys,
+  FLUX_NAMESPACE,
+  type FluxCluster,
+  FluxNode,
+  type Folder,
+  isFluxObject,
+  OTHER_KINDS,
+} from "./objects.ts";
+import {
+  addConfig,
+  listConfigKeys,
+  PostBuild,
+  readPostBuild,
+  type Substituted,
+  type UnsetVariable,
+} from "./variables.ts";
 
 /** Stops a tree in which each level generates new names. */
 const MAX_DEPTH = 32;
 
-/** Lets the objects of a Kustomization outlast a commit that breaks its build, as they do in Flux. */
-export interface BuildMemory {
-  remember(node: FluxNode, built: BuiltFolder): void;
-  recall(node: FluxNode): BuiltFolder | undefined;
+/** What a Kustomization applies, after its variables are substituted. */
+export interface Applied extends BuiltFolder {
+  objects: Substituted[];
 }
 
-type Build = BuiltFolder & { folder?: Omit<NonNullable<Content["folder"]>, "objects"> };
+/** Lets the objects of a Kustomization stay as they are while it is suspended or broken, as they do in Flux. */
+export interface BuildMemory {
+  remember(node: FluxNode, applied: Applied): void;
+  /** The result has no `files`, and its HelmReleases have no values. */
+  recall(node: FluxNode): Applied | undefined;
+}
+
+/** Several clusters can substitute different variables into one build. */
+const MAX_SUBSTITUTIONS = 50;
+/** The results for each build, by the variables. Most commits change neither. */
+const substitutions = new WeakMap<
+  InputObject[],
+  Map<string, { unset: UnsetVariable[]; objects: Map<string, Substituted[]> }>
+>();
 
 export class Walker {
   /** The absolute paths of the files whose objects were found in a build. */
@@ -33,6 +68,8 @@ export class Walker {
   /** Builds these Kustomizations and their descendants. A failure becomes the `problem` of its Kustomization. */
   async walk(roots: readonly FluxNode[]): Promise<void> {
     const queue = [...roots];
+    // What an unset variable means depends on Flux's version, which any other folder may define.
+    const deferred = new Set<FluxNode>();
     while (queue.length > 0) {
       // A source or ConfigMap may be in a folder that is later in the queue.
       // Suspended folders come last, so that an object which is also in an active folder stays active.
@@ -40,92 +77,164 @@ export class Walker {
         !node.isSuspended && !node.suspendedAncestor && !node.omission && hasInputs(node)
       );
       const [node] = queue.splice(active < 0 ? Math.max(0, queue.findIndex(hasInputs)) : active, 1) as [FluxNode];
-      node.problem ??= await findProblem(async () => this.#expand(node, await this.#build(node)));
+      const mayDefer = !deferred.has(node) && queue.length > 0;
+      node.problem ??= await findProblem(async () => {
+        if (await this.#visit(node, mayDefer)) return;
+        deferred.add(node);
+        queue.push(node);
+      });
       if (node.problem && !node.content) await findProblem(() => this.#expand(node, this.memory?.recall(node)));
-      queue.push(...node.children.filter(({ kind }) => kind === "Kustomization"));
+      const children = node.children.filter(({ kind }) => kind === "Kustomization");
+      const first = queue.findIndex((other) => deferred.has(other));
+      queue.splice(first < 0 ? queue.length : first, 0, ...children);
     }
   }
 
   /** Returns the Kustomization as its own folder defines it, if it applies itself. */
   async findOwnDefinition(node: FluxNode): Promise<FluxNode> {
-    let built: BuiltFolder | undefined;
-    if (await findProblem(async () => built = await this.#build(node))) built = this.memory?.recall(node);
-    const own = built?.objects.find(({ object }) => isFluxObject(object) && getObjectKey(object) === node.key);
+    const find = (built: BuiltFolder | undefined): InputObject | undefined =>
+      built?.objects.find(({ object }) => isFluxObject(object) && getObjectKey(object) === node.key);
+    let own: InputObject | undefined;
+    const problem = await findProblem(async () => {
+      const folder = await this.#locate(node);
+      const built = folder && await this.#build(node, folder);
+      own = find(built);
+      addSpareSources(node.cluster, built);
+      const substituted = own && new PostBuild(new FluxNode(own, node.cluster)).apply(own);
+      if (!substituted?.problem) own = substituted;
+    });
+    if (problem) {
+      own = find(this.memory?.recall(node));
+      addSpareSources(node.cluster, this.memory?.recall(node));
+    }
     return own ? new FluxNode(own, node.cluster) : node;
   }
 
   /** Returns undefined if the source is not available. */
-  async #build(node: FluxNode): Promise<Build | undefined> {
+  async #locate(node: FluxNode): Promise<Folder | undefined> {
     const { cluster, spec } = node;
     const location = readSourcePath(node, spec.at("sourceRef"), spec.at("path"));
     const { source, path } = location;
+    if (cluster.isFollowed && !cluster.find(source)) throw new ConversionError(describeMissingSource(cluster, source));
     const checkout = findCheckout(cluster, source, this.checkouts) ?? guessCheckout(cluster, location, this.checkouts);
     if (!checkout) return undefined;
     if (cluster.find(source) && !findCheckout(cluster, source, this.checkouts)) {
-      node.notes.push(`the local folder is taken to be that of ${source}, because the input has no Git remote`);
+      const note = `the local folder is taken to be that of ${source}, because the input has no Git remote`;
+      if (!node.notes.includes(note)) node.notes.push(note);
     }
-    if (!checkout.isFolder(path)) spec.fail("path", `the folder ${checkout.describe(path)} does not exist`);
-    if (countAncestors(node) > MAX_DEPTH) throw new ConversionError(`it is nested more than ${MAX_DEPTH} levels deep`);
-    const { include, exclude } = await readIgnoreRules(cluster.find(source)?.spec ?? new Fields({}), checkout);
-    const isIncluded = compileGlobs("spec", include, exclude);
-    const built = await buildLikeFlux(checkout, path, spec, isIncluded);
-    return { ...built, folder: { checkout, path, files: built.files!, isIncluded } };
+    return { checkout, path, ignore: await listIgnoreRules(cluster.find(source)?.spec ?? new Fields({}), checkout) };
   }
 
-  #expand(node: FluxNode, built: Build | undefined): void {
-    if (!built) return;
+  async #build(node: FluxNode, folder: Folder): Promise<BuiltFolder> {
+    const { checkout, path, ignore } = folder;
+    if (!checkout.isFolder(path)) node.spec.fail("path", `the folder ${checkout.describe(path)} does not exist`);
+    if (countAncestors(node) > MAX_DEPTH) throw new ConversionError(`it is nested more than ${MAX_DEPTH} levels deep`);
+    const built = await buildLikeFlux(folder, node.spec);
+    if (built.objects.length === 0 && withoutIgnored(checkout, ignore).listFiles(path).length === 0) {
+      node.spec.fail("path", `the source ignores all files of ${checkout.describe(path)}, so Flux does not find it`);
+    }
+    return built;
+  }
+
+  /** Returns false if the Kustomization should wait for the others. @throws ConversionError if Flux refuses it */
+  async #visit(node: FluxNode, mayDefer: boolean): Promise<boolean> {
     const { cluster, spec } = node;
-    this.memory?.remember(node, built);
+    const folder = await this.#locate(node);
+    if (!folder) return true;
+    const source = cluster.find(readSourcePath(node, spec.at("sourceRef"), spec.at("path")).source);
+    const suspended = this.memory && [node, source].find((one) => one?.isSuspended);
+    const last = suspended && this.memory.recall(node);
+    if (last) {
+      this.#expand(node, last, folder);
+      return true;
+    }
+    const built = await this.#build(node, folder);
+    for (const { object } of built.objects) {
+      addConfig(cluster, object);
+      if (!spec.has("kubeConfig")) readController(cluster, object);
+    }
+    const postBuild = new PostBuild(node);
+    const known = substitutions.getOrInsert(built.objects, new Map());
+    if (known.size > MAX_SUBSTITUTIONS) known.clear();
+    const { unset, objects } = known.getOrInsertComputed(
+      postBuild.key,
+      () => ({ unset: postBuild.check(built.objects), objects: new Map() }),
+    );
+    if (unset.length > 0 && mayDefer) return false;
+    const required = hasStrictSubstitutions(cluster) ? listRequired(node, postBuild, unset) : undefined;
+    if (required) node.substitute = { ...postBuild.settings!, required };
+    let applied = objects.getOrInsertComputed(
+      String(required),
+      () => built.objects.map((object) => postBuild.apply(object, required)),
+    );
+    if (suspended) {
+      const note =
+        `${suspended.key} was already suspended when Convoy found it, so Flux may have an earlier spec or none`;
+      applied = applied.map((one) => ({ ...one, notes: [...one.notes ?? [], note] }));
+    }
+    this.#expand(node, { ...built, objects: applied }, folder, built.objects);
+    return true;
+  }
+
+  /** @param written the objects before their variables were substituted */
+  #expand(node: FluxNode, applied: Applied | undefined, folder?: Folder, written?: readonly Substituted[]): void {
+    if (!applied) return;
+    const { cluster, spec } = node;
+    const { objects, skipped, files = new Set() } = applied;
+    this.memory?.remember(node, applied);
     const content: Content = node.content = {
       objects: [],
       hasFluxObjects: false,
-      hasFluxControllers: built.skipped.some((url) => url.includes("fluxcd/flux2/")),
-      isComplete: built.skipped.length === 0,
-      ...built.folder && { folder: { ...built.folder, objects: [] } },
+      hasFluxControllers: skipped.some((url) => url.includes("fluxcd/flux2/")),
+      isComplete: skipped.length === 0,
+      ...folder && { folder: { ...folder, files, objects: [] } },
     };
     if (!content.isComplete) {
-      node.notes.push(`remote resources were not searched for Flux objects: ${formatNames(built.skipped, 1)}`);
+      const effect = cluster.isFollowed ? ", which get no Release" : "";
+      node.notes.push(`remote resources were not searched for Flux objects${effect}: ${formatNames(skipped, 1)}`);
     }
-    for (const { object, file } of built.objects) {
-      if (file) this.reachedFiles.add(file);
-      addConfig(cluster, object);
-    }
+    // The Flux objects that go to another cluster belong to the Flux installation there.
+    const isLocal = !spec.has("kubeConfig");
     // Elsewhere, an object with Flux's label, such as a PodMonitor, is an ordinary object.
     const installsFlux = content.hasFluxControllers ||
       node.key === `Kustomization ${FLUX_NAMESPACE}/${FLUX_NAMESPACE}` ||
-      built.objects.some(({ object }) =>
+      objects.some(({ object }) =>
         isFluxController(object) && (isControllerDeployment(object) || isInstallationObject(object))
       );
-    for (const input of built.objects) {
-      // The Flux objects that go to another cluster belong to the Flux installation there.
-      const isConverted = isFluxObject(input.object) && !spec.has("kubeConfig");
-      if (!spec.has("kubeConfig")) readController(cluster, input.object);
-      if (installsFlux && isFluxController(input.object) && !spec.has("kubeConfig")) {
+    for (const [i, input] of objects.entries()) {
+      const { object, file, problem, substitute, notes = [] } = input;
+      if (file) this.reachedFiles.add(file);
+      if (!problem && object !== written?.[i]?.object) {
+        addConfig(cluster, object);
+        if (isLocal) readController(cluster, object);
+      }
+      if (installsFlux && isFluxController(object) && isLocal) {
         content.hasFluxControllers = true;
-        if (!isInstallationObject(input.object)) {
-          const { kind } = input.object;
+        if (!isInstallationObject(object)) {
           node.notes.push(
-            `an object with the label app.kubernetes.io/part-of=flux gets no Release: "${kind} ${
-              getNamespacedName(input.object).name
+            `an object with the label app.kubernetes.io/part-of=flux gets no Release: "${object.kind} ${
+              getNamespacedName(object).name
             }". Move it to another folder to keep deploying it`,
           );
         }
         continue;
       }
-      const { object, ...rest } = substituteObject(input.object, node);
-      if (isConverted) {
+      const createNode = (): FluxNode =>
+        Object.assign(new FluxNode(input, cluster), { problem, substitute, notes: [...notes] });
+      if (isLocal && isFluxObject(object)) {
         content.hasFluxObjects = true;
-        const isKept = !built.folder && object.kind === "HelmRelease";
-        this.#addChild(node, Object.assign(new FluxNode({ ...input, object }, cluster), rest, { isKept }));
+        this.#addChild(node, Object.assign(createNode(), { isKept: !written && object.kind === "HelmRelease" }));
         continue;
       }
       content.objects.push(object);
-      content.folder?.objects.push(input.object);
-      if (!rest.problem) addConfig(cluster, object);
+      node.notes.push(...written?.[i]?.notes ?? []);
+      content.folder?.objects.push(written?.[i]?.object ?? object);
       if (!OTHER_KINDS.includes(getGroupKind(object))) continue;
-      const other = Object.assign(new FluxNode({ ...input, object }, cluster), rest, { creator: node });
-      if (!spec.has("kubeConfig")) cluster.others.set(other.key, other);
-      else node.notes.push(`${other.key} is for the Flux installation of another cluster, and is not converted`);
+      const other = Object.assign(createNode(), { creator: node });
+      if (isLocal) cluster.others.set(other.key, other);
+      else if (!cluster.isFollowed) {
+        node.notes.push(`${other.key} is for the Flux installation of another cluster, and is not converted`);
+      }
     }
   }
 
@@ -136,7 +245,9 @@ export class Walker {
       existing.notes.push(`${parent.key} also applies it, from ${child.location}; that copy was not converted`);
       return;
     }
-    child.parent = child.creator = parent;
+    child.parent = parent;
+    // A root knows what a suspended Kustomization has applied.
+    if (!this.memory) child.creator = parent;
     parent.children.push(child);
     parent.cluster.nodes.set(child.key, child);
   }
@@ -156,11 +267,42 @@ export async function findProblem(action: () => unknown): Promise<string | undef
   }
 }
 
+/**
+ * Returns the variables that only the cluster can have, and without which Flux applies nothing of the folder.
+ * @throws ConversionError if a variable is known to be unset
+ */
+function listRequired(
+  { cluster }: FluxNode,
+  { liveSources }: PostBuild,
+  unset: readonly UnsetVariable[],
+): string[] | undefined {
+  const refused = unset.find(({ isLive }) => !isLive || liveSources.length === 0);
+  if (!refused) {
+    return cluster.isFollowed && unset.length > 0 ? [...new Set(unset.map(({ name }) => name))].sort() : undefined;
+  }
+  const { name, place } = refused;
+  const sentences = [
+    `Flux refuses the variable ${name} in ${place}, which is not set: set it in postBuild, give a default (\${${name}:=…}), ` +
+    `or write $\${${name}} for the literal text`,
+    cluster.isFollowed && liveSources.length > 0 &&
+    `If ${liveSources.join(" or ")} has got it since, run convoy bootstrap again`,
+    describeAssumption(cluster),
+  ];
+  throw new ConversionError(sentences.filter(Boolean).join(". "));
+}
+
+/** An entry point can define its own source, also under another name than the one that it was found with. */
+function addSpareSources(cluster: FluxCluster, built: BuiltFolder | undefined): void {
+  for (const input of built?.objects.filter(({ object }) => isFluxObject(object) && !deploys(object)) ?? []) {
+    cluster.spareSources.getOrInsert(getObjectKey(input.object), new FluxNode(input, cluster));
+  }
+}
+
 function hasInputs(node: FluxNode): boolean {
   try {
     const { source } = readSourcePath(node, node.spec.at("sourceRef"), node.spec.at("path"));
-    const { nodes, spareSources, bootstrap, findFollowed } = node.cluster;
-    return (nodes.has(source) || source === bootstrap?.source || Boolean(findFollowed && spareSources.has(source))) &&
+    const { nodes, spareSources, bootstrap, isFollowed } = node.cluster;
+    return (nodes.has(source) || source === bootstrap?.source || (isFollowed && spareSources.has(source))) &&
       listConfigKeys(readPostBuild(node.spec, node.namespace)).every((key) => node.cluster.configs.has(key));
   } catch (error) {
     if (error instanceof ConversionError) return true;

@@ -33,23 +33,36 @@ interface Build {
 const builds = new ReadMemo<Build>(64 * 2 ** 20, ({ bytes }) => bytes);
 
 export class ArtifactCheckout extends Checkout {
-  readonly root = "/";
   readonly remotes: readonly string[];
   readonly url = undefined;
   readonly branch = undefined;
-  readonly #deadline: number;
-  #builds = 0;
-  #bytes = 0;
+  #budget: { deadline: number; builds: number; bytes: number };
 
   constructor(
     private readonly files: SourceFiles,
     urls: readonly string[],
-    engines: Engines,
+    private readonly engines: Engines,
     private readonly clock: Clock,
+    readonly root: string = "/",
   ) {
     super(() => ({ engines }));
     this.remotes = urls.map(normalizeGitUrl);
-    this.#deadline = clock.monotonic() + MAX_TIME_MS;
+    this.#budget = { deadline: clock.monotonic() + MAX_TIME_MS, builds: 0, bytes: 0 };
+  }
+
+  /** Returns a checkout of a subfolder, with the same limits. */
+  open(folder: string): ArtifactCheckout {
+    if (folder === "") return this;
+    const toOuter = (path: string): string => cleanPath(`${folder}/${cleanPath(path)}`);
+    const toInner = (file: ManifestFile): ManifestFile => ({ ...file, path: file.path.slice(folder.length + 1) });
+    const files: SourceFiles = {
+      file: (path) => [this.file(toOuter(path)) ?? []].flat().map(toInner)[0],
+      isFolder: (path) => this.isFolder(toOuter(path)),
+      listFiles: (path) => this.listFiles(toOuter(path)).map(toInner),
+    };
+    const inner = new ArtifactCheckout(files, [], this.engines, this.clock, `/${folder}`);
+    inner.#budget = this.#budget;
+    return inner;
   }
 
   file(path: string): ManifestFile | undefined {
@@ -65,7 +78,7 @@ export class ArtifactCheckout extends Checkout {
   }
 
   describe(path: string): string {
-    return cleanPath(path) || ".";
+    return cleanPath(`${this.root}/${path}`) || ".";
   }
 
   /** The result is shared and frozen. @throws RenderError, or ConversionError beyond the limits */
@@ -76,7 +89,9 @@ export class ArtifactCheckout extends Checkout {
     view: FolderView = {},
   ): Promise<BuiltFolder> {
     await this.#countBuild();
-    const key = sha256(canonicalJson([path, settings, context, [...view.replaced ?? []], view.mentions?.source ?? ""]));
+    const key = sha256(
+      canonicalJson([this.root, path, settings, context, [...view.replaced ?? []], view.mentions?.source ?? ""]),
+    );
     const { result, bytes } = await builds.get(key, this.select(view), async (files) => {
       try {
         const built = await this.buildFrom(files, path, settings, context, view);
@@ -87,7 +102,7 @@ export class ArtifactCheckout extends Checkout {
         return { result: error, bytes: error.message.length };
       }
     });
-    this.#bytes += bytes;
+    this.#budget.bytes += bytes;
     if (result instanceof RenderError) throw result;
     return result;
   }
@@ -99,7 +114,10 @@ export class ArtifactCheckout extends Checkout {
 
   async #countBuild(): Promise<void> {
     await this.clock.awaitTimeSlice?.();
-    if (++this.#builds > MAX_BUILDS || this.#bytes > MAX_BUILT_BYTES || this.clock.monotonic() > this.#deadline) {
+    if (
+      ++this.#budget.builds > MAX_BUILDS || this.#budget.bytes > MAX_BUILT_BYTES ||
+      this.clock.monotonic() > this.#budget.deadline
+    ) {
       const limits = `${MAX_BUILDS} builds, ${MAX_BUILT_BYTES / 2 ** 20} MiB or ${MAX_TIME_MS / 60_000} minutes`;
       throw new ConversionError(`the conversion has exceeded ${limits}: divide the repository among several roots`);
     }

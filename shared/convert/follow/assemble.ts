@@ -32,7 +32,7 @@ export function assemble(following: Following, nameRelease: NameRelease): Assemb
   const outcomes = [...report.all.values()];
   const result = new Map<string, OutputObject>();
   const add = (object: OutputObject): void => void result.getOrInsert(getId(object), object);
-  const notes: string[] = [];
+  const notes = [...report.general];
   const sourceNotes = new Map<string, string[]>();
   for (const { from, outputs, differences, error } of outcomes.filter(({ outputs }) => !outputs.some(isRelease))) {
     if (error !== undefined && nameRelease(from)) continue;

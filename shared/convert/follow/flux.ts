@@ -1,29 +1,46 @@
 /** Converts what Flux reaches from its first Kustomizations. @module */
-import { isObject, type JsonObject } from "../../base/json/mod.ts";
-import type { BuiltFolder } from "../checkout.ts";
-import { readController } from "../flux/controllers.ts";
+import { isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
+import { REDACTED } from "../../masking/mod.ts";
+import type { Checkout } from "../checkout.ts";
+import type { Spec } from "../conversion.ts";
+import { ConversionError } from "../fields.ts";
+import { describeAssumption, readController, reduceController } from "../flux/controllers.ts";
 import { Converter } from "../flux/convert.ts";
-import { readBranch } from "../flux/locate.ts";
+import { readBranch, toSourcePath } from "../flux/locate.ts";
 import { deploys, FLUX_NAMESPACE, FluxCluster, FluxNode, isFluxObject } from "../flux/objects.ts";
-import { addConfig } from "../flux/variables.ts";
-import { type BuildMemory, Walker } from "../flux/walker.ts";
+import { addConfig, type Substituted } from "../flux/variables.ts";
+import { type Applied, type BuildMemory, Walker } from "../flux/walker.ts";
 import { getNamespacedName, type InputObject } from "../objects.ts";
-import type { NameRelease } from "./assemble.ts";
+import type { ArtifactCheckout } from "./artifact_checkout.ts";
+import { listLastReleases, type NameRelease } from "./assemble.ts";
 import type { Following, Outline } from "./following.ts";
 
 /** Longer values of a ConfigMap are files, not variables. */
 const MAX_VARIABLE_LENGTH = 512;
+const ENTRY = `Kustomization ${FLUX_NAMESPACE}/${FLUX_NAMESPACE}`;
+/** These settings decide how a failed or finished rollout is handled, not which objects it has. The manual lists them. */
+const ROLLOUT_SETTING =
+  /^(cleanupOnFail|remediation|spec\.((install|upgrade)\.(?!preserveValues|disableHooks)|(rollback|test)\b))/;
+
+/** By the objects of a build, which later commits reuse. */
+const outlines = new WeakMap<Substituted[], Outline>();
 
 export async function followFlux(following: Following): Promise<NameRelease> {
-  const { checkout, external } = following;
+  const { checkout, external, report } = following;
   const cluster = new FluxCluster(following.options.cluster);
-  cluster.findFollowed = ({ kind, spec }) => {
+  const artifacts = new Map<FluxNode | undefined, Checkout | undefined>();
+  cluster.findFollowed = ({ kind, key, spec }) => {
+    const entry = cluster.nodes.get(ENTRY);
+    if (kind === "OCIRepository" && entry?.spec.has("sourceRef.name") && key === readSourceKey(entry)) {
+      return artifacts.getOrInsertComputed(entry, () => openArtifact(checkout as ArtifactCheckout, entry));
+    }
     const branch = kind === "GitRepository" ? readBranch(spec.at("ref")) : undefined;
     return branch && following.isFollowed(String(spec.peek("url")), branch) ? checkout : undefined;
   };
   const memory: BuildMemory = {
     // A recalled build is an outline already.
-    remember: (node, built) => following.remember(node, built.files ? toOutline(built) : built),
+    remember: (node, applied) => following.remember(node, applied.files ? toOutline(applied) : applied),
     recall: (node) => following.recall(node),
   };
   const walker = new Walker([checkout], memory);
@@ -31,8 +48,13 @@ export async function followFlux(following: Following): Promise<NameRelease> {
     addConfig(cluster, input.object);
     readController(cluster, input.object);
     const node = new FluxNode(input, cluster);
+    if (cluster.configs.has(node.key)) cluster.externalConfigs.add(node.key);
+    if (!isFluxObject(input.object)) continue;
+    if (stringifyJson(input.object.spec ?? null).includes(REDACTED)) {
+      node.notes.push("convoy bootstrap has left out values that look like credentials: move them to a Secret");
+    }
     // The repository's own definition of a source replaces this one.
-    if (isFluxObject(input.object)) (deploys(node) ? cluster.nodes : cluster.spareSources).set(node.key, node);
+    (deploys(node) ? cluster.nodes : cluster.spareSources).set(node.key, node);
   }
   const roots: FluxNode[] = [];
   for (const node of [...cluster.nodes.values()].filter(({ kind }) => kind === "Kustomization")) {
@@ -48,29 +70,76 @@ export async function followFlux(following: Following): Promise<NameRelease> {
     if (object.kind !== "Kustomization") return undefined;
     return following.createName(name, ...namespace === FLUX_NAMESPACE ? [] : [namespace || "default", "ks"]);
   };
-  const converter = new Converter(following, { nameRelease: (node) => nameRelease(node)!, keepsReleases: true });
+  const converter = new Converter(following, {
+    nameRelease: (node) => nameRelease(node)!,
+    explainFailure: ({ key }) => report.all.get(key)?.error,
+    recallRender: (node) => recallRender(following, node),
+  });
   await converter.convertNodes(cluster);
   converter.reportOthers(cluster);
+  for (const outcome of report.all.values()) {
+    outcome.differences = outcome.differences.filter((text) => !ROLLOUT_SETTING.test(text));
+  }
+  const artifact = artifacts.get(cluster.nodes.get(ENTRY));
+  if (artifact) {
+    report.general.push(
+      `the entry point's OCI artifact is taken to have the content of "${
+        artifact.describe("")
+      }". The Releases read the ` +
+        "published artifact, so a plan shows only the changes of Flux objects",
+    );
+  }
+  const assumption = describeAssumption(cluster);
+  if (assumption) report.general.push(assumption);
   return nameRelease;
 }
 
+function readSourceKey(node: FluxNode): string {
+  return node.readReference(node.spec.at("sourceRef"), "GitRepository");
+}
+
+/** An OCI artifact is often built from a subfolder, to which all paths are then relative. The shallowest one counts. */
+function openArtifact(checkout: ArtifactCheckout, { spec }: FluxNode): Checkout | undefined {
+  const path = toSourcePath(String(spec.peek("path") ?? ""));
+  if (checkout.isFolder(path)) return checkout;
+  const [folder] = checkout.listFiles("").filter((file) => file.path.includes(`/${path}/`))
+    .map((file) => file.path.slice(0, file.path.indexOf(`/${path}/`)))
+    .sort((a, b) => a.split("/").length - b.split("/").length);
+  return folder === undefined ? undefined : checkout.open(folder);
+}
+
+/** An outline has no values, so a HelmRelease that was not converted before stays so. */
+function recallRender({ root }: Following, node: FluxNode): Spec {
+  const [last] = listLastReleases(root, node);
+  if (last && !getField(last, "spec", "convertedFrom", "error")) return getField(last, "spec", "render") as Spec;
+  const cause = `it was not converted when ${node.parent!.key} last applied it`;
+  throw new ConversionError(`${cause}, and its values are unknown until that is resumed or repaired`);
+}
+
 /** Keeps what the conversion of other objects depends on. */
-function toOutline({ objects, skipped, files = new Set() }: BuiltFolder): Outline {
-  return {
+function toOutline({ objects, skipped, files = new Set() }: Applied): Outline {
+  return outlines.getOrInsertComputed(objects, () => ({
     skipped,
     paths: [...files],
-    objects: objects.map(({ object, location }) => ({ object: reduce(object), location })),
-  };
+    objects: objects.map(({ object, location, notes, problem }) => ({
+      object: reduce(object),
+      location,
+      ...isFluxObject(object) && notes?.length ? { notes } : {},
+      ...problem && { problem },
+    })),
+  }));
 }
 
 function reduce(object: JsonObject): JsonObject {
   const { apiVersion, kind, metadata, spec, data, stringData, sops } = object;
   if (isFluxObject(object)) {
-    return kind === "HelmRelease" && isObject(spec) ? { ...object, spec: { ...spec, values: null } } : object;
+    if (kind !== "HelmRelease" || !isObject(spec)) return object;
+    return { ...object, spec: { ...spec, values: null, ...reduceController(object) } };
   }
   const { name, namespace, labels } = metadata as JsonObject;
   const identity = { apiVersion, kind, metadata: { name, namespace, labels } } as JsonObject;
-  if (kind !== "ConfigMap" && kind !== "Secret") return identity;
+  const settings = reduceController(object);
+  if (kind !== "ConfigMap" && kind !== "Secret") return settings ? { ...identity, spec: settings } : identity;
   const entries = [data, stringData].filter(isObject).flatMap((map) => Object.entries(map)).map(([key, value]) => {
     const isKept = kind === "ConfigMap" && !sops && String(value).length <= MAX_VARIABLE_LENGTH;
     // A value with a variable counts as one that only the cluster has.

@@ -23,6 +23,8 @@ export class Outcomes implements Findings {
   readonly all = new Map<string, Outcome>();
   /** The Secrets that the output needs, by the name of their copy. */
   readonly secrets = new Map<string, SecretOrigin>();
+  /** What concerns none of the objects. */
+  readonly general: string[] = [];
   readonly #notes = new Map<string, string[]>();
 
   addConversion(from: InputObject, { fields, notes, outputs, secretOrigins }: Conversion): void {

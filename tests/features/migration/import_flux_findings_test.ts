@@ -103,9 +103,6 @@ const FINDINGS: Record<string, [string, RegExp, object[], Record<string, string 
     ...configMap("a"),
     metadata: { name: "dashboards", labels: { "app.kubernetes.io/part-of": "flux" } },
   }]],
-  "a nested .sourceignore": ["Can change what", /apps\/\.sourceignore/, [kustomization("apps")], {
-    "apps/.sourceignore": "a.yaml",
-  }],
   "another branch in the working tree": ["Can change what", /working tree has the branch "dev"/, [], {
     ".git/HEAD": "ref: refs/heads/dev\n",
   }],

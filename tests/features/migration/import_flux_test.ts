@@ -17,6 +17,7 @@ import {
   importFiles,
   importFlux,
   kustomization,
+  kustomizeController,
   type Result,
   SYNC,
 } from "../../support/import/flux_repository.ts";
@@ -273,7 +274,7 @@ Deno.test("import flux: handles health checks, artifacts, remote resources and o
     "prefix/kustomization.yaml": "{resources: [a.yaml], namePrefix: a-}",
     "prefix/a.yaml": [configMap("a")],
   });
-  assert.deepEqual(Object.keys(releases), ["nested-chart", "pool-chart", "remote", "team"], err);
+  assert.deepEqual(Object.keys(releases), ["nested-chart", "pool-chart", "prefix", "remote", "team"], err);
   assert.equal(releases.team.source.git.path, "teams/a/web");
   assert.deepEqual(releases.team.render, {
     exclude: ["*.json"],
@@ -283,7 +284,38 @@ Deno.test("import flux: handles health checks, artifacts, remote resources and o
   assert.deepEqual(releases["pool-chart"].healthRules, [
     { group: "example.com", kind: "Pool", healthy: "object.status.?spec.orValue('') == 'status'" },
   ]);
-  assert.match(err, /prefix: not converted: a Release would render ConfigMap .* differently from Flux/);
+  assert.deepEqual(releases.prefix.render.kustomize, { mode: "Edit", namePrefix: "b-" });
+});
+
+Deno.test("import flux: a Release applies the ignore rules that its source cannot express", async () => {
+  const { releases, err } = await importFiles({
+    "clusters/prod/all.yaml": [GIT, SYNC, kustomization("apps")],
+    "apps/.sourceignore": "*.yaml\n!/b.yaml",
+    "apps/a.yaml": [helmRelease("ignored")],
+    "apps/b.yaml": [configMap("b")],
+  });
+  assert.deepEqual(Object.keys(releases), ["prod-apps"], err);
+  assert.deepEqual(releases["prod-apps"].render, { ignore: ["/apps/**/*.yaml", "!/apps/b.yaml"] });
+});
+
+Deno.test("import flux: an unset variable is refused as by Flux's version, or the assumption is named", async () => {
+  const run = (...controllers: object[]) =>
+    importFiles({
+      "clusters/prod/all.yaml": [GIT, CHARTS, SYNC, ...controllers, kustomization("apps", { postBuild })],
+      "apps/all.yaml": [configMap("a"), helmRelease("web", { values: { host: "${DOMIAN}" } })],
+    });
+  const postBuild = { substitute: { DOMAIN: "shop.example" } };
+  const strict = await run(kustomizeController("v1.9.0"));
+  assert.match(
+    strict.err,
+    /apps: not converted: Flux refuses the variable DOMIAN in spec\.values\.host of HelmRelease web/,
+  );
+  assert.deepEqual([strict.releases["prod-apps"], strict.releases["prod-web-chart"].suspend], [undefined, true]);
+  for (const controllers of [[kustomizeController("v1.8.5")], []]) {
+    const { releases, err } = await run(...controllers);
+    assert.equal(releases["prod-apps"].render.substitute.strict, false);
+    assert.equal(/version is unknown, so a variable that is not set is assumed to be empty/.test(err), !controllers[0]);
+  }
 });
 
 Deno.test("import flux: the bootstrap Kustomization never deploys Flux, even if its folder is not available", async () => {

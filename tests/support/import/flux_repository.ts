@@ -67,6 +67,12 @@ export const helmRelease = (name: string, spec: object = {}, rest?: object) =>
   }, rest);
 export const configMap = (name: string) => ({ apiVersion: "v1", kind: "ConfigMap", metadata: { name } });
 
+export function kustomizeController(version: string, ...args: string[]): object {
+  const containers = [{ name: "manager", image: `ghcr.io/fluxcd/kustomize-controller:${version}`, args }];
+  const metadata = { namespace: "flux-system", name: "kustomize-controller" };
+  return { apiVersion: "apps/v1", kind: "Deployment", metadata, spec: { template: { spec: { containers } } } };
+}
+
 export const SYNC = kustomization("flux-system", { path: "./clusters/prod" });
 
 /** Returns the lines of the summary below the heading that starts with `title`. */
