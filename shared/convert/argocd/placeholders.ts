@@ -19,6 +19,8 @@ export interface Expression {
   constant?: string | undefined;
   /** Replaces `cel` if the placeholder is a whole value, which Argo CD does not read as a string. */
   typed?: string;
+  /** The conditions under which its text does not stand for `false` or 0, which `default` replaces. */
+  nonZero?: string[];
   /** Whether the value identifies the Release's own cluster. */
   isCluster?: boolean;
   /** The key of the cluster label or annotation that it reads. */

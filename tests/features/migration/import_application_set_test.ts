@@ -7,7 +7,10 @@ import { ItemLister } from "../../../shared/releaseset/resolve/items.ts";
 import { ResolvedReleaseSet } from "../../../shared/releaseset/resolve/mod.ts";
 import { releaseSetSpec } from "../../../shared/api/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
+import { canonicalJson } from "../../../shared/base/json/mod.ts";
+import { createEngines } from "../../../shared/render/pipeline/mod.ts";
 import { withTempDir } from "../../support/apiserver/server.ts";
+import { evaluateSet } from "../../support/following/application_sets.ts";
 
 const URL = "https://git.example/fleet.git";
 const SECRET_TYPE = { "argocd.argoproj.io/secret-type": "cluster" };
@@ -321,4 +324,68 @@ Deno.test("import argocd: a generated Helm parameter has a note about long integ
   const helm = { parameters: [{ name: "size", value: "{{metadata.labels.size}}" }] };
   const { err } = await importSets([applicationSet([{ clusters: {} }], { path: "p", helm })]);
   assert.match(err, /Helm parameter size .* seven or more digits/);
+});
+
+Deno.test("import argocd: Releases get the values of the Applications that a set evaluates to", async (t) => {
+  const engines = createEngines();
+  using _ = { [Symbol.dispose]: () => engines.close() };
+  const list = (...elements: object[]) => ({ list: { elements } });
+  const merge = (...generators: object[]) => ({ merge: { mergeKeys: ["name"], generators } });
+  const elements = [
+    { name: "a", on: true, n: 10, text: "no", big: 12000000 },
+    { name: "b", on: false, n: 0, text: "false", big: 1 },
+  ];
+  const files = Object.fromEntries(elements.map((one) => [
+    `apps/${one.name}/config.json`,
+    JSON.stringify(one)
+      .replace('"on"', '"public"'),
+  ]));
+  const typed = list(...elements.map(({ on, ...rest }) => ({ ...rest, public: on })));
+  const inFiles = { git: { repoURL: URL, files: [{ path: "apps/*/config.json" }] } };
+  const base = { name: "a", settings: { replicas: 3, tls: { enabled: true, issuer: "x" }, zones: ["a", "b"] } };
+  const override = { name: "a", settings: { tls: { enabled: false }, zones: ["c"], tag: "v2" } };
+  const inPatch = (values: string) => ({ templatePatch: `spec:\n source:\n  helm:\n   valuesObject:\n    ${values}` });
+  const scalars = 'v: [{{ .public }}, "{{ .public }}", {{ .n }}, 1.{{ .n }}, v{{ .n }}, {{ .text }}, {{ quote .n }}]';
+  const defaults = 'v: [{{ .public | default "x" }}, {{ default 5 .n }}, {{ .text | default "x" | quote }}]';
+  const settings = { values: "{{ toYaml .settings }}\nenabled: {{ .settings.tls.enabled }}" };
+  // Each has a generator, Helm settings, further fields of the set, and whether it stays a ReleaseSet.
+  const cases: Record<string, [object, object, object, boolean]> = {
+    "a patch with a list": [typed, {}, inPatch("public: {{ .public }}"), true],
+    "scalars of a patch": [typed, {}, inPatch(scalars), true],
+    "a patch with files": [inFiles, {}, inPatch(scalars), true],
+    "scalars of values": [typed, { values: `${scalars}\nblock: |\n  - {{ .n }}\nq: "a, {{ .n }}, b"` }, {}, true],
+    "default with a list": [typed, { values: defaults }, {}, true],
+    "default with files": [inFiles, { values: defaults }, {}, true],
+    "a large number": [typed, { valuesObject: { v: "{{ .big }}" } }, {}, true],
+    "a patch of the sync policy": [typed, {}, {
+      templatePatch: "spec: {syncPolicy: {automated: {prune: {{ .public }} }}}",
+    }, false],
+    "a merge of maps": [merge(list(base), list(override)), settings, {}, false],
+    "a matrix of maps": [{ matrix: { generators: [list(override), list(base)] } }, settings, {}, false],
+    "a shorter list": [
+      { ...merge(list(base), list(override)), selector: { matchLabels: { "settings.zones.0": "c" } } },
+      { values: "all: {{ toJson . }}" },
+      {},
+      false,
+    ],
+    "a merge for some elements": [
+      merge(list(base, { ...base, name: "b" }), list(override)),
+      { values: "issuer: {{ .settings.tls.issuer }}\nenabled: {{ .settings.tls.enabled }}" },
+      {},
+      true,
+    ],
+  };
+  const describe = ({ releases }: Result) =>
+    Object.values(releases).map(({ render, prune }) => canonicalJson([render.helm.values ?? {}, prune ?? null])).sort();
+  for (const [name, [generator, helm, fields, isSet]] of Object.entries(cases)) {
+    await t.step(name, async () => {
+      const spec = { ...LOCAL, goTemplate: true, metadata: { name: "{{ .name }}" }, ...fields };
+      const set = applicationSet([generator], { path: "web", helm }, spec);
+      const { applications } = await evaluateSet(set, { files, engines });
+      const result = await importSets([set], files, [{ name: "in-cluster" }]);
+      assert.notDeepEqual(describe(result), [], result.err);
+      assert.deepEqual(describe(result), describe(await importSets(applications)));
+      assert.equal(result.sets.length, isSet ? 1 : 0);
+    });
+  }
 });

@@ -100,8 +100,19 @@ function createApplication(set: Fields, template: JsonObject, patch: JsonValue):
   const finalizers = written.strings("metadata.finalizers");
   if (finalizers.length === 0 && !set.boolean("spec.syncPolicy.preserveResourcesOnDeletion")) finalizers.push(CASCADE);
   if (patch !== null && !isObject(patch)) set.fail("spec.templatePatch", "must yield a map");
+  const valuesPath = "spec.source.helm.valuesObject";
+  const changes = new Fields(patch, "spec.templatePatch");
+  for (const [key, value] of Object.entries(changes.object(valuesPath) ?? {})) {
+    const existing = written.at(valuesPath).key(key).peek();
+    if ([isObject, Array.isArray].some((is) => is(value) && is(existing))) {
+      changes.at(valuesPath).key(key).fail(
+        "",
+        "Argo CD cannot patch a map or list of the template's: set it in one place",
+      );
+    }
+  }
   // Finalizers are the only list that a patch extends, and it cannot change the project.
-  const added = new Fields(patch, "spec.templatePatch").strings("metadata.finalizers");
+  const added = changes.strings("metadata.finalizers");
   const patched = mergePatch(mergePatch(template, patch ?? {}), {
     metadata: {
       namespace: set.string("metadata.namespace") ?? null,

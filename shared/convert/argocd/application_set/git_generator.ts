@@ -52,7 +52,8 @@ export async function* generateFromGit(
   }
 }
 
-function describePath(
+/** Returns the `path` parameters of a folder, or of a file in it. */
+export function describePath(
   path: string,
   filename: string | undefined,
   prefix: string | undefined,

@@ -1,7 +1,8 @@
 /** Converts an ApplicationSet's template, for one set of parameters, to ReleaseSets or Releases. @module */
 import { selectsCluster } from "../../../../api/releaseset/mod.ts";
+import { unlessThrown } from "../../../../base/errors/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../../base/json/mod.ts";
-import { parseYaml, YamlError } from "../../../../base/yaml/mod.ts";
+import { locateScalars, parseYaml, YamlError } from "../../../../base/yaml/mod.ts";
 import { mergePatch } from "../../../../kube/patch/mod.ts";
 import { Conversion } from "../../../conversion.ts";
 import { removeCredentials } from "../../../credentials.ts";
@@ -13,7 +14,7 @@ import type { WindowSubject } from "../../sync_windows/mod.ts";
 import { addGitRepository } from "../../application/location.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { Match, matchPattern } from "../../patterns.ts";
-import { hasGeneratedValue, NeedsExpansion, selectKey } from "../../placeholders.ts";
+import { hasGeneratedValue, NeedsExpansion, type Placeholders, selectKey } from "../../placeholders.ts";
 import { addListingRepository, HEAD_REF } from "./pull_request_sources.ts";
 import { CASCADE } from "../generate.ts";
 
@@ -39,6 +40,9 @@ export interface Draft {
   itemRepository: string | undefined;
 }
 
+/** The fields of an Application that are booleans or numbers. */
+const SETTING =
+  /^(enabled|prune|selfHeal|allowEmpty|limit|factor|recurse|revisionHistoryLimit|count|skip[A-Z]\w+|force[A-Z]\w+|ignoreMissing\w+|passCredentials)$/;
 /** The start of a URL that stands for a GitRepository which the user has to create. */
 const UNKNOWN_URL = "https://unknown.invalid/";
 
@@ -159,7 +163,8 @@ export function renderApplication(
 ): JsonObject {
   let object = renderer.render(template, lookup) as JsonObject;
   try {
-    const patch = parseYaml(renderer.render(set.string("templatePatch") ?? "", lookup) as string).value ?? {};
+    const text = renderer.render(set.string("templatePatch") ?? "", lookup) as string;
+    const patch = parseYaml(markPlainScalars(text, renderer.placeholders, isTypedInPatch)).value ?? {};
     object = mergePatch(object, isObject(patch) ? patch : set.fail("templatePatch", "must be a map")) as JsonObject;
   } catch (error) {
     if (error instanceof YamlError) set.fail("templatePatch", "does not produce valid YAML");
@@ -219,6 +224,32 @@ function fixRepository(source: JsonObject, set: Fields, parameters: Parameters, 
   if (!source["chart"]) delete source["targetRevision"];
 }
 
+/** @throws NeedsExpansion for a boolean or number that the conversion has to know */
+function isTypedInPatch(path: readonly string[]): boolean {
+  if (path.includes("valuesObject")) return true;
+  if (!SETTING.test(path.at(-1) ?? "") || path[0] !== "spec") return false;
+  throw new NeedsExpansion(`templatePatch sets ${path.join(".")} to a generated value`);
+}
+
+/** Gives the unquoted scalars of YAML text the type that they have after substitution. */
+function markPlainScalars(
+  yaml: string,
+  placeholders: Placeholders,
+  isTyped: (path: readonly string[]) => boolean,
+): string {
+  // Parsing reports invalid text.
+  const scalars = unlessThrown(YamlError, () => [...locateScalars(yaml)]) ?? [];
+  return scalars.reduceRight((result, { path, role, style, text, start, end }) => {
+    // Other text around a placeholder makes it a string.
+    const sample = placeholders.replace(text, ({ isCluster }) => isCluster ? "x" : "0");
+    if (role === "key" || style !== "plain" || sample === text || !/^[-+]?\d*(\.\d*)?$/.test(sample)) return result;
+    if (!isTyped(path)) return result;
+    const cel = placeholders.toCel(text);
+    const marked = placeholders.create({ ...placeholders.find(text), cel, typed: `fromYaml(${cel})` });
+    return result.slice(0, start) + marked + result.slice(end);
+  }, yaml);
+}
+
 /** Argo CD substitutes before it parses Helm values and parameters, so an unquoted value may not be a string. */
 function markTypedValues(helm: JsonValue | undefined, set: Fields, { placeholders }: SetContext): void {
   if (!isObject(helm)) return;
@@ -229,14 +260,7 @@ function markTypedValues(helm: JsonValue | undefined, set: Fields, { placeholder
       : placeholders.create({ ...expression, typed: typed(expression.cel) });
   };
   if (typeof helm["values"] === "string") {
-    const unquoted = /(?<=[:\-,[] *)zq\d+qz(?= *(?:$|#|,|\]))/gm;
-    helm["values"] = helm["values"].replace(
-      unquoted,
-      (placeholder, at, text) =>
-        /(: |- |[,[]) *$/.test(text.slice(Math.max(0, at - 20), at))
-          ? mark(placeholder, (cel) => `fromYaml(${cel})`)
-          : placeholder,
-    );
+    helm["values"] = markPlainScalars(helm["values"], placeholders, (path) => path.length > 0);
   }
   for (const parameter of [helm["parameters"]].flat().filter(isObject)) {
     if (parameter["forceString"] || typeof parameter["value"] !== "string") continue;

@@ -7,10 +7,10 @@ import { readSelector, type Selector } from "../../selector.ts";
 import { getGeneratorType } from "../generators.ts";
 import { generateFromClusters } from "./cluster_generator.ts";
 import { generateFromGit } from "./git_generator.ts";
-import { flatten, lookUp, type Parameters, type SetContext } from "./parameters.ts";
+import { flatten, lookUp, mergeFlattened, type Parameters, type SetContext } from "./parameters.ts";
 import { hasGeneratedValue, NeedsExpansion, quote, selectKey } from "../../placeholders.ts";
 import { generateFromPullRequests } from "./pull_request_generator.ts";
-import { normalizeName } from "../parameters.ts";
+import { formatScalar, normalizeName } from "../parameters.ts";
 
 const GENERATORS: Record<string, (generator: Fields, context: SetContext, outer?: Parameters) => Parameters[]> = {
   list: generateFromList,
@@ -107,15 +107,15 @@ function generateMatrix(matrix: Fields, context: SetContext, outer?: Parameters)
   const left = generate(first, context, outer);
   if (left.length === 0) second.ignore("");
   return left.flatMap((a) =>
-    generate(second, context, outer ? combine(outer, a) : a).map((b) => {
+    generate(second, context, outer ? combine(outer, a, context) : a).map((b) => {
       if (++count > MAX_PARAMETER_SETS) matrix.fail("", `generates more than ${MAX_PARAMETER_SETS} Applications`);
-      return combine(a, b);
+      return combine(a, b, context);
     })
   );
 }
 
 /** The first generator's values take precedence. */
-function combine(a: Parameters, b: Parameters): Parameters {
+function combine(a: Parameters, b: Parameters, context: SetContext): Parameters {
   if ((a.git && b.git) || (a.clusters && b.clusters)) {
     throw new NeedsExpansion("a matrix has two generators of one type");
   }
@@ -129,7 +129,7 @@ function combine(a: Parameters, b: Parameters): Parameters {
     ...b,
     git: a.git ?? b.git,
     clusters: a.clusters ?? b.clusters,
-    values: new Map([...b.values, ...a.values]),
+    values: mergeFlattened(b, a, context),
     lookups,
     where: [...a.where ?? [], ...b.where ?? []],
   };
@@ -147,7 +147,7 @@ function generateMerge(merge: Fields, context: SetContext, outer?: Parameters): 
     for (const parameters of base) {
       if (!hasGeneratedValue([getKey(parameters), getKey(other)]) && !other.git && !other.clusters) {
         if (canonicalJson(getKey(parameters)) !== canonicalJson(getKey(other))) continue;
-        parameters.values = new Map([...parameters.values, ...other.values]);
+        parameters.values = mergeFlattened(parameters, other, context);
         continue;
       }
       const isListed = keys.length === 1 && !hasGeneratedValue(getKey(other)) && !other.clusters;
@@ -198,12 +198,19 @@ export function toItems(all: readonly Parameters[], context: SetContext): Parame
   const nameKey = plain.includes("name") ? ["name"].find(isName) : plain.find(isName);
   if (!nameKey) return undefined;
   const values = new Map([...first.values].filter(([key]) => !keys.includes(key)));
-  for (const key of plain) values.set(key, placeholders.create(selectKey("item", key === nameKey ? "name" : key)));
+  for (const key of plain) {
+    const expression = selectKey("item", key === nameKey ? "name" : key);
+    const nonZero = [false, 0].filter((zero) => all.some(({ values }) => typeof values.get(key) === typeof zero))
+      .map((zero) => `${expression.cel} != '${zero}'`);
+    values.set(key, placeholders.create({ ...expression, nonZero }));
+  }
   const rejectOthers = (name: string): undefined => {
     if (keys.includes(name)) throw new NeedsExpansion(`the elements differ in the structure of ${name}`);
   };
-  const items = all.map((_, i) =>
-    Object.fromEntries(plain.map((key) => [key === nameKey ? "name" : key, read(key)[i]!]))
+  const items = all.map(({ values }, i) =>
+    Object.fromEntries(
+      plain.map((key) => key === nameKey ? ["name", read(key)[i]!] : [key, formatScalar(values.get(key)!)]),
+    )
   );
   return { ...first, values, lookups: [rejectOthers, ...first.lookups ?? []], items };
 }

@@ -1,7 +1,9 @@
 /** Converts the Git generator to `spec.items.git`, or evaluates it on a local copy of the repository. @module */
 import { posix } from "node:path";
-import type { JsonValue } from "../../../../base/json/mod.ts";
+import type { JsonObject, JsonValue } from "../../../../base/json/mod.ts";
 import type { Fields } from "../../../fields.ts";
+import { describePath } from "../git_generator.ts";
+import { formatScalar } from "../parameters.ts";
 import { flatten, type Parameters, type SetContext } from "./parameters.ts";
 import { hasGeneratedValue, NeedsExpansion, selectKey } from "../../placeholders.ts";
 
@@ -38,11 +40,8 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
     if (!paths) throw new NeedsExpansion("the generator's repository is not in the input");
     return paths.flatMap((match, i) => {
       const path = contents ? posix.dirname(match) : match;
-      const segments = path.split("/");
-      const values = describe(path, posix.basename(path), contents && posix.basename(match));
-      flatten(segments, `${prefix}.segments`, values);
-      segments.forEach((segment, n) => values.set(`${prefix}[${n}]`, segment));
-      return [contents?.[i] ?? {}].flat().map((data) => ({ values: new Map([...flatten(data), ...values]) }));
+      const own = describePath(path, contents && posix.basename(match), git.string("pathParamPrefix"), context.isGo);
+      return [contents?.[i] ?? {}].flat().map((data) => ({ values: flatten({ ...data as JsonObject, ...own }) }));
     });
   }
   if (contents?.some(Array.isArray)) throw new NeedsExpansion("a file of the Git generator holds a list");
@@ -66,7 +65,10 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
       throw new NeedsExpansion("the template reads a list in a generator's file");
     }
     const optional = `item.data${keys.map((key) => selectKey("", key).optional).join("")}`;
-    return placeholders.create({ cel: `string(${cel})`, optional });
+    if (found?.some((value) => typeof value === "number" && formatScalar(value) !== String(value))) {
+      git.note("files", `Argo CD prints the number in ${name} with an exponent, as in 1e+06, and Convoy does not`);
+    }
+    return placeholders.create({ cel: `string(${cel})`, optional, nonZero: [`${cel} != false`, `${cel} != 0`] });
   };
   // The default name of an item is unique only if a single segment of a single pattern varies.
   const isUnique = include!.length === 1 &&

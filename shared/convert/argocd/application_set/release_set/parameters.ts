@@ -5,6 +5,7 @@ import { isObject, type JsonObject, type JsonValue } from "../../../../base/json
 import type { SecretOrigin } from "../../../conversion.ts";
 import type { ProjectContext } from "../../context.ts";
 import type { Placeholders } from "../../placeholders.ts";
+import { mergeValues } from "../parameters.ts";
 import type { Lookup, TemplateRenderer } from "./template.ts";
 
 export interface GitItems {
@@ -59,7 +60,9 @@ export interface SetContext extends ProjectContext {
 }
 
 export function lookUp({ values, lookups = [] }: Parameters, name: string): JsonValue | undefined {
-  if (name === "") return Object.fromEntries(values);
+  if (name === "") {
+    return Object.fromEntries([...values].filter(([key]) => !key.includes(".") || !values.has(key.split(".")[0]!)));
+  }
   return values.has(name) ? values.get(name) : lookups.map((lookup) => lookup(name)).find((v) => v !== undefined);
 }
 
@@ -68,4 +71,17 @@ export function flatten(value: JsonValue, prefix = "", into = new Map<string, Js
   if (!isObject(value) && !Array.isArray(value)) return into;
   for (const [key, child] of Object.entries(value)) flatten(child, prefix ? `${prefix}.${key}` : key, into);
   return into;
+}
+
+/** With Go templates, maps merge at every depth and lists are replaced. Otherwise Argo CD knows only the dotted names. */
+export function mergeFlattened(base: Parameters, override: Parameters, { isGo }: SetContext): Map<string, JsonValue> {
+  const merged = new Map(base.values);
+  for (const [key, value] of override.values) {
+    const old = isGo ? merged.get(key) : undefined;
+    if (old && typeof old === "object" && !(isObject(old) && isObject(value))) {
+      for (const name of flatten(old, key).keys()) merged.delete(name);
+    }
+    merged.set(key, mergeValues(old, value));
+  }
+  return merged;
 }

@@ -3,7 +3,7 @@ import { isObject, type JsonValue, stringifyJson } from "../../../../base/json/m
 import { toYaml } from "../../../../base/yaml/mod.ts";
 import { ConversionError } from "../../../fields.ts";
 import { hasGeneratedValue, NeedsExpansion, type Placeholders, quote } from "../../placeholders.ts";
-import { normalizeName } from "../parameters.ts";
+import { formatScalar, normalizeName } from "../parameters.ts";
 
 type Value = JsonValue | undefined;
 
@@ -40,7 +40,7 @@ export class TemplateRenderer {
     // An unknown tag stays, which lets Helm values contain templates.
     return value.replace(/\{\{([^{}]*)\}\}/g, (tag, name) => {
       const found = lookup(name.trim());
-      return found === undefined || typeof found === "object" ? tag : String(found);
+      return found === undefined || typeof found === "object" ? tag : formatScalar(found);
     });
   }
 
@@ -67,7 +67,9 @@ export class TemplateRenderer {
         if (this.placeholders.find(value)?.cel === "item.labels") {
           return `[${this.#call("join", [" ", value])}]`;
         }
-        if (value !== undefined && (typeof value !== "object" || value === null)) return String(value ?? "<no value>");
+        if (value !== undefined && (typeof value !== "object" || value === null)) {
+          return formatScalar(value ?? "<no value>");
+        }
         throw new ConversionError(`no generator provides a single value for {{${node.action.slice(0, 80)}}}`);
       }
       if (hasGeneratedValue(value)) throw new NeedsExpansion(`the template has "${keyword}" on a generated value`);
@@ -104,14 +106,15 @@ export class TemplateRenderer {
   #call(name: string, args: Value[]): Value {
     const { placeholders } = this;
     const last = args.at(-1);
-    const text = String(last ?? "");
+    const text = typeof last === "number" ? formatScalar(last) : String(last ?? "");
     if (name === "normalize") return this.normalize(text);
     if (name === "default" && hasGeneratedValue(last) && typeof last === "string") {
       const cel = placeholders.toCel(last);
-      const optional = placeholders.find(last)?.optional;
+      const { optional, nonZero = [] } = placeholders.find(last) ?? {};
+      const others = nonZero.map((condition) => ` && ${condition}`).join("");
       const fallback = placeholders.toCel(String(args[0]));
       return placeholders.create({
-        cel: `(${optional ? `${optional}.orValue('')` : cel} != '' ? ${cel} : ${fallback})`,
+        cel: `(${optional ? `${optional}.orValue('')` : cel} != ''${others} ? ${cel} : ${fallback})`,
       });
     }
     if ((name === "lower" || name === "upper") && hasGeneratedValue(last)) {
