@@ -2,7 +2,7 @@
 import { cloneJson, type JsonObject } from "../../base/json/mod.ts";
 import { getWave, WAVE_ANNOTATION } from "../argocd/app_of_apps.ts";
 import { convertApplication } from "../argocd/application/application.ts";
-import { addDrafts, draftSet } from "../argocd/application_set/release_set/mod.ts";
+import { addDrafts, draftSet } from "../argocd/application_set/release_set/convert.ts";
 import { type ClusterReference, Clusters } from "../argocd/clusters.ts";
 import type { ProjectContext, Settings } from "../argocd/context.ts";
 import { addExclusions, type Exclusion } from "../argocd/exclusions.ts";

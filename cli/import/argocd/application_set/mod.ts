@@ -1,6 +1,6 @@
 /** Imports an ApplicationSet, with what the local copies of its repositories show. @module */
 import type { Draft } from "../../../../shared/convert/argocd/application_set/release_set/draft.ts";
-import { addDrafts, draftSet, isSet } from "../../../../shared/convert/argocd/application_set/release_set/mod.ts";
+import { addDrafts, draftSet, isSet } from "../../../../shared/convert/argocd/application_set/release_set/convert.ts";
 import { SECRET_TYPE_LABEL } from "../../../../shared/convert/argocd/secret_data.ts";
 import type { Conversion } from "../../../../shared/convert/conversion.ts";
 import type { ArgoContext } from "../context.ts";
