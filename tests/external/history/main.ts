@@ -1,6 +1,9 @@
 /** Implements `deno task test:history`. @module */
 import { join, resolve } from "node:path";
+import { Option } from "commander";
 import { createCommand, integerAtLeast } from "../../../scripts/command.ts";
+import { runInNamespace } from "../switch/argocd/network_namespace.ts";
+import { replayFollowed } from "./followed/replay.ts";
 import { replayGenerated } from "./generated/replay.ts";
 import { replayHistory } from "./replay.ts";
 
@@ -15,28 +18,53 @@ const command = createCommand("test:history", "Replay the commits of a repositor
   .option("--verbose", "print each comment and each change on the cluster")
   .option("--root <DIR>", "folder of a root that generates Releases; fetches the commits by the minute, without plans")
   .option("--values <FILE...>", "values files of the root's chart, relative to it")
-  .option("--namespace <NAME>", "namespace of the root's objects other than Releases (default: default)")
+  .option("--namespace <NAME>", "namespace of the root's objects other than Releases, or Argo CD's with --follow")
   .option("--argocd", "turn the Argo CD Applications that the root's chart generates into Releases")
   .option("--exclude <NAME...>", "Applications that --argocd leaves out")
   .option("--overlay <DIR>", "folder whose files are added to each commit of --root, such as a template for Releases")
+  .option("--follow <FILE>", "Argo CD's first Application and its projects; Argo CD deploys, and Convoy observes")
+  .addOption(new Option("--isolated", "the process has its own network namespace").hideHelp())
   .parse(Deno.args, { from: "user" });
-const { ref, commits, path = [], replace = [], verbose, root, overlay, ...generated } = command.opts();
+const { ref, commits, path = [], replace = [], verbose, root, overlay, follow, isolated, ...generated } = command
+  .opts();
 const resolvePath = (path: string): string => resolve(Deno.env.get("INIT_CWD") ?? ".", path);
 const folder = resolvePath(command.args[0]!);
 const paths = path.map((glob: string) => glob.replace(/^\.\/(?=.)|\/$/g, ""));
 const replacements = replace.map((pair: string) =>
   /^([^=]+)=(.*)$/s.exec(pair)?.slice(1) ?? command.error(`error: --replace ${pair}: write it as FROM=TO`)
 );
-const needsRoot = overlay ? "overlay" : Object.keys(generated)[0];
+if (follow && root) command.error("error: --follow cannot be used with --root");
+const needsRoot = Object.keys({ ...overlay && { overlay }, ...generated }).find((name) =>
+  !follow || !["overlay", "namespace"].includes(name)
+);
 if (!root && needsRoot) command.error(`error: --${needsRoot} needs --root`);
 if (root && (paths.length > 0 || verbose)) command.error("error: --path and --verbose cannot be used with --root");
 if (generated.exclude && !generated.argocd) command.error("error: --exclude needs --argocd");
 
 try {
-  Deno.exit(await (root ? runGenerated() : runPlans()) ? 0 : 1);
+  if (follow && !isolated) {
+    Deno.exit((await runInNamespace(["run", "-A", import.meta.filename!, ...Deno.args, "--isolated"], "inherit")).code);
+  }
+  Deno.exit(await (follow ? runFollowed() : root ? runGenerated() : runPlans()) ? 0 : 1);
 } catch (error) {
   console.error(`error: ${(error as Error).message}`);
   Deno.exit(2);
+}
+
+/** Returns whether the replay has passed. */
+function runFollowed(): Promise<boolean> {
+  const files = { objectsFile: resolvePath(follow), overlay: overlay && resolvePath(overlay) };
+  return replayFollowed({
+    folder,
+    ref,
+    commits,
+    paths,
+    replacements,
+    ...files,
+    namespace: generated.namespace ?? "argocd",
+    isVerbose: verbose,
+    log: console.log,
+  });
 }
 
 /** Returns whether the replay has passed. */

@@ -119,7 +119,7 @@ async function compare(system: System, { differences }: CaseCommit, recorded: Re
 
 /** The cases that the conversion does not get right yet. `CONVOY_PENDING=1` runs them. */
 const PENDING =
-  /^(.*-settings|argocd-(set-matrix-of-files|kustomize-(components|stale-image)|null-in-(values-object|wrapper-chart)|pinned-tag-override-file|set-(file-beside-manifests|folder-with-chart-and-kustomization|gains-generator|loses-element|merge-nested-maps|template-patch-types))|flux-(mistyped-variable|no-variables))$/;
+  /-settings$|^argocd-(kustomize|null|pinned-tag-override|set-file-beside|set-folder-with)|^flux-(mistyped-variable|no-variables)$/;
 
 for (const name of listCases()) {
   const ignore = PENDING.test(name) && !Deno.env.get("CONVOY_PENDING");

@@ -83,7 +83,7 @@ export function writeCommits(folder: string, commits: readonly Commit[]): string
   return runGit(folder, ["rev-list", "--first-parent", "--reverse", "history", "--"]).toString().trim().split("\n");
 }
 
-function runGit(cwd: string, args: string[], input: string | Buffer = ""): Buffer {
+export function runGit(cwd: string, args: string[], input: string | Buffer = ""): Buffer {
   const { status, stdout, stderr, error } = spawnSync("git", args, { cwd, input, maxBuffer: 2 ** 31 });
   if (status !== 0) throw new Error(`git ${args[0]} in ${cwd}: ${error?.message ?? stderr}`);
   return stdout;

@@ -15,7 +15,7 @@ import {
 } from "../../../../shared/kube/client/mod.ts";
 import { targetResource } from "../../../harness/system.ts";
 import { eventually } from "../../../support/base/mod.ts";
-import { startControlPlane } from "../../kube/control_plane.ts";
+import { type ControlPlane, startControlPlane } from "../../kube/control_plane.ts";
 import { denyExtensions, findAppliedFields, isHook } from "../cluster.ts";
 import { type LiveObject, StandIns } from "../stand_ins.ts";
 import type { Application } from "./oracle.ts";
@@ -42,16 +42,18 @@ export class Target {
   readonly #mapper: RestMapper;
 
   private constructor(
+    readonly plane: ControlPlane,
     readonly kubeconfig: string,
     readonly version: string,
-    private readonly client: KubeClient,
+    readonly client: KubeClient,
     private readonly standIns: StandIns,
   ) {
     this.#mapper = createRestMapper(client, { clock: systemClock, refreshMs: 0 });
   }
 
-  static async start(stack: AsyncDisposableStack): Promise<Target> {
+  static async start(stack: AsyncDisposableStack, auditRules?: object[]): Promise<Target> {
     const plane = await startControlPlane({
+      ...auditRules && { auditRules },
       // The accounts and priority classes may come from another repository.
       apiServerFlags: [
         "--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook,ServiceAccount,Priority",
@@ -69,7 +71,7 @@ export class Target {
     const standIns = stack.use(new StandIns(client));
     standIns.bindPods();
     const { gitVersion } = await client.raw<{ gitVersion: string }>({ method: "GET", path: "/version" });
-    return new Target(await Deno.readTextFile(plane.kubeconfig), gitVersion, client, standIns);
+    return new Target(plane, await Deno.readTextFile(plane.kubeconfig), gitVersion, client, standIns);
   }
 
   /** Creates the namespaces and the CRDs that an application needs, as a cluster's administrators would have. */
@@ -78,9 +80,7 @@ export class Target {
       await this.client.create(DEFINITIONS, manifest, { fieldManager }).catch(describeRejection);
     }
     for (const manifest of application.objects) {
-      const { group, version, kind } = parseType(manifest);
-      const isCustom = group.includes(".") && !group.endsWith(".k8s.io");
-      if (isCustom && !await this.#mapper.resourceFor({ group, version, kind })) await this.#define(manifest);
+      await this.define(manifest);
       const name = (await this.#locate(manifest, application))?.key.namespace;
       if (!name || this.#namespaces.has(name)) continue;
       this.#namespaces.add(name);
@@ -89,9 +89,11 @@ export class Target {
     }
   }
 
-  /** Adds the kind, or another version of it, with a schema that accepts anything. */
-  async #define(manifest: Manifest): Promise<void> {
-    const { group, version, kind } = parseType(manifest);
+  /** Adds a missing custom kind, or another version of it, with a schema that accepts anything. */
+  async define(type: Pick<Manifest, "apiVersion" | "kind">): Promise<void> {
+    const { group, version, kind } = parseType(type);
+    const isCustom = group.includes(".") && !group.endsWith(".k8s.io");
+    if (!isCustom || await this.#mapper.resourceFor({ group, version, kind })) return;
     const plural = `${kind.toLowerCase()}s`;
     const name = `${plural}.${group}`;
     const existing = await ignoreNotFound(this.client.get<LiveObject>(DEFINITIONS, { name }));
@@ -180,7 +182,9 @@ export class Target {
   }
 }
 
-function parseType({ apiVersion, kind }: Manifest): { group: string; version: string; kind: string } {
+function parseType(
+  { apiVersion, kind }: Pick<Manifest, "apiVersion" | "kind">,
+): { group: string; version: string; kind: string } {
   const [version, group = ""] = apiVersion.split("/").reverse();
   return { group, version: version!, kind };
 }

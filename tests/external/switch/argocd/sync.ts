@@ -50,6 +50,8 @@ export async function syncArgoCd(
         one,
       ) => [one.metadata.uid, getField(one, "spec"), getField(one, "status", "operationState", "startedAt")]),
     );
+  const readStart = (one: Application): string => `${one.metadata.uid} ${one.status?.operationState?.startedAt}`;
+  const starts = new Set(applications.map(readStart));
   for (let before = ""; before !== summarize();) {
     before = summarize();
     for (const set of sets) {
@@ -60,7 +62,8 @@ export async function syncArgoCd(
       }, { subresource: "status" }));
       await patch(APPLICATION_SETS, set, { metadata: { annotations: { [REFRESH_SET]: crypto.randomUUID() } } });
     }
-    for (const application of applications.filter(isAffected)) {
+    // Right after a sync, the status can still be that of the comparison before it.
+    for (const application of applications.filter((one) => isAffected(one) || !starts.has(readStart(one)))) {
       await patch(APPLICATIONS, application, { metadata: { annotations: { [REFRESH]: "normal" } } });
     }
     ({ sets, applications } = await eventually(readIdle, { on: "Argo CD", timeout: TIMEOUT, every: 500 }));
