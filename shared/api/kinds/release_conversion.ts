@@ -73,7 +73,7 @@ export const convertedFrom = z.object({
     "Why the object cannot be converted. The rest of the spec is that of its last conversion, and no new revision is rendered.",
   ),
   inputs: text(64).optional().describe(
-    "With error, a digest of the files of its last successful build. A commit that edits one of them thereby changes this Release.",
+    "With error, a digest of the object and of its files. A commit that edits them thereby changes this Release.",
   ),
 }).describe("The Argo CD or Flux object that the Release stands for. Set by a root with render.convert.");
 

@@ -143,8 +143,7 @@ function describe(from: InputObject): string {
 }
 
 function describeFailure(following: Following, { from, error }: Outcome): Pick<ConvertedFrom, "error" | "inputs"> {
-  const inputs = following.digestInputs(from);
-  return { error: limit(`Cannot convert ${describe(from)}: ${error}`), ...inputs && { inputs } };
+  return { error: limit(`Cannot convert ${describe(from)}: ${error}`), inputs: following.digestInputs(from) };
 }
 
 /** The template of a ReleaseSet would evaluate `${{`. */

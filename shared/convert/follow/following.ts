@@ -11,9 +11,10 @@ import {
   releaseSpec,
 } from "../../api/mod.ts";
 import { parseJson, stringifyJson } from "../../base/json/mod.ts";
-import { getField } from "../../base/json_fields/mod.ts";
+import { getField, objectItems } from "../../base/json_fields/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import { sha256 } from "../../hub/mod.ts";
+import { cleanPath } from "../../render/pipeline/mod.ts";
 import { type BuiltFolder, type Checkout, normalizeGitUrl } from "../checkout.ts";
 import { Collector, type OutputOptions } from "../collector.ts";
 import type { Naming, OutputObject } from "../conversion.ts";
@@ -105,10 +106,16 @@ export class Following extends Collector {
     return this.#earlierOutlines.get(getObjectKey(object));
   }
 
-  /** Returns a digest of the current files at the paths of the object's last successful build, if it has had one. */
-  digestInputs(from: InputObject): string | undefined {
-    const files = this.recall(from)?.paths?.flatMap((path) => this.checkout.listFiles(path));
-    return files && sha256(JSON.stringify(files.map(({ path, digest }) => [path, digest]))).slice(0, 16);
+  /** Returns a digest of an object, of its folders, and of the files that its last successful build has read. */
+  digestInputs(from: InputObject): string {
+    const { spec = null } = from.object;
+    const sources = objectItems([getField(spec, "source") ?? null, getField(spec, "sources") ?? null].flat())
+      .filter(({ repoURL, targetRevision }) => this.isFollowed(String(repoURL), String(targetRevision || "HEAD")));
+    // A Kustomization may name the root of any repository.
+    const folders = [...sources.map(({ path }) => path), cleanPath(String(getField(spec, "path") ?? "")) || undefined];
+    const paths = this.recall(from)?.paths ?? folders.filter((path) => typeof path === "string");
+    const files = paths.flatMap((path) => this.checkout.listFiles(path)).map(({ path, digest }) => [path, digest]);
+    return sha256(stringifyJson([spec, files])).slice(0, 16);
   }
 
   encodeOutlines(): string | undefined {

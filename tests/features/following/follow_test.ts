@@ -3,6 +3,7 @@ import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { REDACTED } from "../../../shared/convert/credentials.ts";
 import { ARGO_REPOSITORY, FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
 import { FollowingRoot, testFollowing } from "../../support/following/root.ts";
+import { application, documents } from "../../support/import/argocd.ts";
 
 async function readTags(root: FollowingRoot): Promise<Record<string, unknown>> {
   const specs = Object.entries(await root.listSpecs());
@@ -85,4 +86,18 @@ testFollowing("a value that the root does not store is named as a difference", A
   const specs = await root.listSpecs();
   assert.match(String(specs["cart.c1"]!.convertedFrom!.differences), /in place of a credential/);
   assert.equal(specs["pay.c1"]!.convertedFrom!.differences, undefined);
+});
+
+const PLUGIN = documents(application("legacy", { plugin: { name: "tanka" } }));
+testFollowing("a plan does not pass an edit of an application that was never converted in silence", {
+  ...ARGO_REPOSITORY,
+  files: { ...ARGO_REPOSITORY.files, "root/templates/legacy.yaml": PLUGIN, "legacy/main.jsonnet": "{}" },
+}, async ({ fleet }) => {
+  const listNotChecked = async (changes: Record<string, string>): Promise<unknown[]> =>
+    (await fleet.plan(changes)).notChecked.map(({ subject }) => subject?.name);
+  assert.deepEqual(await listNotChecked({ "legacy/main.jsonnet": "[]" }), ["legacy.c1"]);
+  assert.deepEqual(await listNotChecked({ "root/templates/legacy.yaml": PLUGIN.replace("shop", "new") }), [
+    "legacy.c1",
+  ]);
+  assert.deepEqual(await listNotChecked({ "root/tags/cart": "2" }), []);
 });
