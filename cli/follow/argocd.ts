@@ -22,7 +22,8 @@ import { readSecretEntries, reduceObject, reduceSecret } from "./redact.ts";
 const RELEVANT_KEYS: Record<string, RegExp> = {
   [SETTINGS]:
     /^(resource\.(?!links|customizations\.(actions|ignoreResourceUpdates))|application\.(?!links)|kustomize\.|helm\.(?!repositories)|jsonnet\.|timeout\.reconciliation$|cluster\.|globalProjects$|installationID$)/,
-  [PARAMETERS]: /^(applicationsetcontroller\.|application\.|controller\.(sync|diff)\.|reposerver\.enable\.git\.)/,
+  [PARAMETERS]:
+    /^(applicationsetcontroller\.|application\.|controller\.(sync|diff)\.|reposerver\.(enable\.git|include\.hidden)\.)/,
 };
 const PUBLIC_KEY =
   /^(name|server|url|type|project|namespaces|clusterResources|shard|enableOCI|enableLfs|insecure|insecureOCIForceHttp|forceHttpBasicAuth|useAzureWorkloadIdentity)$/;

@@ -44,14 +44,14 @@ testFollowing(
 );
 
 testFollowing("a plan shows new differences from the tool, and names the known ones", ARGO_REPOSITORY, async (root) => {
-  const ignore = "  ignoreDifferences: [{kind: ConfigMap, jsonPointers: [/data/other]}]\n";
-  const change = { [TEMPLATE]: ARGO_REPOSITORY.files[TEMPLATE]!.replace("  source:", `${ignore}  source:`) };
+  const options = "syncPolicy: {syncOptions: [Replace=true], ";
+  const change = { [TEMPLATE]: ARGO_REPOSITORY.files[TEMPLATE]!.replace("syncPolicy: {", options) };
   const added = formatPlanText(await root.fleet.plan(change));
-  assert.match(added, /cart, pay on c1\n(.*\n)? +- New difference from Argo CD: spec.ignoreDifferences/);
+  assert.match(added, /cart, pay on c1\n(.*\n)? +- New difference from Argo CD: spec.syncPolicy/);
   assert.doesNotMatch(added, /convertedFrom|differences:/);
   await root.push(change);
   const known = formatPlanText(await root.fleet.plan({ "root/tags/cart": "2" }));
-  assert.match(known, /cart on c1\n +- Argo CD may deploy something else \(1 known difference\): spec.ignore/);
+  assert.match(known, /cart on c1\n +- Argo CD may deploy something else \(1 known difference\): spec.syncPolicy/);
   assert.doesNotMatch(known, /pay/);
 });
 
