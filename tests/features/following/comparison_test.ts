@@ -117,13 +117,8 @@ async function compare(system: System, { differences }: CaseCommit, recorded: Re
   }
 }
 
-/** The cases that the conversion does not get right yet. `CONVOY_PENDING=1` runs them. */
-const PENDING =
-  /-settings$|^argocd-(kustomize|null|pinned-tag-override|set-file-beside|set-folder-with)|^flux-(mistyped-variable|no-variables)$/;
-
 for (const name of listCases()) {
-  const ignore = PENDING.test(name) && !Deno.env.get("CONVOY_PENDING");
-  Deno.test(`${name}: ${readCase(name).description}`, { ignore }, async () => {
+  Deno.test(`${name}: ${readCase(name).description}`, async () => {
     await using system = await startVirtualSystem();
     const { url } = system.repository;
     const input = readCase(name, url);
