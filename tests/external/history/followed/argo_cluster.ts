@@ -8,7 +8,7 @@ import { targetResource } from "../../../harness/system.ts";
 import { formatId, getId, type RecordedApplication } from "../../../support/comparison/cases.ts";
 import { create } from "../../../support/switch/argocd.ts";
 import { startArgoCd } from "../../switch/argocd/controllers.ts";
-import { type Application, syncArgoCd } from "../../switch/argocd/sync.ts";
+import { type Application, readResult, syncArgoCd } from "../../switch/argocd/sync.ts";
 import { applyObjects } from "../../switch/comparison/record.ts";
 import { Target } from "../generated/target.ts";
 import { isWithin } from "../generated/work_tree.ts";
@@ -74,20 +74,23 @@ export class ArgoCluster {
     );
   }
 
-  /** Refreshes the Applications that read one of the changed files, and waits for Argo CD. Returns the results by ID. */
-  async sync(paths: readonly string[]): Promise<Map<string, ArgoResult>> {
-    const { client } = this.target;
+  /** Refreshes the Applications that read one of the changed files, and waits for their syncs. */
+  async sync(paths: readonly string[]): Promise<void> {
     const isAffected = (application: Application): boolean =>
       listInputs(application).some((input) => paths.some((path) => isWithin(path, input)));
-    const results = await syncArgoCd(client, isAffected);
-    const { items } = await client.list<Application>(APPLICATIONS);
+    await syncArgoCd(this.target.client, isAffected);
+  }
+
+  /** Returns the results by ID. On a busy machine, Argo CD can report objects as out of sync for a while after a sync. */
+  async readResults(): Promise<Map<string, ArgoResult>> {
+    const { items } = await this.target.client.list<Application>(APPLICATIONS);
     return new Map(items.map((application) => {
       const { spec, status } = application;
       const id = getId({ ...application, kind: APPLICATIONS.kind });
       const source = [spec.source, ...spec.sources ?? []].find((one) => one?.chart);
       const differing = status?.resources?.filter((one) => one.status === "OutOfSync" && !one.requiresPruning) ?? [];
       return [id, {
-        ...results[id]!,
+        ...readResult(application),
         isRendered: ["Synced", "OutOfSync"].includes(status?.sync?.status ?? ""),
         remoteChart: source && `${source.chart} ${getString(source, "targetRevision")}`,
         outOfSync: differing.map(({ kind, namespace, name }) => formatId(kind, namespace, name)).sort(),

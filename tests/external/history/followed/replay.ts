@@ -73,7 +73,8 @@ class Replay {
 
   async install(step: Step): Promise<State> {
     const { cluster, history, system } = this.setup;
-    const argo = await cluster.sync([]);
+    await cluster.sync([]);
+    const argo = await cluster.readResults();
     const unavailable = [...argo].filter(([, one]) => one.remoteChart && !one.isRendered).map(([id]) => id);
     this.#log(`Argo CD has ${argo.size} Applications at ${step.title}`);
     this.#log(`The charts of ${unavailable.length} are unavailable: ${unavailable.join(", ")}`);
@@ -85,7 +86,7 @@ class Replay {
     // Polls would fetch a commit at a time that differs between runs.
     const body = { spec: { interval: "24h" } };
     await system.client.patch(GIT_REPOSITORIES, { namespace: NS, name: this.#source }, { type: "merge", body });
-    const state = await this.#untilAgreed(step, argo, undefined, SECONDS.install);
+    const state = await this.#untilAgreed(step, undefined, SECONDS.install);
     this.#log(`Convoy observes ${state.convoy.size} Releases`);
     if (this.options.isVerbose) this.options.log((await this.#run("status")).out);
     return state;
@@ -98,11 +99,12 @@ class Replay {
     const flags = ["--ref=change", "--check", "--summary", `--timeout=${SECONDS.command}`];
     const plan = await this.#run("plan", this.#source, ...flags);
     await history.moveBranch("main", step);
-    const [argo] = await Promise.all([
+    await Promise.all([
       cluster.sync(step.paths),
       this.#require("sync", `gitrepository/${this.#source}`),
     ]);
-    const state = await this.#untilAgreed(step, argo, before, SECONDS.commit);
+    const state = await this.#untilAgreed(step, before, SECONDS.commit);
+    const { argo } = state;
     const synced = [...argo].filter(([id, { syncedAt }]) => syncedAt !== before.argo.get(id)?.syncedAt);
     const refused = [...argo].filter(([id, { refusal }]) => refusal && !before.argo.get(id)?.refusal);
     // The change of an application that was already broken can be rejected or not.
@@ -134,18 +136,18 @@ class Replay {
     return deployed > 0 && dryRuns > 0 && mistakes === 0;
   }
 
-  async #untilAgreed(step: Step, argo: State["argo"], before: State | undefined, seconds: number): Promise<State> {
-    const { system } = this.setup;
+  async #untilAgreed(step: Step, before: State | undefined, seconds: number): Promise<State> {
+    const { cluster, system } = this.setup;
     await system.until(
       ROOT,
       ({ status }) => Boolean(status?.source?.revision.endsWith(step.sha) && status.appliedGeneration),
       `the commit ${step.title}`,
       SECONDS.command * 1000,
     );
-    let state: State = { argo, convoy: new Map() };
+    let state: State = { argo: new Map(), convoy: new Map() };
     let found: string[] = [];
     await eventually(async () => {
-      state = { argo, convoy: await readObservations(system.client) };
+      state = { argo: await cluster.readResults(), convoy: await readObservations(system.client) };
       found = listDisagreements(state, before);
       return found.every((one) => this.#known.includes(one));
     }, { timeout: seconds * 1000, every: 1_000 }).catch(() => {});

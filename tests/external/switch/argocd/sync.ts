@@ -68,16 +68,19 @@ export async function syncArgoCd(
     }
     ({ sets, applications } = await eventually(readIdle, { on: "Argo CD", timeout: TIMEOUT, every: 500 }));
   }
-  const describe = (
-    kind: string,
-    { metadata }: KubeObject,
-    objects: string[],
-    refusal: string | undefined,
-  ) => [formatId(kind, metadata.namespace, metadata.name), { objects: objects.sort(), ...refusal && { refusal } }];
+  const format = (kind: string, { metadata }: KubeObject): string => formatId(kind, metadata.namespace, metadata.name);
   return Object.fromEntries([
-    ...sets.map((set) => describe("ApplicationSet", set, [], findSetError(set))),
-    ...applications.map((one) => describe("Application", one, listRendered(one), findRefusal(one))),
+    ...sets.map((set) => [format("ApplicationSet", set), describe([], findSetError(set))]),
+    ...applications.map((one) => [format("Application", one), readResult(one)]),
   ]);
+}
+
+export function readResult(application: Application): RecordedApplication {
+  return describe(listRendered(application), findRefusal(application));
+}
+
+function describe(objects: string[], refusal: string | undefined): RecordedApplication {
+  return { objects: objects.sort(), ...refusal && { refusal } };
 }
 
 function isRetrying({ status }: Application): boolean {
