@@ -50,6 +50,9 @@ function affectsRef(ref: Entry["ref"], { refs, defaultBranch }: Push): boolean {
   // Any push may add a pinned commit that was previously missing.
   if (ref.commit !== undefined) return true;
   if (ref.name !== undefined) return refs.has(ref.name);
+  if (ref.branchOrTag && ["heads", "tags"].some((kind) => refs.has(`refs/${kind}/${ref.branch ?? ref.tag}`))) {
+    return true;
+  }
   if (ref.tag !== undefined) return refs.has(`refs/tags/${ref.tag}`);
   if (ref.semver !== undefined) return [...refs].some((name) => name.startsWith("refs/tags/"));
   if (ref.branch !== undefined) return refs.has(`refs/heads/${ref.branch}`);

@@ -31,10 +31,21 @@ export function reportDifferences(findings: Findings, before: Release | undefine
   for (const text of differences.filter((text) => !known.includes(text))) {
     findings.add("Note", undefined, `New difference from ${tool}: ${text}`);
   }
-  if (known.length === 0 || !findings.prediction.isChanged) return;
-  const brief = known.map((text) => text.length > BRIEF_LENGTH ? `${text.slice(0, BRIEF_LENGTH)}…` : text);
+  if (!findings.prediction.isChanged) return;
+  const brief = (texts: readonly string[]): string =>
+    formatList(texts.map((text) => text.length > BRIEF_LENGTH ? `${text.slice(0, BRIEF_LENGTH)}…` : text), 2);
+  // They have the differences that only a render can see.
+  const { warnings = [] } = before?.status ?? {};
+  if (warnings.length > 0) {
+    findings.add(
+      "Note",
+      undefined,
+      `${formatCount(warnings.length, "warning")} before this change: ${brief(warnings)}`,
+    );
+  }
+  if (known.length === 0) return;
   const title = `${tool} may deploy something else (${formatCount(known.length, "known difference")})`;
-  findings.add("Note", undefined, `${title}: ${formatList(brief, 2)}`);
+  findings.add("Note", undefined, `${title}: ${brief(known)}`);
 }
 
 /**

@@ -24,6 +24,8 @@ interface Tag {
  */
 export function refPatterns(ref: RefSpec): string[] | undefined {
   if (ref.commit !== undefined) return undefined;
+  const either = ref.branchOrTag && (ref.branch ?? ref.tag);
+  if (either) return [...refPatterns({ branch: either })!, ...refPatterns({ tag: either })!];
   if (ref.branch !== undefined) return [`refs/heads/${checkName(ref.branch, "branch")}`];
   if (ref.tag !== undefined) {
     const tag = checkName(ref.tag, "tag");
@@ -77,6 +79,11 @@ function parseRefs(text: string): { refs: Map<string, string>; head: string | un
 export function pickRef(ref: RefSpec, text: string): ResolvedRef[] {
   if (ref.commit !== undefined) return [{ name: "", ref: "", commit: ref.commit }];
   const { refs, head } = parseRefs(text);
+  if (ref.branchOrTag) {
+    const { branch, tag } = ref;
+    if (branch && !refs.has(`refs/heads/${branch}`) && peelTag(refs, branch)) ref = { tag: branch };
+    if (tag && !peelTag(refs, tag) && refs.has(`refs/heads/${tag}`)) ref = { branch: tag };
+  }
   if (ref.branch !== undefined) {
     const commit = refs.get(`refs/heads/${ref.branch}`);
     if (!commit) throw refNotFound(`the branch "${ref.branch}"`, "push it or correct spec.ref.branch");

@@ -57,6 +57,9 @@ export const gitRepositorySpec = z.object({
         pattern("^refs/[^/]+/.", "must be a full ref such as refs/pull/42/head"),
         forbidPattern("[.][.]|//|[ ~^:?*@]|[[]|(/|[.]|[.]lock)$", "must be a full ref such as refs/pull/42/head"),
       ).optional().describe("Any ref by its full name, such as refs/pull/42/head."),
+      branchOrTag: z.boolean().optional().describe(
+        "If branch or tag does not exist, uses the tag or the branch of that name, as Argo CD does.",
+      ),
     }),
     oneOf(["branch", "tag", "semver", "commit", "name"], 0),
   ).optional().describe("The Git reference to fetch. Defaults to the remote's HEAD."),

@@ -59,8 +59,10 @@ class TreeWalker {
   readonly #namespace: string | undefined;
 
   constructor(private readonly following: Following) {
-    const settings = following.external.find(({ object }) => getConfigurationType(object) === "settings");
-    this.#namespace = (settings && getNamespacedName(settings.object).namespace) || undefined;
+    const objects = following.external.map(({ object }) => object);
+    // Without its settings, Argo CD is assumed to run next to its first object, so that adding them renames nothing.
+    const neighbor = objects.find((object) => getConfigurationType(object) === "settings") ?? objects.find(isReplaced);
+    this.#namespace = (neighbor && getNamespacedName(neighbor).namespace) || undefined;
   }
 
   async walk(): Promise<ArgoTree> {

@@ -65,3 +65,14 @@ testFollowing("only what differs from Argo CD is named", {
   assert.match(project!, /^AppProject argocd\/shop in root\/apps.yaml: its restrictions \(destinations\) do not limit/);
   assert.deepEqual(others, []);
 });
+
+const inNamespace = { namespace: "gitops" };
+
+testFollowing("without its settings, Argo CD is taken to run next to the first Application", {
+  tool: "ArgoCD",
+  url: REPO_URL,
+  objects: [application("root", {}, {}, inNamespace)],
+  files: { "root/apps.yaml": documents(app("web", inNamespace)), "web/web.yaml": configMap("web", { a: "1" }) },
+}, async (root) => {
+  assert.deepEqual(Object.keys(await root.listSpecs()), ["web.c1"]);
+});

@@ -1,7 +1,7 @@
 /** Converts the `repoURL`, `targetRevision`, `path` and `chart` of an Application's source. @module */
 import { posix } from "node:path";
 import type { JsonObject } from "../../../base/json/mod.ts";
-import { type ApplicationContext, getHintImpact } from "../context.ts";
+import type { ApplicationContext } from "../context.ts";
 import type { Fields } from "../../fields.ts";
 import { compact } from "../values.ts";
 
@@ -83,13 +83,15 @@ function convertRevision(
     source.fail("targetRevision", "looks like an abbreviated commit: use the full SHA, or refs/tags/NAME for a tag");
   }
   const isTag = /^v?\d+\.\d+(\.\d+)?([-+].*)?$|[-/_]v?\d+\.\d+\.\d+(-.*)?$/.test(revision);
+  const ref = isTag ? { tag: revision } : { branch: revision };
+  // Nobody corrects the guess of a following root. The name of an imported source depends on its spec, so that stays.
+  if (context.isFollowed) return { ...ref, branchOrTag: true };
   if (!/^(main|master|v?\d+\.\d+\.\d+([-+].*)?)$/.test(revision)) {
     const [assumed, other] = isTag ? ["tag", "branch"] : ["branch", "tag"];
     source.note(
       "targetRevision",
       `assumed to be a ${assumed}: if it is a ${other}, change the GitRepository's spec.ref`,
-      getHintImpact(context),
     );
   }
-  return isTag ? { tag: revision } : { branch: revision };
+  return ref;
 }

@@ -25,7 +25,10 @@ export function findArgoDifferences(objects: readonly Unstructured[]): RenderPro
   const byText = new Map<string, string[]>();
   for (const object of objects) {
     const { group, kind } = getGroupVersionKind(object);
-    const texts = unsupportedAnnotations(object).filter((text) => text.startsWith("argocd.argoproj.io/"));
+    const texts = unsupportedAnnotations(object).filter((text) =>
+      // A CronJob is never unhealthy in Convoy.
+      text.startsWith("argocd.argoproj.io/") && !(kind === "CronJob" && text.includes("/ignore-healthcheck"))
+    );
     if (group === "argoproj.io" && ["Application", "ApplicationSet"].includes(kind)) {
       texts.push("this app of apps is not converted, so it needs its own root (convoy bootstrap --from argocd)");
     }
