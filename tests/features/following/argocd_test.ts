@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { RELEASE_INVENTORIES } from "../../../shared/api/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
+import { formatPlanText } from "../../../shared/api/plan/mod.ts";
+import { ARGO_REPOSITORY } from "../../support/following/repositories.ts";
 import { testFollowing } from "../../support/following/root.ts";
 import { application, argoObject, documents, REPO_URL } from "../../support/import/argocd.ts";
 
@@ -75,4 +77,13 @@ testFollowing("without its settings, Argo CD is taken to run next to the first A
   files: { "root/apps.yaml": documents(app("web", inNamespace)), "web/web.yaml": configMap("web", { a: "1" }) },
 }, async (root) => {
   assert.deepEqual(Object.keys(await root.listSpecs()), ["web.c1"]);
+});
+
+testFollowing("a plan names a difference that only the render sees", ARGO_REPOSITORY, async (root) => {
+  const object = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "big-{{ .Release.Name }}", annotations } };
+  const change = { "charts/app/templates/big.yaml": JSON.stringify(object) };
+  assert.match(formatPlanText(await root.fleet.plan(change)), /Replace=true is not supported/);
+  await root.push(change);
+  const later = formatPlanText(await root.fleet.plan({ "root/tags/cart": "2" }));
+  assert.match(later, /1 warning before this change: ConfigMap "big-cart": .*Replace=true/);
 });
