@@ -158,7 +158,9 @@ export function checkEmptyRender(
 ): Blocked | undefined {
   const isEmpty = selectManagedObjects(objects).length === 0 &&
     !objects.some((o) => isPrerequisite(o) || isSyncHook(o));
-  if (!isEmpty || spec.allowEmpty) return undefined;
+  // Flux accepts an empty folder, and a converted one may have had only Flux's objects. Observing deletes nothing.
+  const isLeftToFlux = spec.observeOnly && spec.convertedFrom?.kind === "Kustomization";
+  if (!isEmpty || spec.allowEmpty || isLeftToFlux) return undefined;
   const problem = `${path} of ${revision} has no objects${objects.length > 0 ? " other than hooks" : ""}`;
   return new Blocked("EmptyRender", `${problem}; nothing is deleted. Correct ${EMPTY_RENDER_HINT}`);
 }

@@ -4,6 +4,7 @@ import { REDACTED } from "../../../shared/convert/credentials.ts";
 import { ARGO_REPOSITORY, FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
 import { FollowingRoot, testFollowing } from "../../support/following/root.ts";
 import { application, documents } from "../../support/import/argocd.ts";
+import { flux, kustomization } from "../../support/import/flux_repository.ts";
 
 async function readTags(root: FollowingRoot): Promise<Record<string, unknown>> {
   const specs = Object.entries(await root.listSpecs());
@@ -101,3 +102,19 @@ testFollowing("a plan does not pass an edit of an application that was never con
   ]);
   assert.deepEqual(await listNotChecked({ "root/tags/cart": "2" }), []);
 });
+
+const TENANT = documents(
+  flux("source", "GitRepository", "team", { url: FLUX_REPOSITORY.url, ref: { branch: "team" } }),
+  kustomization("team", { path: "./pay", sourceRef: { kind: "GitRepository", name: "team" } }),
+);
+testFollowing(
+  "a Kustomization of another branch with only Flux's objects is no failure",
+  FLUX_REPOSITORY,
+  async (root) => {
+    await root.fleet.platform.sources.commitToBranch("team", { "pay/release.yaml": fluxChart("team", "1") });
+    await root.push({ "clusters/prod/team.yaml": TENANT });
+    const status = await root.fleet.output("status team");
+    assert.match(status, /Matching/);
+    assert.match(status, /need their own root/);
+  },
+);
