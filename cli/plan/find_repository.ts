@@ -37,12 +37,24 @@ export async function findRepository(
   if (first && matches.every(({ spec }) => spec.url === first.spec.url && equalJson(spec.ref, first.spec.ref))) {
     return first;
   }
+  const closest = matches === followed ? await findClosest(checkout!, followed) : undefined;
+  if (closest) return closest;
   const names = (first ? matches : all).map(({ metadata }) => metadata.name);
   const cause = first ? "several match the checkout's remotes" : "none matches a remote of a checkout in this folder";
   throw new Error(
     `Cannot select a GitRepository in namespace "${namespace}": ${cause}. ` +
       `Run "convoy plan NAME" with one of ${formatNames(names, 10)}`,
   );
+}
+
+/** Returns the one whose branch is the fewest commits away from the checkout, unless that is a tie. */
+async function findClosest(checkout: Checkout, repositories: GitRepository[]): Promise<GitRepository | undefined> {
+  const distances = await Promise.all(repositories.map(({ spec }) => {
+    const range = `HEAD...refs/remotes/origin/${spec.ref?.branch ?? "HEAD"}`;
+    return checkout.read("rev-list", "--count", range, "--").then(Number, () => Infinity);
+  }));
+  const closest = repositories.filter((_, index) => distances[index] === Math.min(...distances));
+  return closest.length === 1 ? closest[0] : undefined;
 }
 
 /** Returns the GitRepositories whose URL is a remote of the checkout, or the checkout itself. */

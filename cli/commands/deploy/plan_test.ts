@@ -1,5 +1,6 @@
 /** Tests what `convoy plan` sends for real checkouts, and how it exits. The tests finish the Plans themselves. */
 import assert from "node:assert/strict";
+import { FOLLOWED_LABEL } from "../../common/followed_source.ts";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { API_VERSION, GIT_REPOSITORIES, type Plan, PLANS } from "../../../shared/api/mod.ts";
@@ -162,6 +163,21 @@ test("selects the GitRepository by the remotes, and treats the commits of a fork
   await fixture.addRepository("stable", { url, ref: { branch: "stable" } });
   await fixture.expectFailure(/several match.* one of shop, stable$/, "-f", clone.folder);
   await fixture.expectFailure(/none matches.* one of apps, shop, stable$/, "-f", fixture.dir);
+});
+
+test("of several followed branches, it selects the closest", async (fixture) => {
+  const clone = await fixture.clone();
+  const url = "https://git.example.com/team/shop";
+  await clone.git("remote", "set-url", "origin", url);
+  await clone.git("update-ref", "refs/remotes/origin/team", await clone.commit({ c: "team" }));
+  for (const branch of ["main", "team"]) {
+    await fixture.addRepository(branch, { url, ref: { branch } });
+    const body = { metadata: { labels: { [FOLLOWED_LABEL]: "true" } } };
+    await fixture.client.patch(GIT_REPOSITORIES, { namespace: "default", name: branch }, { type: "merge", body });
+  }
+  assert.equal((await fixture.send(clone.folder))[0], "team");
+  await clone.git("checkout", "origin/main");
+  assert.equal((await fixture.send(clone.folder))[0], "main");
 });
 
 test("--ref accepts the names of a clone, and warns about commits that it omits", async (fixture) => {
