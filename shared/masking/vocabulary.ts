@@ -76,8 +76,8 @@ const WORDS: ReadonlySet<string> = new Set(
   subnet subresource subscription subset substitute substitution succeed success successful such sufficient suffix
   supply support sure suspend switchover symbol sync synchronize syntax system tab table tag taint take target task
   tcp template temporarily temporary tenant terminal terminate termination test text than that the their them then
-  there these they this those threshold throttle throttled through time timeout timestamp tls to together token
-  tolerate tolerated toleration too top top-level topic topology total tpl track traffic transaction transformer
+  there these they this those threshold throttle throttled through time timeout timestamp tls to together token told
+  tolerate tolerated toleration too tool top top-level topic topology total tpl track traffic transaction transformer
   transient transition transport tried trigger trim true truncate trust try twice two type udp uid unable unauthorized
   unavailability unavailable undefined under underscore unexpected unhealthy uninstall unique unit unknown unless
   unmarshal unreachable unready unrecoverable unschedulable unset unsuccessful unsupported unterminated until

@@ -161,3 +161,21 @@ Deno.test("observing children are added, removed and exchange objects", async ()
   ]);
   assert.doesNotMatch(readText(removed), /confirm/);
 });
+
+Deno.test("a rejected selector is named as immutable, and its revert restarts nothing", async () => {
+  const renamed = deployment("web").replaceAll("app: web", "app: renamed");
+  await using system = await startWithFiles({ "web/web.yaml": deployment("web") });
+  await deployAs(system, Object.values(TOOLS)[0]!, [deployment("web")]);
+  await observe(system, "web");
+  const rejected = await planChange(system, { "web/web.yaml": renamed });
+  assertPlan(rejected, "Failing", ["Reject Deployment/web"]);
+  assert.match(readText(rejected), /spec.selector cannot be updated in place/);
+
+  await using merged = await startWithFiles({ "web/web.yaml": renamed });
+  await deployAs(merged, Object.values(TOOLS)[0]!, [deployment("web")]);
+  await observe(merged, "web");
+  await merged.until("web", (release) => hasCondition(release, "InSync", "False"), "the comparison");
+  const revert = await planChange(merged, { "web/web.yaml": deployment("web") });
+  assert.notEqual(readPlanVerdict(revert), "Failed");
+  assert.deepEqual(revert.releases[0]!.consequences.filter(({ type }) => type === "Restart"), []);
+});

@@ -21,7 +21,7 @@ import { findLive } from "../../../../shared/release/changes/live.ts";
 import { predictRestart } from "../../../../shared/release/diff/mod.ts";
 import { type ObjectPreview, orUnknown } from "../../../../shared/release/preview/object_preview.ts";
 import { selectManagedObjects } from "../../../../shared/render/pipeline/mod.ts";
-import { entryId } from "../../../../shared/status/inventory/mod.ts";
+import { entryId, monitoredEntries } from "../../../../shared/status/inventory/mod.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { locateManifest } from "./creations.ts";
 
@@ -81,6 +81,9 @@ export async function predictObservedRestarts(
   const findBase = createManifestFinder(before, ctx.release);
   const findNext = createManifestFinder(merged.candidate, ctx.release);
   const results = new Map(previews.map((preview) => [entryId(preview.key), preview]));
+  const drifted = new Set(
+    monitoredEntries(ctx.inventory()).filter(({ drift }) => drift && drift.state !== "InSync").map(entryId),
+  );
   const workloads = selectManagedObjects(merged.shown).filter((object) => getField(object, "spec", "template", "spec"));
   const found = await mapLimit(workloads, async (manifest): Promise<Consequence[]> => {
     const key = await locateManifest(ctx, manifest);
@@ -88,6 +91,11 @@ export async function predictObservedRestarts(
     const result = results.get(entryId(key));
     if (result?.cause || result?.effect || result?.note) return [];
     const edited = predictRestart({ key, live, desired });
+    if (edited.length > 0 && !result && drifted.has(entryId(key))) {
+      const message =
+        "it differs from Git without the change, so it restarts only if its live Pod template is another one";
+      return [{ type: "Note", object: key, message }];
+    }
     // The cluster may already have the new template, or a rule may ignore the edit.
     if (edited.length > 0) return result?.desired ? predictRestart(result) : edited;
     if (!live || equalJson(getField(desired, "spec", "template"), getField(next, "spec", "template"))) return [];

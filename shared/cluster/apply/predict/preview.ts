@@ -1,4 +1,5 @@
 /** Predicts the outcome of {@link ./apply.ts applyObject}, including creation and recreation. @module */
+import { unlessRejected } from "../../../base/errors/mod.ts";
 import type { Release } from "../../../api/mod.ts";
 import { parseJson, stringifyJson } from "../../../base/json/mod.ts";
 import { isKubeMessage, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
@@ -98,8 +99,10 @@ async function previewUpdate(apply: Recreation, live: Unstructured): Promise<App
     }
     const leaves = rejection.code === 422 ? findOverwrittenLeaves(live, desired, thrown) : [];
     if (leaves.length === 0 || !(failure instanceof StatusError)) throw failure;
-    const object = copyLeaves(await update(copyLeaves(desired, live, leaves)), desired, leaves);
-    return { kind: "irreversible", live, object };
+    // The rest of the manifest can depend on these fields, as a Pod template does on the selector.
+    const rest = await unlessRejected(StatusError, update(copyLeaves(desired, live, leaves)));
+    if (!rest) throw failure;
+    return { kind: "irreversible", live, object: copyLeaves(rest, desired, leaves) };
   }
 }
 
