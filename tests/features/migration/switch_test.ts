@@ -114,8 +114,8 @@ Deno.test("status tells which Releases can switch, and a switch refuses the othe
   await argo.observe("new", { cluster: { name: "staging" }, source: { git: { repository: "missing" } } });
   const status = await argo.run("status");
   assert.match(status, /Release api on prod.*\n.* match the Render/);
-  assert.match(status, /Release db on prod.*\n.* differ from the Render/);
-  assert.match(status, /Release new on staging.*\n.* not compared/);
+  assert.match(status, /Release db on prod.*\n.* differs from the render/);
+  assert.match(status, /Release new on staging.*\n.* not found/);
   assert.doesNotMatch(status, /changed by/);
   assert.match(await argo.run("status --state matching"), /\bapi\b/);
   assert.match(await argo.run("status --state differing"), /\bdb\b/);
