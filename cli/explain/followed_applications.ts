@@ -21,7 +21,7 @@ export interface FollowedApplications {
   /** The number of those that match Git and are healthy. */
   ready: number;
   /** The others, the most urgent first. */
-  problems: { name: string; state: OverallState; cause: string }[];
+  problems: { name: string; state: OverallState; cause: string; origin?: string | undefined }[];
   /** The names of those with `convertedFrom.differences`. */
   withDifferences: string[];
 }
@@ -33,7 +33,8 @@ export async function readFollowedApplications(api: WarnedConnection, root: Rele
     const { release, release: { metadata: { name }, spec } } = state;
     const { overall, cause } = summarizeRelease(state);
     found.total++;
-    if (cause) found.problems.push({ name, state: overall, cause: summarizeFailure(release, cause).summary });
+    const failure = cause && summarizeFailure(release, cause);
+    if (failure) found.problems.push({ name, state: overall, cause: failure.summary, origin: failure.origin });
     else found.ready++;
     if (spec.convertedFrom?.differences?.length) found.withDifferences.push(name);
   }
@@ -49,10 +50,10 @@ export function formatFollowedApplications(
   const counts = [...Map.groupBy(problems, ({ state }) => state)].map(([state, { length }]) =>
     `${length} ${state.toLowerCase()}`
   );
-  const rows = problems.slice(0, wide ? Infinity : MAX_PROBLEMS).map(({ name, state, cause }) => [
+  const rows = problems.slice(0, wide ? Infinity : MAX_PROBLEMS).map(({ name, state, cause, origin }) => [
     name,
     state,
-    wide ? cause : shortenCause(cause, MAX_CAUSE_LENGTH),
+    (wide ? cause : shortenCause(cause, MAX_CAUSE_LENGTH)) + (origin ? `. ${origin}` : ""),
   ]);
   return [
     `Matching Git and healthy: ${ready} of ${formatCount(total, "application")}.` +

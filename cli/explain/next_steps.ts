@@ -72,6 +72,8 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
         sync("run the hook again"),
         ...suggestRollback(release, flag),
       ];
+    case "ManifestRejected":
+      return [step("render", "show the manifests")];
     case "Drifted":
       if (release.status?.observedSince) return [step("diff", "show what a takeover would change")];
       return [step("diff", "show the changes", isManual && next ? " --revision live" : ""), sync("undo them")];

@@ -18,6 +18,7 @@ import { releaseName } from "../../shared/hub/mod.ts";
 import { type Branch, loadBranch } from "../../shared/hub/unaffected/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import {
+  addLaterCommits,
   CommitScope,
   describeSetHold,
   EFFECTS,
@@ -141,7 +142,7 @@ export class CommitTracker {
     before: Commit["state"] | undefined,
   ): Promise<{ update?: CommitUpdate | undefined; commit?: Commit }> {
     const { inputs: { view, heartbeats }, ctx: { now } } = this;
-    const scope = new CommitScope(view, branch, known.sha, now, heartbeats);
+    const scope = new CommitScope(view, await addLaterCommits(view, branch), known.sha, now, heartbeats);
     const only = scope.age === 0 ? undefined : known.applications;
     // A commit that the branch no longer lists concerns every Release that uses it.
     const roots = scope.age === undefined ? this.#roots.filter((one) => this.#usesRepository(one)) : this.#roots;

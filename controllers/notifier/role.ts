@@ -45,7 +45,15 @@ async function run(ctx: RoleContext): Promise<void> {
   const plans = informers.for<Plan>(PLANS);
   const clusters = informers.for<Cluster>(CLUSTERS);
   const watched = [releases, repositories, sets, grants, plans, clusters];
-  const view = createView({ client: ctx.client, releases, sets, clusters, repositories, registries: NO_REGISTRIES });
+  const view = createView({
+    client: ctx.client,
+    releases,
+    sets,
+    clusters,
+    repositories,
+    registries: NO_REGISTRIES,
+    listRepositories: () => repositories.list(),
+  });
   notifications.addIndex(BY_NAMESPACE, ({ metadata }) => [metadata.namespace ?? ""]);
   plans.addIndex(BY_SOURCE, listPlannedSources);
   notifications.addIndex(BY_SOURCE, ({ metadata, spec }) => {

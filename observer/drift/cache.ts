@@ -7,9 +7,15 @@ import { ReleaseCache } from "../live/mod.ts";
 export type StoredDrift = NonNullable<InventoryEntry["drift"]>;
 
 export type DriftResult =
-  | { state: "InSync" | "Missing" | "Drifted" } & Omit<StoredDrift, "state" | "checkedRenderRef">
-  /** The object could not be checked. */
-  | { state: "Unknown"; message: string };
+  & (
+    | { state: "InSync" | "Missing" | "Drifted" } & Omit<StoredDrift, "state" | "checkedRenderRef">
+    /** The object could not be checked. */
+    | { state: "Unknown"; message: string }
+  )
+  & {
+    /** Why the cluster rejects the manifest, if another tool deploys it. The inventory does not store it. */
+    rejection?: string;
+  };
 
 /** A cached check result and the inputs for which it is valid. */
 export interface CachedCheck {

@@ -10,6 +10,8 @@ import {
   dependsOnAutoscalers,
   desiredObject,
   dryRunApply,
+  dryRunCreate,
+  estimateTakeover,
   findAddedPaths,
   findDriftAuthors,
   findOverwrittenPaths,
@@ -20,6 +22,7 @@ import {
   immutableFields,
   impersonation,
   isApplyNoOp,
+  mayRecreate,
   MUTATED_REPLICAS_ANNOTATION,
   objectKey,
   predictTakeover,
@@ -39,9 +42,10 @@ import type { Redact } from "../../shared/masking/mod.ts";
 import { getManagedFieldsTime, type Target } from "../../shared/cluster/target/mod.ts";
 import type { CrdSchemas } from "./crd_schemas.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
-import { keepsPodsRunning } from "../../shared/api/state/mod.ts";
+import { isDeployedByTool, keepsPodsRunning } from "../../shared/api/state/mod.ts";
 import { readWantedPods } from "../live/mod.ts";
 import { compareWithoutSuffix } from "./flux_version.ts";
+import { rejectsManifest } from "./rejection.ts";
 
 const MAX_FIELDS = 50;
 const MAX_AUTHORS = 5;
@@ -115,7 +119,11 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
       : await getLive(input.target, input.resource, objectKey(desired), input.signal, options.impersonate);
     if (!live) {
       const mayBeAbsent = !input.isObserved && (expiresAfterFinishing(desired) || ignoresDrift(desired));
-      return { finding: { state: mayBeAbsent ? "InSync" : "Missing" }, version: undefined };
+      const rejection = isDeployedByTool(input.release) ? await checkCreation(desired, input) : undefined;
+      return {
+        finding: { state: mayBeAbsent ? "InSync" : "Missing", ...rejection && { rejection } },
+        version: undefined,
+      };
     }
     const version = getResourceVersion(live);
     const owner = checkOwnership(live, input.release);
@@ -138,6 +146,7 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
       changedBy: summarizeAuthors(findDriftAuthors(live, fields, applied), live),
     };
     if (difference.isEstimate) finding.estimated = true;
+    if (difference.rejection) finding.rejection = difference.rejection;
     if (added.length > 0) finding.added = listFields(added, input);
     const result = {
       finding: { ...finding, ...compared },
@@ -151,13 +160,26 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
   return { changing: true };
 }
 
+/** Returns why the cluster rejects the manifest of a missing object, if it does. */
+async function checkCreation(desired: Unstructured, input: CheckInput): Promise<string | undefined> {
+  try {
+    await dryRunCreate(input.target, input.resource, desired, {
+      ...impersonation(input.release),
+      signal: input.signal,
+    });
+  } catch (error) {
+    if (rejectsManifest(error)) return quoteError(input, error);
+    if (!(error instanceof StatusError)) throw error;
+  }
+}
+
 /** Returns the drifted paths and the result of the dry run, if any. Returns undefined if `live` is outdated. */
 async function findDifference(
   live: Unstructured,
   desired: Unstructured,
   ignore: readonly Pattern[],
   input: CheckInput,
-): Promise<{ fields: string[]; applied?: Unstructured; isEstimate?: boolean } | undefined> {
+): Promise<{ fields: string[]; applied?: Unstructured; isEstimate?: boolean; rejection?: string } | undefined> {
   const { target, resource, release, signal } = input;
   if (isApplyNoOp(live, desired, release, target)) return { fields: [] };
   try {
@@ -168,6 +190,19 @@ async function findDifference(
     return { fields, applied: dryRun.result, isEstimate: "isEstimate" in dryRun && dryRun.isEstimate === true };
   } catch (error) {
     const fields = error instanceof StatusError ? findIrreversiblePaths(error, live, desired) : [];
+    if (isDeployedByTool(release) && rejectsManifest(error)) {
+      const isReplaced = immutableFields(error) !== undefined && mayRecreate(desired, release) === true;
+      if (fields.length === 0) {
+        // A policy can also deny Convoy's request for an object that needs no change.
+        const estimate = await estimateTakeover(target, resource, desired, release, {
+          ...impersonation(release),
+          signal,
+        });
+        if (!estimate) return undefined;
+        fields.push(...await findDriftedPaths(estimate.live, estimate.result, ignore, input));
+      }
+      if (fields.length > 0 && !isReplaced) return { fields: fields.sort(), rejection: quoteError(input, error) };
+    }
     if (fields.length > 0) return { fields: fields.sort() };
     if (hasReason(error, "Conflict", "NotFound")) return undefined;
     throw error;
@@ -233,10 +268,14 @@ function expiresAfterFinishing(rendered: Unstructured): boolean {
     rendered.spec.ttlSecondsAfterFinished !== undefined;
 }
 
-function describeRejection({ redact }: CheckInput, error: StatusError): string {
+function describeRejection(input: CheckInput, error: StatusError): string {
   const summary = `the dry run was rejected (${error.code}${error.reason ? ` ${error.reason}` : ""})`;
+  return `${summary}: ${quoteError(input, error)}`;
+}
+
+function quoteError({ redact }: CheckInput, error: StatusError): string {
   const text = redact(error.message);
-  return `${summary}: ${text.length > MAX_MESSAGE_LENGTH ? `${text.slice(0, MAX_MESSAGE_LENGTH)}…` : text}`;
+  return text.length > MAX_MESSAGE_LENGTH ? `${text.slice(0, MAX_MESSAGE_LENGTH)}…` : text;
 }
 
 /** Shortens a list of JSON pointers and redacts their segments, because a map key can be derived from a Secret. */

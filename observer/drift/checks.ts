@@ -75,6 +75,8 @@ export class DriftChecks {
     // run together. Users see these results as stale meanwhile, so the spread is short and grows with the number of
     // Releases.
     const spreadMs = Math.min(this.#deps.options.driftSweepMs, 20_000, 2_000 + 20 * this.#deps.releases.size);
+    // The stored results do not say which manifests are rejected.
+    if (ctx.release.status?.rejection) cache.trustStoredUntil ??= -Infinity;
     cache.trustStoredUntil ??= clock.monotonic() + sweepOffset(key) * spreadMs;
     const needed = managed.filter((entry) => this.#needsCheck(entry, ctx));
     const due = needed.filter((entry) => isCheckable(ctx.release, entry));
@@ -117,7 +119,7 @@ export class DriftChecks {
     const retryTime = (minMs: number) => now + backoffDelay(failures, { minMs, maxMs: MAX_BACKOFF_MS, jitter: 0 });
     const cacheResult = (finding: DriftResult, version: string | undefined, expiresAt = Infinity) => {
       const check: CachedCheck = { finding, version, specKey, renderRef: entry.renderRef, expiresAt, failures: 0 };
-      if (finding.state === "Unknown") {
+      if (finding.state === "Unknown" || finding.rejection !== undefined) {
         check.failures = failures + 1;
         check.expiresAt = retryTime(MIN_BACKOFF_MS);
       }

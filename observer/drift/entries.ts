@@ -25,6 +25,7 @@ export function toInventoryEntries(checked: readonly EntryDrift[]): CheckedEntry
   return checked.flatMap(({ entry, finding, interim }): CheckedEntry[] => {
     if (!finding) return interim ? [{ ...entryKey(entry), drift: interim }] : [];
     if (finding.state === "Unknown") return [toUnknownEntry(entry)];
-    return [{ ...entryKey(entry), drift: { ...finding, checkedRenderRef: entry.renderRef } }];
+    const { rejection: _, ...stored } = finding;
+    return [{ ...entryKey(entry), drift: { ...stored, checkedRenderRef: entry.renderRef } }];
   });
 }

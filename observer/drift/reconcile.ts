@@ -19,6 +19,7 @@ import { type CheckSummary, DriftChecks, sweepOffset } from "./checks.ts";
 import { computeInSyncCondition } from "./condition.ts";
 import { isStoredResultTrusted, toInventoryEntries, toUnknownEntry } from "./entries.ts";
 import { emitDriftEvents } from "./events.ts";
+import { readRejection } from "./rejection.ts";
 import { hasUnexplainedDifference, isSyncedByTool } from "./second_opinion.ts";
 
 type DriftResults = CheckSummary & { hasInheritedResults: boolean; opinion?: string | undefined };
@@ -78,7 +79,8 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
 
   report({ key, release, cache }: ObserverContext<DriftCache>, { checked, opinion, ...results }: DriftResults): Report {
     const { writer, clock, events } = this.deps;
-    const verdict = computeInSyncCondition(release, checked, clock.now());
+    const rejection = readRejection(release, checked);
+    const verdict = rejection.condition ?? computeInSyncCondition(release, checked, clock.now());
     if (opinion) verdict.message += `. ${opinion}`;
     const monitored = findMonitoredRender(release, checked.map(({ entry }) => entry));
     const condition = { ...verdict, renderRef: verdict.status === "Unknown" ? undefined : monitored };
@@ -93,7 +95,7 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
         emitDriftEvents(events, release, checked, cache);
         return result;
       },
-      writeCondition: () => writeInSync(writer, release, condition, clock.now()),
+      writeCondition: () => writeInSync(writer, release, condition, clock.now(), rejection.record),
     };
   }
 
@@ -102,7 +104,7 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
     const { writer, clock } = this.deps;
     return {
       writeInventory: (inventory) => driftWriter.run({ writer, inventory, entries: resetEntries(entries) }),
-      writeCondition: () => writeInSync(writer, release, condition, clock.now()),
+      writeCondition: () => writeInSync(writer, release, condition, clock.now(), release.status?.rejection),
     };
   }
 

@@ -19,6 +19,7 @@ export {
   type StandInAnswer,
   type StandInQuery,
 } from "./queries.ts";
+export { addLaterCommits } from "./later_commits.ts";
 export {
   checkStatus,
   describeMissingClusters,

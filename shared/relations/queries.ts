@@ -10,6 +10,7 @@ import { getFollowed, listReadSources } from "../releaseset/order/mod.ts";
 import { findLastAge, listLoggedAttempts } from "./attempts.ts";
 import { Changes } from "./changed.ts";
 import { readCommit } from "./commit.ts";
+import { addLaterCommits } from "./later_commits.ts";
 import { readDirectResult } from "./results/direct_result.ts";
 import type { CommitResult, CommitRow } from "./results/states.ts";
 import { CommitScope } from "./scope.ts";
@@ -89,7 +90,8 @@ export async function readFamily(
   // The version of a chart says nothing about the other charts of its registry.
   const artifact = root.spec.source.oci && listFileInputs(root)[0];
   const named = (branch || artifact) && !isRenderName(revision ?? "") ? revision : undefined;
-  const scope = new CommitScope(view, branch ?? artifact ?? await findBranch(view, root), named, clock.now());
+  const known = branch && await addLaterCommits(view, branch);
+  const scope = new CommitScope(view, known ?? artifact ?? await findBranch(view, root), named, clock.now());
   const isCommit = scope.age !== undefined;
   const all = await readCommit(scope, { roots: [root], hasWarnings: true });
   const rows = all!.filter(({ relation }) => isCommit || relation !== "Root");

@@ -61,6 +61,8 @@ export class StoredHub {
 
   readonly findSet = (member: Release): ReleaseSet | undefined => this.sets.get(getMemberSetKey(member));
 
+  readonly listRepositories = (): Iterable<GitRepository> => this.repositories.values();
+
   toView(): RelationView {
     const releases = toSnapshot(RELEASES, this.releases.values());
     return createView({ ...this, releases, sets: toSnapshot(RELEASE_SETS, this.sets.values()) });

@@ -1,5 +1,13 @@
 /** Indexes Releases and ReleaseSets by their relations, in a role's caches or in lists from the API. @module */
-import { type Cluster, clusterKey, GROUP, type Release, RELEASE_SET, type ReleaseSet } from "../api/mod.ts";
+import {
+  type Cluster,
+  clusterKey,
+  type GitRepository,
+  GROUP,
+  type Release,
+  RELEASE_SET,
+  type ReleaseSet,
+} from "../api/mod.ts";
 import type { Neighbors } from "../api/state/mod.ts";
 import { silentLogger } from "../base/runtime/mod.ts";
 import type { SourceDeps } from "../hub/source_use/mod.ts";
@@ -21,6 +29,8 @@ export interface ViewDeps extends SourceDeps {
   releases: Informer<Release>;
   sets: Informer<ReleaseSet>;
   clusters: Pick<ReadonlyMap<string, Cluster>, "get">;
+  /** Only the results of commits need it. */
+  listRepositories?: (() => Iterable<GitRepository>) | undefined;
 }
 
 export interface RelationView extends ViewDeps {
@@ -53,7 +63,9 @@ export function isChildId(id: string): boolean {
   return id.startsWith(`${GROUP}|Release|`) || id.startsWith(`${GROUP}|ReleaseSet|`);
 }
 
-export function createView({ client, releases, sets, clusters, repositories, registries }: ViewDeps): RelationView {
+export function createView(
+  { client, releases, sets, clusters, repositories, registries, listRepositories }: ViewDeps,
+): RelationView {
   sets.addIndex(BY_RELATION, (set) => [`set ${getSetKey(set)}`, `namespace ${set.metadata.namespace}`]);
   releases.addIndex(BY_RELATION, (release) => [
     `set ${getMemberSetKey(release)}`,
@@ -62,7 +74,7 @@ export function createView({ client, releases, sets, clusters, repositories, reg
     ...release.spec.hub ? ["parent"] : [],
   ]);
   return {
-    ...{ client, releases, sets, clusters, repositories, registries },
+    ...{ client, releases, sets, clusters, repositories, registries, listRepositories },
     findSet: (member) => sets.byIndex(BY_RELATION, `set ${getMemberSetKey(member)}`)[0],
     listMembers: (set) => releases.byIndex(BY_RELATION, `set ${getSetKey(set)}`),
     listParents: () => releases.byIndex(BY_RELATION, "parent"),

@@ -41,7 +41,9 @@ const CONTROLLER_FIELD =
 /** Returns the expected field manager of a Release status path, or undefined if the path is unknown. */
 export function statusOwner(path: string): string | undefined {
   if (CONTROLLER_CONDITION.test(path) || CONTROLLER_FIELD.test(path)) return "convoy-release-controller";
-  if (path.startsWith('.status.conditions[{"type":"InSync"}]') || path === ".status.checkedRenderRef") {
+  if (
+    path.startsWith('.status.conditions[{"type":"InSync"}]') || /^\.status\.(checkedRenderRef$|rejection\b)/.test(path)
+  ) {
     return "convoy-drift";
   }
   if (

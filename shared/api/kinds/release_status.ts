@@ -428,6 +428,11 @@ export const releaseStatus = z.object({
   healthSummary: healthSummary.optional(),
   assessedRenderRef: z.string().optional().describe("The Render that Healthy describes while it is True or False."),
   checkedRenderRef: z.string().optional().describe("The Render that InSync describes while it is True or False."),
+  rejection: z.object({
+    object: z.string().describe("The object, as group|kind|namespace|name."),
+    renderRef: z.string().describe("The first Render in which the cluster rejected it."),
+    changedBy: changedBy().describe("The commit that led to that Render, if one is known."),
+  }).optional().describe("For an application that another tool deploys, since when the cluster rejects a manifest."),
 }).describe("Observed state of the Release. Written by Convoy.");
 
 export type ReleaseStatus = z.output<typeof releaseStatus>;

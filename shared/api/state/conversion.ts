@@ -4,6 +4,9 @@ import type { Release } from "../kinds/types.ts";
 
 export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo CD", Flux: "Flux" };
 
+/** The reason of `InSync` while the cluster rejects a manifest that the other tool deploys. */
+export const MANIFEST_REJECTED = "ManifestRejected";
+
 /** Returns a text such as `HelmRelease media/sonarr`, which is also the form of `convertedFrom.parents`. */
 export function formatOrigin({ kind, namespace, name }: ConvertedFrom): string {
   return `${kind} ${namespace}/${name}`;

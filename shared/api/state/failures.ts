@@ -9,7 +9,7 @@ import { parseCommit } from "../queries/revision.ts";
 import { GROUP } from "../resources.ts";
 import { isRollbackReason } from "./applied_reasons.ts";
 import { describeCommit } from "./commit_report.ts";
-import { describeConversionError } from "./conversion.ts";
+import { describeConversionError, MANIFEST_REJECTED } from "./conversion.ts";
 import { isHookFailing } from "./objects.ts";
 import type { Flag, Overview, ShownCondition } from "./overview.ts";
 import { shortenCause } from "./set_headline.ts";
@@ -49,6 +49,10 @@ export function getFailureStage(reason: string | undefined): FailureStage | unde
 
 /** Returns the recorded failures that explain the condition. */
 export function listFailures({ spec, status }: Release, condition: ShownCondition | undefined): Failure[] {
+  if (condition?.reason === MANIFEST_REJECTED) {
+    const { changedBy } = status?.rejection ?? {};
+    return [{ reason: condition.reason, message: condition.message, ...changedBy && { commits: [changedBy] } }];
+  }
   const isOwn = condition?.status === "False" && ["Applied", "RolloutSucceeded"].includes(condition.type);
   const stage = isOwn ? getFailureStage(condition.reason) : undefined;
   const failures = status?.failures?.filter(({ reason }) => stage && getFailureStage(reason) === stage) ?? [];
@@ -62,7 +66,9 @@ export function listFailures({ spec, status }: Release, condition: ShownConditio
 export function isExplainedBy(failures: readonly Failure[], { status, reason }: ShownCondition): boolean {
   return status === "False" && !isRollbackReason(reason) &&
     failures.some((one) =>
-      getFailureStage(one.reason) === getFailureStage(reason) && (!one.objects || isRejection(one))
+      one.reason === MANIFEST_REJECTED
+        ? reason === one.reason
+        : getFailureStage(one.reason) === getFailureStage(reason) && (!one.objects || isRejection(one))
     );
 }
 
@@ -109,7 +115,10 @@ export function describeFailureOrigin({ reason, commits = [], omittedCommits }: 
   );
   if (texts.length === 0) return undefined;
   const list = [...texts, ...omittedCommits ? [`and ${omittedCommits} more`] : []].join("; ");
-  return `${SINCE[getFailureStage(reason) ?? "Rollout"]} ${texts.length > 1 ? "one of these commits: " : ""}${list}`;
+  const since = reason === MANIFEST_REJECTED
+    ? "The cluster has rejected it since"
+    : SINCE[getFailureStage(reason) ?? "Rollout"];
+  return `${since} ${texts.length > 1 ? "one of these commits: " : ""}${list}`;
 }
 
 /** Says so if a failed apply has changed some objects, so that the cluster has parts of two Renders. */

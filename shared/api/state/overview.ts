@@ -3,7 +3,7 @@ import { describeImages, findChangedImages } from "../queries/input_revisions.ts
 import { describePauseRequest } from "../history/mod.ts";
 import type { Release } from "../kinds/types.ts";
 import { reasonHas } from "./applied_reasons.ts";
-import { TOOL_NAMES } from "./conversion.ts";
+import { MANIFEST_REJECTED, TOOL_NAMES } from "./conversion.ts";
 import { awaitsFirstPush, describeFirstPush } from "./first_push.ts";
 import { describeFreeze } from "./freeze.ts";
 import { findOpenRollback } from "../queries/active_render.ts";
@@ -122,6 +122,7 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
     !((type === "InSync" || type === "Healthy") && hasNothingToCheck(state, type))
   );
   const drift = conditions.find(({ type, status }) => type === "InSync" && status === "False");
+  if (drift?.reason === MANIFEST_REJECTED) return { overall: "Failing", cause: drift };
   const main = findMainCondition(conditions.filter((condition) => !isDelay(condition) && condition !== drift));
   if (main?.status === "False" && awaitsFirstPush(state.release)) {
     return { overall: "Waiting", cause: { ...main, message: describeFirstPush(state.release) } };

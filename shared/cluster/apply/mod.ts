@@ -31,7 +31,7 @@ export { DIGEST_ANNOTATION, hasAlias, readDigest, withAlias, withDigest } from "
 export { resolveIgnoreRules } from "./preserve/policy.ts";
 export { dependsOnAutoscalers, isAutoscaler, isScaleTarget, scalesToZero } from "./preserve/autoscaled.ts";
 export { desiredObject, getDefaultNamespace, resolveObjectNamespace } from "./common/desired.ts";
-export { dryRunApply, isApplyNoOp, predictTakeover } from "./predict/dry_run.ts";
+export { dryRunApply, dryRunCreate, estimateTakeover, isApplyNoOp, predictTakeover } from "./predict/dry_run.ts";
 export { type ApplyPreview, previewApply } from "./predict/preview.ts";
 export { digestDriftSettings, isUntouched } from "./predict/verified.ts";
 export { impersonation } from "./write/impersonation.ts";

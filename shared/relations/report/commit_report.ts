@@ -1,5 +1,5 @@
 /** Answers where a commit is: the rows of `readCommit`, with the clusters of each application and its next action. @module */
-import { getPullRequestRef, type Release, type ReleaseSet, rollbackRender } from "../../api/mod.ts";
+import { followsSameRef, getPullRequestRef, type Release, type ReleaseSet, rollbackRender } from "../../api/mod.ts";
 import {
   canReachStep,
   type CommitAnswer,
@@ -13,27 +13,32 @@ import {
   hasUnrecordedInputs,
   listSetRevisions,
   listSteps,
+  MANIFEST_REJECTED,
   type Placement,
   planRollback,
   readReleaseState,
   readSetHeadline,
   shortenCause,
   suggestSetCommands,
+  summarizeFailure,
   summarizeRelease,
+  TOOL_NAMES,
 } from "../../api/state/mod.ts";
 import { formatNames, shortenCommits } from "../../base/format/mod.ts";
 import { digestFollowedRef } from "../../hub/source_use/mod.ts";
 import type { Branch } from "../../hub/unaffected/mod.ts";
-import type { KubeClient } from "../../kube/client/mod.ts";
+import { keyOf, type KubeClient } from "../../kube/client/mod.ts";
+import { parseEntryId } from "../../status/inventory/mod.ts";
 import { judgesCommits } from "../branch_inputs.ts";
 import { readCommit } from "../commit.ts";
 import { bypassesSteps } from "../family.ts";
+import { addLaterCommits } from "../later_commits.ts";
 import { findBranch, type RevisionQuery } from "../queries.ts";
 import { hasAppliedCommit } from "../results/parent_result.ts";
 import { type CommitRow, EFFECTS } from "../results/states.ts";
 import { CommitScope } from "../scope.ts";
 import { StoredHub } from "../stored_view.ts";
-import { type Application, formatApplication, isSet, type RelationView } from "../view.ts";
+import { type Application, formatApplication, isChildId, isSet, type RelationView } from "../view.ts";
 import { isGranted, toCommitInfo } from "./commit_range.ts";
 import { listKnownBranches, listOtherBranches } from "./other_branches.ts";
 import { listPlacements } from "./placement.ts";
@@ -71,19 +76,31 @@ export async function readCommitReport(client: KubeClient, query: ReportQuery): 
     if (await query.mayRead(namespace)) roots.push(...own);
   }
   const branches = new Map<string, Branch>();
+  const ownBranches = new Map<Application, Branch>();
+  const granted = new Map<string, Branch>();
   for (const root of roots) {
     await query.clock.awaitTimeSlice?.();
     const branch = await findBranch(view, root, query.revision);
-    if (branch?.findAge(query.revision) === undefined || branches.has(digestFollowedRef(branch.repository))) continue;
-    if (await isGranted(client, root.metadata.namespace!, branch)) {
-      branches.set(digestFollowedRef(branch.repository), branch);
-    }
+    if (branch?.findAge(query.revision) === undefined) continue;
+    const key = keyOf(branch.repository);
+    if (!granted.has(key) && !await isGranted(client, root.metadata.namespace!, branch)) continue;
+    ownBranches.set(root, granted.getOrInsert(key, branch));
+    branches.getOrInsert(digestFollowedRef(branch.repository), branch);
   }
   const found = new Map<string, CommitApplication>();
   let commit: CommitInfo | undefined;
-  for (const branch of branches.values()) {
-    commit = toCommitInfo(branch, branch.findAge(query.revision)!);
-    for (const one of await listApplications(new CommitScope(view, branch, commit.sha, query.clock.now()), roots)) {
+  for (const first of branches.values()) {
+    commit = toCommitInfo(first, first.findAge(query.revision)!);
+    // Each application is judged by the GitRepository that it reads, if that has the commit.
+    const groups = Map.groupBy(roots, (root) => {
+      const own = ownBranches.get(view.findSet(root) ?? root);
+      return own && followsSameRef(own.repository, first.repository) ? own : first;
+    });
+    const scopes = new Map<CommitScope, Application[]>();
+    for (const [branch, own] of groups) {
+      scopes.set(new CommitScope(view, await addLaterCommits(view, branch), commit.sha, query.clock.now()), own);
+    }
+    for (const one of await listApplications(scopes)) {
       found.getOrInsert([one.kind, one.namespace, one.name].join(), one);
     }
   }
@@ -105,20 +122,47 @@ function listRoots(view: RelationView): Application[] {
   return [...[...view.sets.list()].filter(({ spec }) => !spec.items?.pullRequests), ...releases];
 }
 
-async function listApplications(scope: CommitScope, roots: readonly Application[]): Promise<CommitApplication[]> {
-  const owners = new Map(roots.map((one) => [formatApplication(one), scope.view.findSet(one) ?? one]));
-  const rows = (await readCommit(scope, { roots }))!.filter(({ application, state, isDeployed, deployedBy }) =>
-    owners.has(application) && (state !== "Unrelated" || isDeployed || deployedBy)
-  );
-  const hasOthers = rows.some(({ isParent }) => !isParent);
+async function listApplications(scopes: ReadonlyMap<CommitScope, Application[]>): Promise<CommitApplication[]> {
+  const rows: (CommitRow & { scope: CommitScope; owner: Application })[] = [];
+  const removed: CommitApplication[] = [];
+  for (const [scope, roots] of scopes) {
+    const owners = new Map(roots.map((one) => [formatApplication(one), scope.view.findSet(one) ?? one]));
+    for (const row of (await readCommit(scope, { roots }))!) {
+      const owner = owners.get(row.application);
+      if (owner && (row.state !== "Unrelated" || row.isDeployed || row.deployedBy)) rows.push({ ...row, scope, owner });
+    }
+    removed.push(...roots.flatMap((root) => isSet(root) ? [] : listRemoved(scope, root)));
+  }
+  const hasOthers = removed.length > 0 || rows.some(({ isParent }) => !isParent);
   // A parent that has applied the commit only repeats the results of its children.
-  const shown = rows.filter(({ isParent, application, hold, state }) =>
-    !isParent || !hasOthers || hold || state === "Failed" ||
-    !hasAppliedCommit(scope, owners.get(application) as Release)
+  const shown = rows.filter(({ isParent, hold, state, scope, owner }) =>
+    !isParent || !hasOthers || hold || state === "Failed" || !hasAppliedCommit(scope, owner as Release)
   );
-  return [...Map.groupBy(shown, ({ application }) => owners.get(application)!)].map(([application, own]) =>
-    describeApplication(scope, application, own)
-  );
+  const groups = [...Map.groupBy(shown, ({ owner }) => owner)];
+  return [...removed, ...groups.map(([owner, own]) => describeApplication(own[0]!.scope, owner, own))];
+}
+
+/** Lists the applications that the commit has removed from a following root. */
+function listRemoved({ changes, age }: CommitScope, root: Release): CommitApplication[] {
+  const { convert } = root.spec.render;
+  if (!convert) return [];
+  const message = `The commit removes it. Whether its objects are deleted is up to ${TOOL_NAMES[convert.tool]}`;
+  return changes!.getLog(root).listRemoved(age!).filter(isChildId).map((id) => {
+    const { namespace = "", name } = parseEntryId(id);
+    return { kind: "Release", namespace, name, state: "Observed", message, clusters: [] };
+  });
+}
+
+/** The commit's result covers only the render, but the report also says that the other tool cannot deploy it. */
+function explainRejection(
+  scope: CommitScope,
+  release: Release,
+): Pick<CommitApplication, "state" | "message"> | undefined {
+  const { cause } = summarizeRelease(readReleaseState(release));
+  if (cause?.reason !== MANIFEST_REJECTED) return undefined;
+  const { summary, origin } = summarizeFailure(release, cause);
+  const isCause = scope.changes!.branch.findAge(release.status?.rejection?.changedBy?.revision) === scope.age;
+  return { state: isCause ? "Failed" : "Observed", message: origin ? `${summary}. ${origin}` : summary };
 }
 
 function describeApplication(
@@ -136,6 +180,9 @@ function describeApplication(
   const common = { kind, namespace, name, state, clusters, undo: findUndo(application, clusters, scope.now) } as const;
   if (state === "Deployed" || state === "Unchanged") return { ...common, message: "" };
   if (state === "Observed") {
+    const rejection = explainRejection(scope, application as Release);
+    // The message has the problem.
+    if (rejection) return { ...common, ...rejection, clusters: clusters.map(({ problem: _, ...place }) => place) };
     const observation = explainHolds(readReleaseState(application as Release)).find(({ hold }) => hold === "Observed");
     const message = shortenCause(row.message) || observation?.message;
     return { ...common, undo: undefined, message: message ?? `It is converted, and ${row.deployedBy} deploys it` };

@@ -1,5 +1,6 @@
-/** The only writer of a Release's `InSync` condition and `checkedRenderRef`. The drift loop calls it. @module */
-import { type Release, RELEASES } from "../../api/mod.ts";
+/** The only writer of a Release's `InSync` condition, `checkedRenderRef` and `rejection`. The drift loop calls it. @module */
+import { type Release, RELEASES, type ReleaseStatus } from "../../api/mod.ts";
+import { equalJson } from "../../base/json/mod.ts";
 import type { Condition } from "../../kube/client/mod.ts";
 import { findCondition, setCondition } from "../../kube/controller/mod.ts";
 import { type Ownership, patchHeader, sendOwned, skipWrite, type WriterDeps, type WriteResult } from "./writer.ts";
@@ -8,7 +9,7 @@ const MANAGER = "convoy-drift";
 
 export const OWNERSHIP: Ownership = {
   manager: MANAGER,
-  fields: { "status.conditions": ["InSync"], status: ["checkedRenderRef"] },
+  fields: { "status.conditions": ["InSync"], status: ["checkedRenderRef", "rejection"] },
 };
 
 /** The fields of a condition that the drift or health loop computes. The writer adds the remaining fields. */
@@ -29,13 +30,20 @@ export async function writeInSync(
   cached: Release,
   { renderRef, awaitsApply: _, ...condition }: ConditionResult,
   now: number,
+  rejection?: ReleaseStatus["rejection"],
 ): Promise<WriteResult> {
   const release = deps.writeCache.newest(cached);
   const previous = release.status?.conditions as Condition[] | undefined;
   const next = { type: "InSync", ...condition, observedGeneration: cached.metadata.generation! };
   const conditions = setCondition(previous, next, now);
-  if (conditions === previous && release.status?.checkedRenderRef === renderRef) return skipWrite(deps, MANAGER);
-  const status = { conditions: [findCondition(conditions, "InSync")], ...renderRef && { checkedRenderRef: renderRef } };
+  const isSame = release.status?.checkedRenderRef === renderRef &&
+    equalJson(release.status?.rejection ?? null, rejection ?? null);
+  if (conditions === previous && isSame) return skipWrite(deps, MANAGER);
+  const status = {
+    conditions: [findCondition(conditions, "InSync")],
+    ...renderRef && { checkedRenderRef: renderRef },
+    ...rejection && { rejection },
+  };
   const body = { ...patchHeader(RELEASES, release.metadata), status };
   return await sendOwned(deps, { manager: MANAGER, resource: RELEASES, subresource: "status", body });
 }

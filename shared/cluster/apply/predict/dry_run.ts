@@ -10,7 +10,7 @@ import { planOwnershipChange } from "../write/managed_fields.ts";
 import { explainRejection } from "../common/errors.ts";
 import { getLive, objectKey, type RequestOptions } from "../write/requests.ts";
 import { isSettled } from "../write/settled.ts";
-import { patchMerged, updateObject } from "../write/write.ts";
+import { createObject, patchMerged, updateObject } from "../write/write.ts";
 import { parseEntryFields } from "../common/manager.ts";
 import { mergeManifest } from "../write/merge.ts";
 import { estimateServerResult } from "./server_defaults.ts";
@@ -89,6 +89,20 @@ export async function dryRunApply(
   }
 }
 
+/** @throws like {@link dryRunApply}, if the object could not be created */
+export async function dryRunCreate(
+  target: Pick<Target, "client">,
+  resource: Resource,
+  desired: Unstructured,
+  options: RequestOptions,
+): Promise<void> {
+  try {
+    await createObject({ target, resource, options: { ...options, dryRun: true } }, desired);
+  } catch (error) {
+    throw error instanceof StatusError ? explainRejection(error, desired) : error;
+  }
+}
+
 /** Whether the live object alone shows that an apply would change no value or owner. If not, a dry run must decide. */
 export function isApplyNoOp(
   live: Unstructured,
@@ -116,6 +130,12 @@ export async function predictTakeover(...args: Parameters<typeof dryRunApply>): 
     isEstimate = true;
   }
   return dryRun && { live: dryRun.live, result: withLiveTracking(dryRun.result, dryRun.live), isEstimate };
+}
+
+/** Like {@link predictTakeover}, without a dry run. */
+export async function estimateTakeover(...args: Parameters<typeof dryRunApply>): Promise<DryRun | undefined> {
+  const merged = await mergeLocally(...args);
+  return merged && { live: merged.live, result: withLiveTracking(merged.result, merged.live) };
 }
 
 /** Distinguishes RBAC from an admission denial, which would also fail the takeover. */
