@@ -65,7 +65,8 @@ type PlainOrigin =
   | "commonAnnotations" | "commonLabels" | "restartOnConfigChange" | "exclude" | "helm" | "ignoreMissingValuesFiles" | "include" | "includeCRDs"
   | "jsonnet" | "kustomize" | "overrideNamespace" | "recurse" | "releaseName" | "strict" | "substitute" | "targetNamespace"
   | "type" | "upgradeCRDs" | "values" | "valuesRepository" | "variables" | "checksums" | "crds" | "random" | "snippets"
-  | "convert" | "warnings" | "runTests" | "hookSamples" | "notes" | "reads";
+  | "argocd" | "convert" | "expectsNewVersion" | "ignore" | "required" | "strategy"
+  | "warnings" | "runTests" | "hookSamples" | "notes" | "reads";
 
 const INPUTS: Record<Exclude<Origin, PlainOrigin> | "clusterNamespace", Input> = {
   /** A Secret in `valuesFrom` */
