@@ -167,3 +167,16 @@ Deno.test("a plan through a root renders a raised version, and a chart from a ne
   assert.match(formatPlanText(added), /^\+ +from: other/m);
   assert.doesNotMatch(formatPlanText(added), /HelmRegistry/);
 });
+
+testFollowing(
+  "a plan names an earlier rejection, which can keep the tool from deploying the change",
+  FLUX_REPOSITORY,
+  async (root) => {
+    const map = (name: string, label: string): string =>
+      `{apiVersion: v1, kind: ConfigMap, metadata: {name: ${name}, namespace: default, labels: {a: ${label}}}}`;
+    await root.push({ "cart/bad.yaml": map("bad", "v 2") });
+    const note = /the cluster already rejects this object/;
+    assert.match(formatPlanText(await root.fleet.plan({ "cart/new.yaml": map("new", "v2") })), note);
+    assert.doesNotMatch(formatPlanText(await root.fleet.plan({ "cart/bad.yaml": map("bad", "v2") })), note);
+  },
+);

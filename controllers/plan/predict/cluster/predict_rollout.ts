@@ -23,7 +23,7 @@ import {
   selectRolloutHooks,
   toLocalTarget,
 } from "../../../../shared/release/diff/mod.ts";
-import { entryId, type EntryKey } from "../../../../shared/status/inventory/mod.ts";
+import { entryId, type EntryKey, monitoredEntries } from "../../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../../shared/hub/mod.ts";
 import { Blocked } from "../../../../shared/release/common/mod.ts";
 import { type ApplyItem, applyOverridesOrBlock, settingsDigest } from "../../../../shared/release/desired/mod.ts";
@@ -132,6 +132,16 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
       release,
     );
     for (const note of notes) findings.add("Note", note, note.message);
+    const rejected = monitoredEntries(ctx.inventory()).find((entry) =>
+      entryId(entry) === release.status?.rejection?.object
+    );
+    if (rejected && findShown(rejected) && equalJson(findObserved(rejected), findShown(rejected))) {
+      findings.add(
+        "Note",
+        rejected,
+        "the cluster already rejects this object, so the other tool may not deploy the change",
+      );
+    }
     return;
   }
   for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
