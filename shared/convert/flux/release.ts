@@ -29,8 +29,12 @@ export function convertTargetCluster({ node, conversion, spec }: ReleaseContext)
   if (!reference.has()) spec.fail("kubeConfig", "only secretRef is supported: store a kubeconfig in a Secret");
   const { name: secret } = convertSecretRef(node, conversion, reference);
   const key = reference.string("key");
-  if (!key) conversion.note("its Cluster reads the Secret's key value; correct that if the key is value.yaml");
   const name = createName([secret, key]);
+  if (node.cluster.isFollowed) {
+    conversion.note(
+      `it deploys to another cluster through kubeConfig: register that one with convoy cluster add ${name}`,
+    );
+  } else if (!key) conversion.note("its Cluster reads the Secret's key value; correct that if the key is value.yaml");
   conversion.add("Cluster", name, { kubeconfigSecretRef: { name: secret, key: key ?? "value" } });
   return { name };
 }

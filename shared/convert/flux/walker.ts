@@ -2,6 +2,7 @@
 import { GlobError } from "../../base/globs/mod.ts";
 import { RenderError, SubstitutionLimitError, withoutIgnored } from "../../render/pipeline/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
+import type { Clock } from "../../base/runtime/mod.ts";
 import type { BuiltFolder, Checkout } from "../checkout.ts";
 import { describeRenderError } from "../credentials.ts";
 import { ConversionError, Fields } from "../fields.ts";
@@ -38,6 +39,7 @@ import {
 
 /** Stops a tree in which each level generates new names. */
 const MAX_DEPTH = 32;
+const SLICE = 20;
 
 /** What a Kustomization applies, after its variables are substituted. */
 export interface Applied extends BuiltFolder {
@@ -52,7 +54,7 @@ export interface BuildMemory {
 }
 
 /** Several clusters can substitute different variables into one build. */
-const MAX_SUBSTITUTIONS = 50;
+const MAX_SUBSTITUTIONS = 16;
 /** The results for each build, by the variables. Most commits change neither. */
 const substitutions = new WeakMap<
   InputObject[],
@@ -63,7 +65,11 @@ export class Walker {
   /** The absolute paths of the files whose objects were found in a build. */
   readonly reachedFiles = new Set<string>();
 
-  constructor(private readonly checkouts: readonly Checkout[], private readonly memory?: BuildMemory) {}
+  constructor(
+    private readonly checkouts: readonly Checkout[],
+    private readonly memory?: BuildMemory,
+    private readonly clock?: Clock,
+  ) {}
 
   /** Builds these Kustomizations and their descendants. A failure becomes the `problem` of its Kustomization. */
   async walk(roots: readonly FluxNode[]): Promise<void> {
@@ -156,17 +162,17 @@ export class Walker {
     const postBuild = new PostBuild(node);
     const known = substitutions.getOrInsert(built.objects, new Map());
     if (known.size > MAX_SUBSTITUTIONS) known.clear();
-    const { unset, objects } = known.getOrInsertComputed(
-      postBuild.key,
-      () => ({ unset: postBuild.check(built.objects), objects: new Map() }),
-    );
+    const { key } = postBuild;
+    const { unset, objects } = known.get(key) ?? known.getOrInsert(key, {
+      unset: await this.#mapInSlices(built.objects, (slice) => postBuild.check(slice)),
+      objects: new Map(),
+    });
     if (unset.length > 0 && mayDefer) return false;
     const required = hasStrictSubstitutions(cluster) ? listRequired(node, postBuild, unset) : undefined;
     if (required) node.substitute = { ...postBuild.settings!, required };
-    let applied = objects.getOrInsertComputed(
-      String(required),
-      () => built.objects.map((object) => postBuild.apply(object, required)),
-    );
+    let applied = objects.get(String(required)) ??
+      await this.#mapInSlices(built.objects, (slice) => slice.map((object) => postBuild.apply(object, required)));
+    objects.set(String(required), applied);
     if (suspended) {
       const note =
         `${suspended.key} was already suspended when Convoy found it, so Flux may have an earlier spec or none`;
@@ -174,6 +180,16 @@ export class Walker {
     }
     this.#expand(node, { ...built, objects: applied }, folder, built.objects);
     return true;
+  }
+
+  /** Lets other work run, because one folder can have thousands of objects. */
+  async #mapInSlices<T>(objects: readonly InputObject[], map: (slice: InputObject[]) => T[]): Promise<T[]> {
+    const results: T[] = [];
+    for (let at = 0; at < objects.length; at += SLICE) {
+      await this.clock?.awaitTimeSlice?.();
+      results.push(...map(objects.slice(at, at + SLICE)));
+    }
+    return results;
   }
 
   /** @param written the objects before their variables were substituted */
@@ -219,8 +235,9 @@ export class Walker {
         }
         continue;
       }
+      // The input is shared with other commits.
       const createNode = (): FluxNode =>
-        Object.assign(new FluxNode(input, cluster), { problem, substitute, notes: [...notes] });
+        Object.assign(new FluxNode(input, cluster), structuredClone({ problem, substitute, notes }));
       if (isLocal && isFluxObject(object)) {
         content.hasFluxObjects = true;
         this.#addChild(node, Object.assign(createNode(), { isKept: !written && object.kind === "HelmRelease" }));

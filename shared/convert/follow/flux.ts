@@ -43,7 +43,7 @@ export async function followFlux(following: Following): Promise<NameRelease> {
     remember: (node, applied) => following.remember(node, applied.files ? toOutline(applied) : applied),
     recall: (node) => following.recall(node),
   };
-  const walker = new Walker([checkout], memory);
+  const walker = new Walker([checkout], memory, following.clock);
   for (const input of external) {
     addConfig(cluster, input.object);
     readController(cluster, input.object);

@@ -26,9 +26,9 @@ import {
   withoutIgnored,
 } from "../../render/pipeline/mod.ts";
 import { Blocked } from "../common/mod.ts";
-import { withChartVersionNote } from "./chart_version_note.ts";
 import { addCharts, resolveDependencies } from "./charts.ts";
 import { type ConvertTools, prepareConvertedJob } from "./converted_job.ts";
+import { describeNestedObjects, withChartVersionNote } from "./flux_notes.ts";
 import {
   addContentDigest,
   type ArtifactContext,
@@ -97,7 +97,8 @@ export async function renderRelease(release: Release, source: Source, options: R
     throw selectUsed(job, source.submodules?.skipped).length > 0 ? withSubmoduleHint(error, source) : error;
   });
   await checkAddedSubmodules(job, source, resolved.objects, context);
-  return job.outlines ? { ...resolved, outlines: job.outlines } : resolved;
+  const notes = resolved.notes?.concat(describeNestedObjects(release, resolved.objects));
+  return { ...resolved, notes, ...job.outlines && { outlines: job.outlines } };
 }
 
 /** Reads the files of the source that the render needs. @throws ArtifactError, RenderError */

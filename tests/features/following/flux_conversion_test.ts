@@ -241,3 +241,13 @@ Deno.test("a commit builds only the folders whose files it changes or adds", asy
   const added = await push({ "cart/added.yaml": fluxChart("added", "counted") });
   assert.deepEqual([added.builds, readTags(added)["added.default"]], [["cart"], "counted"]);
 });
+
+Deno.test("a flag in Git changes how the Releases of unchanged folders substitute", async () => {
+  const push = followFlux({ ...WITH_VARIABLES, "cart/release.yaml": fluxChart("cart", "${RELEASE}") });
+  for (const isStrict of [true, false]) {
+    const { specs } = await push({
+      "clusters/prod/flux.yaml": documents(kustomizeController("v1.9.0", gate(isStrict))),
+    });
+    assert.equal(specs["cart.default"]!.render.substitute!.strict, isStrict ? undefined : false);
+  }
+});

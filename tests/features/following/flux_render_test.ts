@@ -148,3 +148,11 @@ testFollowing(
     assert.equal(await push({ "charts/app/Chart.yaml": "{apiVersion: v2, name: app, version: 1.0.1}" }), "");
   },
 );
+
+testFollowing(
+  "a chart that renders Flux objects says that they are not observed",
+  withFiles({ "charts/app/templates/nested.yaml": documents(kustomization("nested")) }),
+  async (root) => {
+    assert.match((await root.get("pay.default.c1")).status!.warnings!.join(), /Kustomization nested .*own root/);
+  },
+);

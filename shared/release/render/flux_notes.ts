@@ -1,10 +1,20 @@
-/** Implements `render.helm.expectsNewVersion`. @module */
+/** The warnings of a Release that stands for a Flux object, where only its render can tell. @module */
 import { activeRender, type Release } from "../../api/mod.ts";
+import { formatNames } from "../../base/format/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
 import { sha256 } from "../../render/artifact/mod.ts";
 import { createProblem, readChartVersion, type RenderJob } from "../../render/pipeline/mod.ts";
 import type { ConvertTools } from "./converted_job.ts";
 
-/** Adds a warning if the chart's files differ from those that it had when the Release first rendered its version. */
+/** Names the Flux objects that a chart renders, or that go to another cluster. Their root does not see them. */
+export function describeNestedObjects({ spec }: Release, objects: readonly Unstructured[]): string[] {
+  if (spec.convertedFrom?.tool !== "Flux") return [];
+  const names = objects.filter(({ apiVersion }) => /^(helm|kustomize)\.toolkit\.fluxcd\.io\//.test(apiVersion))
+    .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+  return names.length > 0 ? [`What ${formatNames(names, 3)} deploys is not observed: it needs its own root`] : [];
+}
+
+/** Implements `helm.expectsNewVersion`. It compares the chart's files with those that its version had first. */
 export async function withChartVersionNote(
   job: RenderJob,
   { spec, status }: Release,
