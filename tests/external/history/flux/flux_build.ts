@@ -66,9 +66,9 @@ export class FluxBuild {
       this.compared++;
       for (const field of Object.keys({ ...expected, ...actual })) {
         const [flux, convoy] = [expected, actual].map((side) => canonicalJson(side[field] ?? null));
-        const at = Math.max(0, [...flux!].findIndex((letter, i) => letter !== convoy![i]) - 60);
         const isNamed = spec?.convertedFrom?.differences?.some((text) => text.includes("a blank line"));
         if (flux === convoy || (isNamed && flux!.replace(/(\\n)+/g, "") === convoy!.replace(/(\\n)+/g, ""))) continue;
+        const at = Math.max(0, [...flux!].findIndex((letter, i) => letter !== convoy![i]) - 60);
         mistakes.push(`${key}, ${field}: Flux has ${flux!.slice(at, at + 150)}, Convoy ${convoy!.slice(at, at + 150)}`);
       }
     }

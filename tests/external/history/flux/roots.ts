@@ -1,14 +1,22 @@
 /** Two ways to take a following root through commits: its render step alone, and a running Convoy. @module */
+import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import process from "node:process";
 import { buildAccess } from "../../../../cli/create/bootstrap.ts";
-import { API_VERSION, type ConvertSettings, type Release, releaseSpec } from "../../../../shared/api/mod.ts";
+import {
+  activeRender,
+  API_VERSION,
+  type ConvertSettings,
+  type Release,
+  releaseSpec,
+} from "../../../../shared/api/mod.ts";
 import { cloneJson, type JsonObject } from "../../../../shared/base/json/mod.ts";
 import { systemClock } from "../../../../shared/base/runtime/mod.ts";
 import type { BuiltFolder } from "../../../../shared/convert/checkout.ts";
 import { ArtifactCheckout } from "../../../../shared/convert/follow/artifact_checkout.ts";
 import { convertRepository } from "../../../../shared/convert/follow/convert_repository.ts";
 import type { KubeClient } from "../../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../../../../shared/release/common/mod.ts";
 import { Renderer } from "../../../../shared/release/render/renderer.ts";
 import { type ArtifactRef, DiskArtifactStore, type NewEntry } from "../../../../shared/render/artifact/mod.ts";
@@ -173,11 +181,19 @@ export class LiveRoot implements AsyncDisposable {
       await system.addRelease(ROOT, { cluster: "convoy-hub", path: ".", spec: createSpec(this.settings) });
       this.#hasRoot = true;
     }
-    const isApplied = ({ status }: Release): boolean =>
-      Boolean(status?.source?.revision.endsWith(revision)) &&
-      status!.conditions!.some(({ type, status }) => type === "Applied" && status === "True");
-    const { metadata, status } = await system.until(ROOT, isApplied, commit.title);
-    const { objects, outlines } = (await tryGetRender(system.client, metadata, status!.renderRef!))!;
+    // The API server refuses the sources on other servers, and the root still applies its Releases.
+    const hasEnded = ({ status }: Release): boolean => {
+      const { reason, message = "" } = findCondition(status?.conditions, "Applied") ?? {};
+      return reason === "ApplyFailed"
+        ? message.includes(revision)
+        : reason === "Applied" && status!.source!.revision.endsWith(revision);
+    };
+    const { metadata, status } = await system.until(ROOT, hasEnded, commit.title);
+    const { objects, outlines } = (await tryGetRender(system.client, metadata, activeRender(status)!.renderRef))!;
+    for (const release of objects.filter(({ kind }) => kind === "Release")) {
+      const { spec } = await system.release(release.metadata.name);
+      assert.deepEqual(spec, releaseSpec.parse((release as Release).spec), `${release.metadata.name} must be applied`);
+    }
     return { objects: index(objects), notes: status!.warnings ?? [], outlines };
   }
 

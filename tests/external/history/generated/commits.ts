@@ -53,7 +53,13 @@ export function readCommits(folder: string, ref: string, count: number): Commit[
 
 /** Omits what the clone lacks, such as the large files of a partial clone. */
 function readBlobs(folder: string, ids: readonly string[]): Map<string, Buffer> {
-  const output = runGit(folder, ["cat-file", "--batch"], [...new Set(ids)].join("\n"));
+  const unique = [...new Set(ids)];
+  // spawnSync writes all input before it reads, so the input must fit into a pipe while git writes.
+  const batches = Array.from(
+    { length: Math.ceil(unique.length / 200) },
+    (_, i) => unique.slice(200 * i, 200 * (i + 1)),
+  );
+  const output = Buffer.concat(batches.map((batch) => runGit(folder, ["cat-file", "--batch"], batch.join("\n"))));
   const blobs = new Map<string, Buffer>();
   for (let offset = 0; offset < output.length;) {
     const start = output.indexOf("\n", offset) + 1;
