@@ -192,7 +192,11 @@ export class LiveRoot implements AsyncDisposable {
     const { objects, outlines } = (await tryGetRender(system.client, metadata, activeRender(status)!.renderRef))!;
     for (const release of objects.filter(({ kind }) => kind === "Release")) {
       const { spec } = await system.release(release.metadata.name);
-      assert.deepEqual(spec, releaseSpec.parse((release as Release).spec), `${release.metadata.name} must be applied`);
+      assert.deepEqual(
+        spec,
+        releaseSpec.parse((release as unknown as Release).spec),
+        `${release.metadata.name} must be applied`,
+      );
     }
     return { objects: index(objects), notes: status!.warnings ?? [], outlines };
   }
