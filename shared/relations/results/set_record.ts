@@ -1,6 +1,6 @@
 /** Follows a commit through the steps of a ReleaseSet, in each of which another revision can have carried it. @module */
 import { type Attempt, getAttemptRevision, listSetAttempts } from "../../api/history/mod.ts";
-import type { Release, ReleaseSet } from "../../api/mod.ts";
+import { type Release, type ReleaseSet, SET_NEXT } from "../../api/mod.ts";
 import {
   canReachStep,
   describeSetWait,
@@ -14,6 +14,7 @@ import {
   isReachedBySet,
   listActivePins,
   listSteps,
+  parseStepRevision,
   readSetHeadline,
   SET_HOLDS,
 } from "../../api/state/mod.ts";
@@ -185,11 +186,8 @@ export function readMemberRecord(scope: CommitScope, member: Release, set: Relea
   const passed = carriers[step - 1];
   if (!passed && recorded.state === "Failed") return { ...recorded, state: "Stopped" };
   // Most open commits wait for a step that has not started them, and a step can have a thousand Releases.
-  // A step passes without a cluster that is unreachable or held, and updates it when it returns.
-  const isCatchingUp = passed?.result === "Succeeded" && listSteps(set)[step - 1]?.state === "Progressing" &&
-    findCarrier(scope, member).result === "Pending" &&
-    scope.changes!.concerns(member, scope.age!);
-  const own = passed?.attempt && !isCatchingUp ? findMemberCarrier(scope, member, passed) : UNSTARTED;
+  const isBehind = passed?.result === "Succeeded" && isCatchingUp(scope, member, set, step);
+  const own = passed?.attempt && !isBehind ? findMemberCarrier(scope, member, passed) : UNSTARTED;
   const result = own.attempt && readCarrier(scope, member, own);
   if (result?.state === "Failed") return result;
   if (recorded.state === "Failed" || recorded.state === "Superseded") return recorded;
@@ -204,6 +202,14 @@ export function readMemberRecord(scope: CommitScope, member: Release, set: Relea
   }
   const message = recorded.message || `Release ${member.metadata.name} has not rolled it out`;
   return { state: "Waiting", message, hold: recorded.hold ?? describeHold(member) };
+}
+
+/** A step passes without a cluster that is unreachable or held, and updates it when it returns. */
+function isCatchingUp(scope: CommitScope, member: Release, set: ReleaseSet, step: number): boolean {
+  const { state, revision } = listSteps(set)[step - 1] ?? {};
+  const awaited = parseStepRevision(member.metadata.annotations?.[SET_NEXT])?.revision;
+  const isDue = state === "Progressing" || (awaited !== undefined && awaited === revision);
+  return isDue && findCarrier(scope, member).result === "Pending" && scope.changes!.concerns(member, scope.age!);
 }
 
 /** The set's own sentence can quote a commit of another repository. */

@@ -151,6 +151,8 @@ const SCRIPTS = {
     "app a set child; promote a; commit a:image; sleep 3; rollbackset a; sleep 18; waitroot",
   "an earlier commit stays pending until a cluster that was unreachable has caught up":
     "app a set parallel folders; sleep 70; network c1 down 45; commit a:own:c1; commit a:lib polled; wait a-c1",
+  "an earlier commit stays pending until the set has updated a cluster that has returned":
+    "app a parallel zoned; sleep 70; network c1 down 45; sleep 8; commit a:own:c1; commit a:lib; wait a-c1",
   "a wait and a status follow an optional ConfigMap to a set below a nested parent": `app a relay; sleep 30${
     "; relay a due".repeat(11)
   }`,
