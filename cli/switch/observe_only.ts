@@ -11,6 +11,7 @@ import { rereadRelease } from "../wait/poll.ts";
 import type { Part, Step } from "./adapter.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { findOwningSet } from "../set/client.ts";
+import { findFollowingRoot, planSwitchedEntry } from "./following_root.ts";
 
 type Override = NonNullable<ReleaseSet["spec"]["overrides"]>[number];
 
@@ -21,6 +22,8 @@ export async function planObserveOnly(
   observeOnly: boolean,
   reason: string | undefined,
 ): Promise<Part> {
+  const root = await findFollowingRoot(hub, release);
+  if (root) return await planSwitchedEntry({ hub, clock, reason }, root, release, !observeOnly);
   const set = await findOwningSet(hub, release);
   const hasValue = (release.spec.observeOnly ?? false) === observeOnly;
   if (hasValue && !(set && mayChange(set, release))) return {};

@@ -100,6 +100,7 @@ export function isObserving({ spec, status }: Release): boolean {
 async function* findBlockers(api: ApiConnection, { release, inventory }: Member): AsyncIterable<string> {
   const { metadata: { namespace = "", name }, spec } = release;
   const title = `Release ${keyOf(release)}`;
+  for (const { message } of spec.convertedFrom?.blockers ?? []) yield `${title} cannot be switched: ${message}.`;
   const cluster = await api.client.get<Cluster>(CLUSTERS, getClusterRef(release));
   const freeze = readFreeze(cluster, api.clock.now());
   if (freeze) yield `${describeFreeze(cluster.metadata.name, freeze)}. Switch when the freeze has ended.`;

@@ -1,5 +1,12 @@
 /** Matches Releases with the other tool's objects by what they deploy, and orders the results. @module */
-import { clusterKey, isHubOnly, type Release, type ReleaseInventory, RELEASES } from "../../shared/api/mod.ts";
+import {
+  clusterKey,
+  formatOrigin,
+  isHubOnly,
+  type Release,
+  type ReleaseInventory,
+  RELEASES,
+} from "../../shared/api/mod.ts";
 import { hasReason, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, entryKey, monitoredEntries } from "../../shared/status/inventory/mod.ts";
 import { readInventory } from "../commands/common/preview/compare.ts";
@@ -74,10 +81,12 @@ async function readMember(hub: KubeClient, release: Release): Promise<Member> {
 function findMembers({ deployer }: Located, members: Member[]): Member[] {
   const recorded = readRecord(deployer.object)?.releases ?? [];
   const ids = new Set(deployer.objects.map(entryId));
-  return members.filter(({ release, objects }) =>
-    recorded.includes(keyOf(release)) ||
-    ((recorded.length === 0 || release.spec.observeOnly) && objects.some((object) => ids.has(entryId(object))))
-  );
+  return members.filter(({ release, objects }) => {
+    const { convertedFrom, observeOnly } = release.spec;
+    if (convertedFrom) return formatOrigin(convertedFrom) === deployer.title;
+    return recorded.includes(keyOf(release)) ||
+      ((recorded.length === 0 || observeOnly) && objects.some((object) => ids.has(entryId(object))));
+  });
 }
 
 function follows(one: Located, other: Located): boolean {

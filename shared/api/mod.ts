@@ -3,7 +3,13 @@ export * from "./resources.ts";
 export { EVENTS } from "../kube/controller/mod.ts";
 export * from "./kinds/types.ts";
 export { type ReleaseSpec, releaseSpec } from "./kinds/release.ts";
-export { CONVERTED_LIMITS, type ConvertedFrom, type ConvertSettings } from "./kinds/release_conversion.ts";
+export {
+  CONVERTED_LIMITS,
+  type ConvertedFrom,
+  type ConvertSettings,
+  formatOrigin,
+  type SwitchBlocker,
+} from "./kinds/release_conversion.ts";
 export { type HealthState, type ReleaseStatus, releaseStatus, type ReleaseVersion } from "./kinds/release_status.ts";
 export { ENVIRONMENT_PIN_ERROR, type ReleaseSetSpec, releaseSetSpec } from "./kinds/release_set.ts";
 export type { CheckStatus, StepCheck } from "./kinds/release_set_check.ts";

@@ -1,12 +1,13 @@
 /** Schemas of a root that follows an Argo CD or Flux repository, and of the Releases that it renders. @module */
 import * as z from "zod";
-import { anyObject, atomicList } from "../schema/common_schemas.ts";
+import { anyObject, atomicList, time } from "../schema/common_schemas.ts";
 import { forbidPattern, label, objectName, text } from "../schema/rules.ts";
 
 /** The limits of the texts in `convertedFrom`. */
-export const CONVERTED_LIMITS = { text: 2048, differences: 20, parents: 40 } as const;
+export const CONVERTED_LIMITS = { text: 2048, differences: 20, parents: 40, blockers: 5 } as const;
 
 const tool = z.enum(["ArgoCD", "Flux"]);
+const objectKey = () => text(600);
 
 export const convert = z.object({
   tool: tool.describe("The tool whose objects the repository has."),
@@ -20,6 +21,23 @@ export const convert = z.object({
   ),
   objects: atomicList(anyObject(), 2000).describe(
     "What the tool gets from outside the repository: its first Application or Kustomization, and its settings. They contain no credentials.",
+  ),
+  switched: atomicList(
+    z.object({
+      object: objectKey().describe("The tool's object, as KIND NAMESPACE/NAME."),
+      time: time().describe("When it was switched."),
+    }),
+    10_000,
+  ).optional().describe("The applications that Convoy deploys. The others only observe. Set by convoy switch."),
+  finished: z.object({
+    except: atomicList(objectKey(), 10_000).optional().describe(
+      "The objects that stay with the tool, as KIND NAMESPACE/NAME.",
+    ),
+  }).optional().describe(
+    "Says that the tool's parents are stopped, so that Convoy also deploys their own objects and new applications. Set by convoy switch --finish.",
+  ),
+  ignoreRestrictions: z.boolean().optional().describe(
+    "Lets applications be switched although Convoy does not enforce the limits that the tool sets for them.",
   ),
 }).describe(
   "Converts an Argo CD or Flux repository to Releases and sources at every commit. Set by convoy bootstrap --from. Needs hub and source.git.",
@@ -63,8 +81,21 @@ export const convertedFrom = z.object({
   file: text(CONVERTED_LIMITS.text).optional().describe(
     "The file or folder of the repository that defines the object.",
   ),
-  parents: atomicList(text(600), CONVERTED_LIMITS.parents).optional().describe(
+  parents: atomicList(objectKey(), CONVERTED_LIMITS.parents).optional().describe(
     "The objects that apply or generate it, as KIND NAMESPACE/NAME, starting with the closest.",
+  ),
+  keptWithout: atomicList(objectKey(), CONVERTED_LIMITS.parents).optional().describe(
+    "The parents whose removal from Git leaves the objects on the cluster, whatever deletionPolicy says.",
+  ),
+  blockers: atomicList(
+    z.object({
+      reason: z.enum(["InstallsTool", "Restricted", "Unsupported"]).describe("The kind of obstacle."),
+      message: text(CONVERTED_LIMITS.text).describe("The obstacle and its fix."),
+    }),
+    CONVERTED_LIMITS.blockers,
+  ).optional().describe("Why the application cannot be switched to Convoy."),
+  lapsedSwitch: time().optional().describe(
+    "The time of a switch that no longer counts, because the Application has been removed and created again.",
   ),
   differences: atomicList(text(CONVERTED_LIMITS.text), CONVERTED_LIMITS.differences).optional().describe(
     "Where the Release renders or behaves differently from the tool.",
@@ -79,3 +110,9 @@ export const convertedFrom = z.object({
 
 export type ConvertSettings = z.output<typeof convert>;
 export type ConvertedFrom = z.output<typeof convertedFrom>;
+export type SwitchBlocker = NonNullable<ConvertedFrom["blockers"]>[number];
+
+/** Returns `KIND NAMESPACE/NAME`. */
+export function formatOrigin({ kind, namespace, name }: Pick<ConvertedFrom, "kind" | "namespace" | "name">): string {
+  return `${kind} ${namespace}/${name}`;
+}

@@ -1,5 +1,5 @@
 /** Combines the outcomes of a conversion with the root's last Render, so that a failure removes and changes nothing. @module */
-import { API_VERSION, CONVERTED_LIMITS, type ConvertedFrom, SECRETS_FROM } from "../../api/mod.ts";
+import { API_VERSION, CONVERTED_LIMITS, type ConvertedFrom, formatOrigin, SECRETS_FROM } from "../../api/mod.ts";
 import { cloneJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../base/json/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 import { getId } from "../collector.ts";
@@ -8,6 +8,7 @@ import { maskCredentials } from "../credentials.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
 import type { Following, Root } from "./following.ts";
 import type { Outcome } from "./outcomes.ts";
+import { type Takeover, Takeovers } from "./takeover.ts";
 
 const SOURCE_KINDS = ["GitRepository", "HelmRegistry", "OCIRegistry"];
 /** The only annotation that is passed on. A commit must not instruct the root or the hub through others. */
@@ -29,7 +30,12 @@ export interface Assembled {
 
 export function assemble(following: Following, nameRelease: NameRelease): Assembled {
   const { root, report } = following;
-  const outcomes = [...report.all.values()];
+  const previous = root.previous.objects.filter(isRelease);
+  const takeovers = new Takeovers(root.settings, previous.length > 0 ? previous.map(readOrigin) : undefined);
+  const byKey = new Map(
+    [...report.all].map(([key, outcome]) => [key, withBlockers(outcome, root, takeovers.decide(key))]),
+  );
+  const outcomes = [...byKey.values()];
   const result = new Map<string, OutputObject>();
   const add = (object: OutputObject): void => void result.getOrInsert(getId(object), object);
   const notes = [...report.general];
@@ -40,18 +46,18 @@ export function assemble(following: Following, nameRelease: NameRelease): Assemb
     const source = outputs.find(({ kind }) => SOURCE_KINDS.includes(kind));
     (source ? sourceNotes.getOrInsert(source.metadata.name, []) : notes).push(...texts);
   }
-  for (const { from, outputs, differences } of outcomes) {
-    for (const release of outputs.filter(isRelease)) {
+  for (const outcome of outcomes) {
+    for (const release of outcome.outputs.filter(isRelease)) {
       const inherited = listSourceNames(release).flatMap((name) => sourceNotes.get(name) ?? []);
-      add(withOrigin(withoutInstructions(release), describeOrigin(root, from, [...differences, ...inherited])));
+      add(withOrigin(withoutInstructions(release), describeOrigin(root, outcome, inherited)));
     }
   }
   const kept = new Set<Outcome | undefined>();
-  for (const release of root.previous.objects.filter(isRelease)) {
+  for (const release of previous) {
     const origin = readOrigin(release);
-    const own = report.all.get(getOriginKey(origin));
+    const own = byKey.get(formatOrigin(origin));
     // The closest object that this conversion has reached decides whether the Release is gone.
-    const closest = own ?? origin.parents?.map((key) => report.all.get(key)).find(Boolean);
+    const closest = own ?? origin.parents?.map((key) => byKey.get(key)).find(Boolean);
     if (closest?.error === undefined) continue;
     kept.add(own);
     add(own ? withOrigin(release, { ...origin, ...describeFailure(following, own) }) : release);
@@ -69,7 +75,7 @@ export function assemble(following: Following, nameRelease: NameRelease): Assemb
     if (SOURCE_KINDS.includes(source.kind) && used.has(source.metadata.name)) add(source);
   }
   return {
-    objects: [...result.values()].map((object) => withSecretOrigins(object, following)),
+    objects: [...result.values()].map((object) => withSecretOrigins(withTakeover(object, takeovers), following)),
     notes: notes.map(limit),
   };
 }
@@ -77,7 +83,7 @@ export function assemble(following: Following, nameRelease: NameRelease): Assemb
 /** Returns the Releases that an object had in the last Render. */
 export function listLastReleases({ previous }: Root, { object }: InputObject): OutputObject[] {
   const key = getObjectKey(object);
-  return previous.objects.filter((one) => isRelease(one) && getOriginKey(readOrigin(one)) === key);
+  return previous.objects.filter((one) => isRelease(one) && formatOrigin(readOrigin(one)) === key);
 }
 
 export function isPlaceholder({ spec }: OutputObject): boolean {
@@ -97,8 +103,24 @@ function readOrigin(release: OutputObject): ConvertedFrom {
   return (getReleaseSpec(release).convertedFrom ?? {}) as ConvertedFrom;
 }
 
-function getOriginKey({ kind, namespace, name }: ConvertedFrom): string {
-  return `${kind} ${namespace}/${name}`;
+/** A commit that adds an obstacle to a switched application fails like one that cannot be converted. */
+function withBlockers(outcome: Outcome, { settings }: Root, { isWanted }: Takeover): Outcome {
+  const blockers = outcome.blockers?.filter(({ reason }) => reason !== "Restricted" || !settings.ignoreRestrictions) ??
+    [];
+  const isHeld = isWanted && blockers.length > 0 && outcome.outputs.some(isRelease);
+  return isHeld
+    ? { from: outcome.from, outputs: [], differences: [], error: blockers[0]!.message }
+    : { ...outcome, blockers };
+}
+
+/** Lets a Release deploy if the root's spec says so. That includes one that keeps its last conversion. */
+function withTakeover(object: OutputObject, takeovers: Takeovers): OutputObject {
+  if (!isRelease(object)) return object;
+  const { lapsedSwitch: _, ...origin } = readOrigin(object);
+  const { isWanted, lapsedSwitch } = takeovers.decide(formatOrigin(origin));
+  const release = withOrigin(object, { ...origin, ...lapsedSwitch && { lapsedSwitch } });
+  getReleaseSpec(release).observeOnly = !isWanted || origin.blockers !== undefined || isPlaceholder(object);
+  return release;
 }
 
 function withOrigin(release: OutputObject, origin: ConvertedFrom): OutputObject {
@@ -112,13 +134,14 @@ function withoutInstructions({ metadata: { name, namespace, annotations }, ...re
   return { ...release, metadata: { name, namespace, ...hooks && { annotations: { [HOOKS]: hooks } } } } as OutputObject;
 }
 
-function describeOrigin({ settings: { tool } }: Root, from: InputObject, all: readonly string[]): ConvertedFrom {
+function describeOrigin({ settings: { tool } }: Root, outcome: Outcome, inherited: readonly string[]): ConvertedFrom {
+  const { from, keptWithout = [], blockers = [] } = outcome;
   const { namespace, name } = getNamespacedName(from.object);
   const parents: string[] = [];
   for (let at = from.parent; at && parents.length < CONVERTED_LIMITS.parents; at = at.parent) {
     parents.push(getObjectKey(at.object).slice(0, 600));
   }
-  const differences = [...new Set(all.map(limit))];
+  const differences = [...new Set([...outcome.differences, ...inherited].map(limit))];
   const omitted = differences.splice(CONVERTED_LIMITS.differences - 1);
   if (omitted.length > 0) differences.push(omitted.length === 1 ? omitted[0]! : `and ${omitted.length} more`);
   const file = getFile(from);
@@ -129,6 +152,13 @@ function describeOrigin({ settings: { tool } }: Root, from: InputObject, all: re
     name: name.slice(0, 253),
     ...file && { file: limit(file) },
     ...parents.length > 0 && { parents },
+    ...keptWithout.length > 0 && { keptWithout: parents.filter((key) => keptWithout.includes(key)) },
+    ...blockers.length > 0 && {
+      blockers: blockers.slice(0, CONVERTED_LIMITS.blockers).map(({ reason, message }) => ({
+        reason,
+        message: limit(message),
+      })),
+    },
     ...differences.length > 0 && { differences },
   };
 }
@@ -160,7 +190,7 @@ function createPlaceholder(following: Following, name: string, outcome: Outcome)
     source: { git: { repository: root.repository, path: PLACEHOLDER_PATH } },
     observeOnly: true,
     deletionPolicy: "Orphan",
-    convertedFrom: { ...describeOrigin(root, outcome.from, []), ...describeFailure(following, outcome) },
+    convertedFrom: { ...describeOrigin(root, outcome, []), ...describeFailure(following, outcome) },
   };
   const metadata = { name, namespace: root.namespace };
   return { apiVersion: API_VERSION, kind: "Release", metadata, spec: spec as JsonValue };

@@ -1,4 +1,5 @@
 /** Records what became of each of the other tool's objects in one conversion. @module */
+import type { SwitchBlocker } from "../../api/mod.ts";
 import { stringifyJson } from "../../base/json/mod.ts";
 import type { Findings } from "../collector.ts";
 import type { Conversion, OutputObject, SecretOrigin } from "../conversion.ts";
@@ -14,6 +15,8 @@ export interface Outcome {
   from: InputObject;
   outputs: readonly OutputObject[];
   differences: string[];
+  blockers?: readonly SwitchBlocker[];
+  keptWithout?: readonly string[];
   /** Set if the object was not converted. */
   error?: string;
 }
@@ -27,13 +30,17 @@ export class Outcomes implements Findings {
   readonly general: string[] = [];
   readonly #notes = new Map<string, string[]>();
 
-  addConversion(from: InputObject, { fields, notes, outputs, secretOrigins }: Conversion): void {
+  addConversion(from: InputObject, conversion: Conversion): void {
+    const { fields, notes, outputs, secretOrigins, blockers, keptWithout } = conversion;
     const differences = this.#listDifferences(from);
     for (const { path, reason, impact } of [...fields.listDropped(), ...fields.notes, ...notes]) {
       if (impact !== "Minor") differences.push(path ? `${path}: ${reason}` : reason);
     }
-    if (stringifyJson(outputs).includes(REDACTED)) differences.push(LACKS_CREDENTIAL);
-    this.all.set(getObjectKey(from.object), { from, outputs, differences });
+    if (stringifyJson(outputs).includes(REDACTED)) {
+      differences.push(LACKS_CREDENTIAL);
+      blockers.push({ reason: "Unsupported", message: LACKS_CREDENTIAL });
+    }
+    this.all.set(getObjectKey(from.object), { from, outputs, differences, blockers, keptWithout });
     for (const [name, origin] of secretOrigins) this.secrets.set(name, origin);
   }
 

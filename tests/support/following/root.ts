@@ -1,6 +1,7 @@
 /** Starts a following root on the simulated fleet. @module */
 import { buildAccess } from "../../../cli/create/bootstrap.ts";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { type SimulatedFleet, testFleet } from "../../harness/simulated_fleet.ts";
 
 export type Files = Record<string, string | undefined>;
@@ -38,6 +39,18 @@ export class FollowingRoot {
     await this.fleet.until(async () => (await this.get(this.name)).status?.source?.revision ?? "", new RegExp(commit));
     await this.fleet.run(10);
     return commit;
+  }
+
+  /** Lists exactly these objects as switched, without stopping another tool. */
+  recordSwitched(...objects: string[]): Promise<void> {
+    const time = rfc3339(this.fleet.platform.clock.now());
+    return this.patchConvert({ switched: objects.map((object) => ({ object, time })) });
+  }
+
+  async patchConvert(convert: object): Promise<void> {
+    const body = { spec: { render: { convert } } };
+    await this.fleet.convoy.client.patch(RELEASES, { namespace: "default", name: this.name }, { type: "merge", body });
+    await this.fleet.run(10);
   }
 
   get(name: string): Promise<Release> {
