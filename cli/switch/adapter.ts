@@ -35,6 +35,8 @@ export interface Deployer {
    * `--back` reverses the order. If one of them must be selected, `planStop` has to report that.
    */
   after: string[];
+  /** Titles of the Deployers that it applies or generates. An ApplicationSet has this field even if it is empty. */
+  children?: string[] | undefined;
   /**
    * Plans how to stop the tool. The first write stores the record, and the last step ends only on evidence that the tool
    * no longer applies or deletes anything. The core then compares the Releases again, and lets them take over.
@@ -50,6 +52,8 @@ export interface SwitchContext {
   clock: Clock;
   /** The Releases that replace the Deployer, each with the objects that it observes or manages. */
   releases: { release: Release; objects: EntryKey[] }[];
+  /** The root that converts the Deployer. With it, `releases` is empty for a parent that has no objects of its own. */
+  root?: Release | undefined;
   /** Titles of all Deployers of this cluster that the command acts on, including this one. */
   selected: ReadonlySet<string>;
   /** Connects to the Releases' target cluster. The core closes the connection. */
