@@ -1,6 +1,7 @@
 /** Implements `convoy switch`, which moves Releases from Argo CD or Flux to Convoy and back. @module */
 import { type Command, Option } from "commander";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import { addChangeOptions, type DeletionOptions } from "../commands/common/change.ts";
 import { addConnectOptions, type CommandIo } from "../commands/common/shared.ts";
 import { type ApiConnection, withConnection } from "../common/connect.ts";
@@ -14,8 +15,10 @@ import {
   type SelectOptions,
 } from "../common/targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
-import { formatPlan, toReport } from "./format_plan.ts";
-import { createSwitchPlan, type Plan } from "./plan.ts";
+import { formatPlan, formatRootPlan, toReport } from "./format_plan.ts";
+import { type Action, createSwitchPlan, type Plan, Planner } from "./plan.ts";
+import { createRootPlan, type RootPlan } from "./root_plan.ts";
+import { runRootPlan } from "./run_root_plan.ts";
 import { runPlan } from "./run_plan.ts";
 import { type SiteOptions, Sites } from "./sites.ts";
 
@@ -23,6 +26,7 @@ interface Options extends DeletionOptions, SelectOptions, SiteOptions {
   output: typeof FORMATS[number];
   back?: boolean;
   finish?: boolean;
+  ignoreRestrictions?: boolean;
 }
 
 const FORMATS = ["text", "json", "yaml"] as const;
@@ -33,6 +37,8 @@ const HELP: CommandHelp = {
   examples: {
     "Show the plan, then switch": "convoy switch web --dry-run\nconvoy switch web",
     "Switch several Releases from an Argo CD on another cluster": "convoy switch -l team=shop --tool-context admin",
+    "Switch all applications of a following root, and then stop their parents":
+      "convoy switch prod\nconvoy switch prod --finish",
     "Return to the other tool": "convoy switch web --back",
     "Remove the other tool's stopped object": "convoy switch web --finish",
   },
@@ -50,8 +56,17 @@ export function addSwitch(program: Command, io: CommandIo): void {
     )
     .option("--back", "stop Convoy, and resume the other tool")
     .addOption(
-      new Option("--finish", "delete the other tool's stopped object, without a cascade or a delete hook")
+      new Option(
+        "--finish",
+        "delete the other tool's stopped object, without a cascade or a delete hook; for a following root, stop the parents instead",
+      )
         .conflicts("back"),
+    )
+    .addOption(
+      new Option(
+        "--ignore-restrictions",
+        "let a following root switch applications whose project or ServiceAccount limits Convoy does not enforce, from now on",
+      ).conflicts("back"),
     )
     .option(
       "--tool-context <name>",
@@ -64,26 +79,53 @@ export function addSwitch(program: Command, io: CommandIo): void {
 }
 
 async function runSwitch(args: string[], options: Options, io: CommandIo): Promise<void> {
-  const format = options.output;
   const selection = parseSelection(args, options);
   const timeoutMs = parseTimeout(options.timeout);
   const action = options.back ? "Back" : options.finish ? "Finish" : "Switch";
   await withConnection(options, io.clock, async (api) => {
     using sites = new Sites(api, options);
-    const plan = await createSwitchPlan(api, sites, await readReleases(api, selection), action, options.reason);
-    if (!options.dryRun) io.printError(formatPlan(plan));
-    else if (format === "text") io.print(formatPlan(plan));
+    const plans: (Plan | RootPlan)[] = [];
     try {
-      if (plan.blockers.length + plan.gitChanges.length > 0) {
-        throw new Error("Cannot continue until the points above are resolved. Nothing was changed");
+      while (true) {
+        const plan = await createPlan(new Planner(api, sites, options), await readReleases(api, selection), action);
+        plans.push(plan);
+        await perform(plan, options, timeoutMs, io);
+        if (options.dryRun || !("root" in plan) || !plan.isPartial || plans.length > 1) return;
       }
-      if (options.dryRun) return;
-      await confirm(plan, options, io);
-      await runPlan(plan, timeoutMs, format === "text" ? io : { ...io, print: io.printError });
     } finally {
-      if (format !== "text") io.print(serialize(toReport(plan), format));
+      const groups = plans.flatMap((plan) => plan.groups);
+      const last = plans.at(-1);
+      if (last && options.output !== "text") io.print(serialize(toReport({ ...last, groups }), options.output));
     }
   });
+}
+
+function createPlan(planner: Planner, releases: Release[], action: Action): Promise<Plan | RootPlan> {
+  const root = releases.find(({ spec }) => spec.render.convert);
+  if (!root) return createSwitchPlan(planner, releases, action);
+  if (releases.length === 1) return createRootPlan(planner, root, action);
+  throw new UsageError(`Cannot switch the root "${root.metadata.name}" together with other Releases: select only it`);
+}
+
+async function perform(plan: Plan | RootPlan, options: Options, timeoutMs: number, io: CommandIo): Promise<void> {
+  const isText = options.output === "text";
+  const isRoot = "root" in plan;
+  const text = isRoot ? formatRootPlan(plan) : formatPlan(plan);
+  if (!options.dryRun) io.printError(text);
+  else if (isText) io.print(text);
+  if (plan.blockers.length > 0 || (!isRoot && plan.gitChanges.length > 0)) {
+    throw new Error("Cannot continue until the points above are resolved. Nothing was changed");
+  }
+  if (!options.dryRun) {
+    await confirm(plan, options, io);
+    const output = isText ? io : { ...io, print: io.printError };
+    await (isRoot ? runRootPlan(plan, timeoutMs, output) : runPlan(plan, timeoutMs, output));
+  }
+  if (!isRoot) return;
+  if (plan.gitChanges.length > 0) throw new Error("Some applications need the changes in Git that are listed above");
+  if (plan.action === "Back" && plan.skipped.length > 0) {
+    throw new Error(`These applications cannot return: ${formatNames(plan.skipped.map(({ object }) => object))}`);
+  }
 }
 
 function readReleases(api: ApiConnection, selection: Selection): Promise<Release[]> {

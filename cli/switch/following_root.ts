@@ -1,17 +1,21 @@
-/** Records a switch in the root that converts the Release, so that no commit can make or undo it. @module */
+/** Records switches in the root that converts the Releases, so that no commit can make or undo them. @module */
 import { CHANGE_REASON } from "../../shared/api/history/mod.ts";
-import { type ConvertSettings, formatOrigin, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { activeRender, type ConvertSettings, formatOrigin, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { activePin } from "../../shared/api/state/mod.ts";
-import { type Clock, rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
+import { getField } from "../../shared/base/json_fields/mod.ts";
+import { rfc3339, Semaphore } from "../../shared/base/runtime/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { parseReleaseKey } from "../../shared/hub/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
+import type { Progress } from "../../shared/relations/mod.ts";
+import { readRender } from "../commands/common/preview/compare.ts";
+import type { ApiConnection } from "../common/connect.ts";
 import type { Part, Step } from "./adapter.ts";
 
-export interface RootWriter {
-  hub: KubeClient;
-  clock: Clock;
-  reason: string | undefined;
+export interface RootOptions {
+  reason?: string | undefined;
+  ignoreRestrictions?: boolean | undefined;
 }
 
 /** Returns the root whose conversion the Release is. */
@@ -22,69 +26,140 @@ export async function findFollowingRoot(hub: KubeClient, release: Release): Prom
   return root?.spec.render.convert ? root : undefined;
 }
 
-/** Changes `spec.render.convert`, unless the root has changed since it was read. @throws StatusError */
-export async function patchConvert(
-  { hub, reason }: RootWriter,
-  { metadata }: Release,
-  change: (settings: ConvertSettings) => object,
-  dryRun = false,
-): Promise<void> {
-  const { spec, metadata: { resourceVersion } } = await hub.get<Release>(RELEASES, metadata);
-  const body = {
-    metadata: { uid: metadata.uid, resourceVersion, ...reason && { annotations: { [CHANGE_REASON]: reason } } },
-    spec: { render: { convert: change(spec.render.convert!) } },
-  };
-  await hub.patch(RELEASES, metadata, { type: "merge", body }, { dryRun });
+/** Whether `switched` has an entry for the Release that still counts. */
+export function isListed({ switched = [] }: ConvertSettings, { spec: { convertedFrom } }: Release): boolean {
+  const key = formatOrigin(convertedFrom!);
+  return switched.some(({ object, time }) => object === key && time !== convertedFrom!.lapsedSwitch);
 }
 
-/** Plans the entry of the Release's object in `spec.render.convert.switched`. */
-export async function planSwitchedEntry(
-  writer: RootWriter,
-  root: Release,
-  release: Release,
-  isSwitched: boolean,
-): Promise<Part> {
-  const { hub, clock } = writer;
-  const origin = release.spec.convertedFrom!;
-  const object = formatOrigin(origin);
-  const title = `Release ${keyOf(root)}`;
-  const isListed = ({ switched }: ConvertSettings): boolean =>
-    switched?.some((entry) => entry.object === object && entry.time !== origin.lapsedSwitch) ?? false;
-  const settings = root.spec.render.convert!;
-  const hasValue = (current: Release): boolean => (current.spec.observeOnly ?? false) !== isSwitched;
-  if (hasValue(release) && (settings.finished || isListed(settings) === isSwitched)) return {};
-  if (settings.finished) {
-    const command = `convoy switch ${root.metadata.name} --back`;
-    return { blockers: [`The parents of ${object} are stopped, so its spec is out of date. Run "${command}".`] };
+/** Writes the `spec.render.convert` of one root. Concurrent steps share their writes, because each one causes a render. */
+export class RootWriter {
+  readonly #queued = new Map<Release, boolean>();
+  readonly #lock = new Semaphore(1);
+  /** The names of the Releases that deploy, by Render. */
+  readonly #deploying = new Map<string, Set<string>>();
+  #blockers: Promise<string[]> | undefined;
+
+  constructor(private readonly api: ApiConnection, readonly root: Release, private readonly options: RootOptions) {}
+
+  /** Returns why the root would not carry out a change. */
+  findBlockers(): Promise<string[]> {
+    return this.#blockers ??= this.#findBlockers();
   }
-  if (root.spec.suspend || activePin(root) || root.spec.syncPolicy === "Manual") {
+
+  /** Plans that the Release deploys or observes. */
+  async planEntry(release: Release, isSwitched: boolean): Promise<Part> {
+    const { root } = this;
+    const object = formatOrigin(release.spec.convertedFrom!);
+    const settings = root.spec.render.convert!;
+    const isRecorded = settings.finished
+      ? (settings.finished.except?.includes(object) ?? false) !== isSwitched
+      : isListed(settings, release) === isSwitched;
+    if (isRecorded && await this.#hasSettled(root, release, isSwitched)) return {};
+    if (settings.finished && !isRecorded && !isSwitched) {
+      const command = `convoy switch ${root.metadata.name} --back`;
+      return { blockers: [`The parents of ${object} are stopped, so its spec is out of date. Run "${command}".`] };
+    }
+    const { advance: confirm } = this.awaitRelease(release, isSwitched);
+    let isQueued = false;
+    const advance: Step["advance"] = async (signal, warn) => {
+      if (!isQueued) {
+        isQueued = true;
+        this.#queued.set(release, isSwitched);
+        return { pending: "the change is not written yet" };
+      }
+      if (this.#queued.has(release)) await this.#lock.run(() => this.#flush());
+      return await confirm(signal, warn);
+    };
+    const effect = isSwitched ? `Convoy deploys ${object}` : `${object} only observes`;
+    const description = `Record in Release ${keyOf(root)} that ${effect}`;
+    return { blockers: await this.findBlockers(), steps: [{ description, advance }] };
+  }
+
+  /** Waits for the effect of a change that is already written. */
+  awaitRelease(release: Release, isSwitched: boolean): Step {
+    const { root, api: { client } } = this;
     return {
-      blockers: [`${title} is paused, pinned or synced manually, so it would not update Release ${keyOf(release)}.`],
+      description: `Wait until Release ${keyOf(root)} has updated Release ${keyOf(release)}`,
+      advance: async (signal): Promise<Progress<true>> => {
+        // The root is read first, so that it cannot change the Release unnoticed in between.
+        const currentRoot = await client.get<Release>(RELEASES, root.metadata, { signal });
+        const current = await client.get<Release>(RELEASES, release.metadata, { signal });
+        if (await this.#hasSettled(currentRoot, current, isSwitched)) return { done: true };
+        return {
+          pending: `Release ${keyOf(root)} has not updated the Release; see "convoy status ${root.metadata.name}"`,
+        };
+      },
     };
   }
-  const change = (current: ConvertSettings): object => {
-    if (isSwitched && isListed(current)) return {};
-    const others = current.switched?.filter((entry) => entry.object !== object) ?? [];
-    return { switched: isSwitched ? [...others, { object, time: rfc3339(clock.now()) }] : others };
-  };
-  try {
-    await patchConvert(writer, root, change, true);
-  } catch (error) {
-    if (!(error instanceof StatusError)) throw error;
-    if (error.code !== 409) return { blockers: [`${title} cannot be changed: ${error.message}`] };
+
+  /** Sets or removes `finished`. @throws StatusError Conflict */
+  writeFinished(except: string[] | undefined): Promise<void> {
+    return this.#patch(() => ({ finished: except ? { except } : null }));
   }
-  let isWritten = false;
-  const advance: Step["advance"] = async (signal) => {
-    if (!isWritten) await patchConvert(writer, root, change);
-    isWritten = true;
-    // The root is read first. Once it has rendered this spec, it applies no Render of an earlier one.
-    const { metadata, status } = await hub.get<Release>(RELEASES, root.metadata, { signal });
-    const current = await hub.get<Release>(RELEASES, release.metadata, { signal });
-    if (status?.observedGeneration === metadata.generation && hasValue(current)) return { done: true };
-    return { pending: `${title} has not updated the Release; see "convoy status ${root.metadata.name}"` };
-  };
-  const description = isSwitched
-    ? `Record in ${title} that Convoy deploys ${object}`
-    : `Record in ${title} that ${object} only observes`;
-  return { steps: [{ description, advance }] };
+
+  /**
+   * A root applies only its active Render, or one of its current spec. The Release alone is no evidence, because an
+   * interrupted run in the opposite direction may have left a Render that has not reached it yet.
+   */
+  async #hasSettled(root: Release, release: Release, isSwitched: boolean): Promise<boolean> {
+    const renderRef = activeRender(root.status)?.renderRef;
+    if (!renderRef || root.status?.observedGeneration !== root.metadata.generation) return false;
+    if ((release.spec.observeOnly ?? false) === isSwitched) return false;
+    const names = this.#deploying.get(renderRef) ?? new Set(
+      (await readRender(this.api.client, root, renderRef)).objects
+        .filter(({ kind, spec }) => kind === RELEASES.kind && !getField(spec, "observeOnly"))
+        .map(({ metadata }) => metadata.name),
+    );
+    this.#deploying.set(renderRef, names);
+    return names.has(release.metadata.name) === isSwitched;
+  }
+
+  async #flush(): Promise<void> {
+    const changes = [...this.#queued];
+    if (changes.length === 0) return;
+    const time = rfc3339(this.api.clock.now());
+    await this.#patch((settings) => {
+      const times = new Map(settings.switched?.map(({ object, time }) => [object, time]));
+      const except = new Set(settings.finished?.except);
+      for (const [release, isSwitched] of changes) {
+        const object = formatOrigin(release.spec.convertedFrom!);
+        // After a finish, nothing has checked that a running parent would leave the stop alone.
+        if (!isSwitched) times.delete(object);
+        else if (settings.finished) except.delete(object);
+        else if (!isListed(settings, release)) times.set(object, time);
+      }
+      const switched = [...times].map(([object, time]) => ({ object, time }));
+      return { switched, ...settings.finished && { finished: { except: [...except] } } };
+    });
+    for (const [release] of changes) this.#queued.delete(release);
+  }
+
+  async #patch(change: (settings: ConvertSettings) => object, dryRun = false): Promise<void> {
+    const { root: { metadata }, api: { client }, options: { reason, ignoreRestrictions } } = this;
+    const { spec, metadata: { resourceVersion } } = await client.get<Release>(RELEASES, metadata);
+    const settings = spec.render.convert!;
+    const convert = { ...change(settings), ...ignoreRestrictions && { ignoreRestrictions } };
+    if (!dryRun && equalJson({ ...settings, ...convert }, settings)) return;
+    const body = {
+      metadata: { uid: metadata.uid, resourceVersion, ...reason && { annotations: { [CHANGE_REASON]: reason } } },
+      spec: { render: { convert } },
+    };
+    await client.patch(RELEASES, metadata, { type: "merge", body }, { dryRun });
+  }
+
+  async #findBlockers(): Promise<string[]> {
+    const { root } = this;
+    const title = `Release ${keyOf(root)}`;
+    if (root.spec.suspend || activePin(root) || root.spec.syncPolicy === "Manual") {
+      return [`${title} is paused, pinned or synced manually, so it would not update its Releases.`];
+    }
+    try {
+      await this.#patch(({ switched = [] }) => ({ switched }), true);
+    } catch (error) {
+      if (!(error instanceof StatusError)) throw error;
+      if (error.code !== 409) return [`${title} cannot be changed: ${error.message}`];
+    }
+    return [];
+  }
 }

@@ -11,7 +11,6 @@ import { rereadRelease } from "../wait/poll.ts";
 import type { Part, Step } from "./adapter.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { findOwningSet } from "../set/client.ts";
-import { findFollowingRoot, planSwitchedEntry } from "./following_root.ts";
 
 type Override = NonNullable<ReleaseSet["spec"]["overrides"]>[number];
 
@@ -22,8 +21,6 @@ export async function planObserveOnly(
   observeOnly: boolean,
   reason: string | undefined,
 ): Promise<Part> {
-  const root = await findFollowingRoot(hub, release);
-  if (root) return await planSwitchedEntry({ hub, clock, reason }, root, release, !observeOnly);
   const set = await findOwningSet(hub, release);
   const hasValue = (release.spec.observeOnly ?? false) === observeOnly;
   if (hasValue && !(set && mayChange(set, release))) return {};
@@ -39,6 +36,9 @@ export async function planObserveOnly(
     ? `Append ${override} to spec.overrides of ${title}`
     : `Set spec.observeOnly to ${observeOnly} in ${title}`;
   const needsWrite = !hasValue || findOverride(set!, release) === !observeOnly;
+  if (parent && set && release.spec.convertedFrom) {
+    return { blockers: [`${title} is the conversion of an ApplicationSet, which cannot be switched.`] };
+  }
   if (parent && needsWrite) return { gitChanges: [`${description}, in the source of Release ${parent}.`] };
   if (set?.spec.suspend || set?.spec.pins?.length) {
     const command = `convoy ${set.spec.suspend ? "unpause" : "unpin"} releaseset/${set.metadata.name}`;

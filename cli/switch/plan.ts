@@ -5,10 +5,13 @@ import { keyOf } from "../../shared/kube/client/mod.ts";
 import { entryId, formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import type { Part, Step, SwitchContext } from "./adapter.ts";
+import { type FollowedUnit, readFollowedTree } from "./followed_tree.ts";
+import { findFollowingRoot, type RootOptions, RootWriter } from "./following_root.ts";
+import { planObserveOnly } from "./observe_only.ts";
 import { readRecord } from "./record.ts";
 import type { Sites } from "./sites.ts";
-import { hasTakenOver, isObserving, planHandBack, planTakeover } from "./takeover.ts";
-import { findUnits, type Unit } from "./units.ts";
+import { hasTakenOver, isObserving, planHandBack, planTakeover, type TakeoverOptions } from "./takeover.ts";
+import { findUnits, type Member, sortUnits, type Unit } from "./units.ts";
 
 export type Action = "Switch" | "Back" | "Finish";
 
@@ -32,102 +35,176 @@ export interface Group {
   notes: string[];
 }
 
-interface Planning {
-  api: ApiConnection;
-  reason: string | undefined;
-  unit: Unit;
+export type UnitPlan = Required<Omit<Part, "checks">> & Pick<Group, "commits">;
+
+export const EMPTY_PLAN: UnitPlan = { blockers: [], gitChanges: [], notes: [], steps: [], commits: [] };
+
+/** Plans units for one reading of the hub and the clusters. */
+export class Planner {
+  readonly #writers = new Map<string, RootWriter>();
+  /** Convoy's part takes a comparison with the cluster, and does not depend on what else is selected. */
+  readonly #takeovers = new Map<Member, Promise<Part>>();
+
+  constructor(readonly api: ApiConnection, readonly sites: Sites, private readonly options: RootOptions) {}
+
+  /** @param selected all units that the command acts on */
+  async plan(unit: Unit | FollowedUnit, action: Action, selected: Unit[]): Promise<UnitPlan> {
+    const obstacle = "title" in unit && findObstacle(unit, action);
+    if (obstacle) return { ...EMPTY_PLAN, blockers: [obstacle] };
+    if (unit.deployers.length === 0) return unit.root ? EMPTY_PLAN : planUnmatched(unit.members[0]!.release, action);
+    if (action === "Switch") return await this.#planSwitch(unit, selected);
+    return action === "Back" ? await this.#planBack(unit, selected) : await this.#planFinish(unit, selected);
+  }
+
   /** Collects the adapters' parts for the unit. */
-  planTool(method: "planStop" | "planResume" | "planRemove"): Promise<Required<Part>>;
+  planTool(unit: Unit, method: "planStop" | "planResume" | "planRemove", selected: Unit[]): Promise<Required<Part>> {
+    const all = selected.flatMap(({ deployers }) => deployers);
+    const deployers = method === "planResume" ? unit.deployers.toReversed() : unit.deployers;
+    return merge(deployers, ({ deployer, site, members }) => {
+      const context: SwitchContext = {
+        clock: this.api.clock,
+        releases: members,
+        root: unit.root,
+        selected: new Set(all.filter((other) => other.site === site).map((other) => other.deployer.title)),
+        connectToTarget: async () => members[0] ? await this.sites.connectToTarget(members[0].release) : site.client,
+      };
+      return deployer[method](context);
+    });
+  }
+
+  getWriter(root: Release): RootWriter {
+    return this.#writers.getOrInsertComputed(keyOf(root), () => new RootWriter(this.api, root, this.options));
+  }
+
+  getTakeoverOptions({ deployers }: Unit): TakeoverOptions {
+    return { ...this.options, isResumed: deployers.some(({ deployer }) => readRecord(deployer.object)) };
+  }
+
+  async #planChange({ root }: Unit, release: Release, observeOnly: boolean): Promise<Part> {
+    root ??= await findFollowingRoot(this.api.client, release);
+    return root
+      ? await this.getWriter(root).planEntry(release, !observeOnly)
+      : await planObserveOnly(this.api, release, observeOnly, this.options.reason);
+  }
+
+  async #planSwitch(unit: Unit, selected: Unit[]): Promise<UnitPlan> {
+    const tool = await this.planTool(unit, "planStop", selected);
+    const convoy = await merge(unit.members, (member) =>
+      this.#takeovers.getOrInsertComputed(member, async () => {
+        const change = await this.#planChange(unit, member.release, false);
+        return await planTakeover(this.api, member, change, this.getTakeoverOptions(unit));
+      }));
+    const steps = [...tool.steps, ...convoy.checks, ...convoy.steps];
+    const isStarting = unit.members.some(({ release }) => isObserving(release));
+    return {
+      blockers: [...tool.blockers, ...convoy.blockers],
+      gitChanges: tool.gitChanges,
+      notes: [...tool.notes, ...convoy.notes, ...isStarting ? listUnrendered(unit) : []],
+      steps: steps.map((step) => ({ ...step, leavesGap: isStarting })),
+      commits: convoy.gitChanges,
+    };
+  }
+
+  async #planBack(unit: Unit, selected: Unit[]): Promise<UnitPlan> {
+    const tool = await this.planTool(unit, "planResume", selected);
+    const convoy = await merge(
+      unit.members,
+      async ({ release }) => planHandBack(this.api, release, await this.#planChange(unit, release, true)),
+    );
+    const steps = [...convoy.steps, ...tool.steps].map((step) => ({ ...step, leavesGap: true }));
+    return { ...await merge([convoy, tool], async (part) => part), steps: [...tool.checks, ...steps], commits: [] };
+  }
+
+  async #planFinish(unit: Unit, selected: Unit[]): Promise<UnitPlan> {
+    const tool = await this.planTool(unit, "planRemove", selected);
+    const early = unit.members.filter(({ release }) => !hasTakenOver(release)).map(({ release }) =>
+      `Release ${keyOf(release)} has no successful rollout. Run "convoy switch ${release.metadata.name}" first.`
+    );
+    return { ...tool, blockers: [...early, ...tool.blockers], commits: [] };
+  }
 }
 
-type UnitPlan = Required<Omit<Part, "checks">> & Pick<Group, "commits">;
-
-const PLANNERS: Record<Action, (planning: Planning) => Promise<UnitPlan>> = {
-  Switch: planSwitch,
-  Back: planBack,
-  Finish: planFinish,
-};
-
-export async function createSwitchPlan(
-  api: ApiConnection,
-  sites: Sites,
-  selected: Release[],
-  action: Action,
-  reason: string | undefined,
-): Promise<Plan> {
-  const units = await findUnits(api.client, sites, selected);
-  const all = units.flatMap((unit) => unit.deployers);
+export async function createSwitchPlan(planner: Planner, selected: Release[], action: Action): Promise<Plan> {
+  const units = sortUnits(await findSelectedUnits(planner, selected));
   const selectedKeys = new Set(selected.map(keyOf));
   const groups: Group[] = [];
   const parts: Part[] = [];
   for (const unit of action === "Back" ? units.toReversed() : units) {
-    const planTool: Planning["planTool"] = (method) =>
-      merge(action === "Back" ? unit.deployers.toReversed() : unit.deployers, ({ deployer, site, members }) => {
-        const context: SwitchContext = {
-          clock: api.clock,
-          releases: members,
-          selected: new Set(all.filter((other) => other.site === site).map((other) => other.deployer.title)),
-          connectToTarget: () => sites.connectToTarget(members[0]!.release),
-        };
-        return deployer[method](context);
-      });
-    const part = unit.deployers.length > 0
-      ? await PLANNERS[action]({ api, reason, unit, planTool })
-      : planUnmatched(unit.members[0]!.release, action);
-    const releases = unit.members.map(({ release }) => keyOf(release));
-    const toolObjects = unit.deployers.map(({ deployer }) => deployer.title);
-    const added = releases.filter((key) => !selectedKeys.has(key))
-      .map((key) => `Release ${key} is included, because it also has objects of ${formatNames(toolObjects)}.`);
-    const { steps, commits } = part;
-    const notes = [...listUnfinished(unit), ...added, ...part.notes];
-    groups.push({ releases, tool: unit.deployers[0]?.tool, toolObjects, steps, commits, notes });
+    const part = await planner.plan(unit, action, units);
+    const objects = formatNames(unit.deployers.map(({ deployer }) => deployer.title));
+    const added = unit.members.map(({ release }) => keyOf(release)).filter((key) => !selectedKeys.has(key))
+      .map((key) => `Release ${key} is included, because it also has objects of ${objects}.`);
+    groups.push(createGroup(unit, { ...part, notes: [...added, ...part.notes] }));
     parts.push(part);
   }
   const { blockers, gitChanges } = await merge(parts, async (part) => part);
   return { action, groups, blockers, gitChanges };
 }
 
-async function planSwitch({ api, reason, unit, planTool }: Planning): Promise<UnitPlan> {
-  const tool = await planTool("planStop");
-  const convoy = await merge(unit.members, (member) => planTakeover(api, member, reason));
-  const steps = [...tool.steps, ...convoy.checks, ...convoy.steps];
-  const isStarting = unit.members.some(({ release }) => isObserving(release));
+export function createGroup(unit: Unit, { steps, commits, notes }: UnitPlan): Group {
   return {
-    blockers: [...tool.blockers, ...convoy.blockers],
-    gitChanges: tool.gitChanges,
-    notes: [...tool.notes, ...convoy.notes, ...isStarting ? listUnrendered(unit) : []],
-    steps: steps.map((step) => ({ ...step, leavesGap: isStarting })),
-    commits: convoy.gitChanges,
+    releases: unit.members.map(({ release }) => keyOf(release)),
+    tool: unit.deployers[0]?.tool,
+    toolObjects: unit.deployers.map(({ deployer }) => deployer.title),
+    steps,
+    commits,
+    notes: [...listUnfinished(unit), ...notes],
   };
 }
 
-async function planBack({ api, reason, unit, planTool }: Planning): Promise<UnitPlan> {
-  const tool = await planTool("planResume");
-  const convoy = await merge(unit.members, ({ release }) => planHandBack(api, release, reason));
-  const steps = [...convoy.steps, ...tool.steps].map((step) => ({ ...step, leavesGap: true }));
-  return { ...await merge([convoy, tool], async (part) => part), steps: [...tool.checks, ...steps], commits: [] };
+async function findSelectedUnits({ api: { client }, sites }: Planner, selected: Release[]): Promise<Unit[]> {
+  const roots = new Map<string, Release>();
+  const others: Release[] = [];
+  for (const release of selected) {
+    const root = await findFollowingRoot(client, release);
+    if (root) roots.set(keyOf(root), root);
+    else others.push(release);
+  }
+  const units = others.length > 0 ? await findUnits(client, sites, others) : [];
+  const keys = new Set(selected.map(keyOf));
+  for (const root of roots.values()) {
+    const { applications, parents } = await readFollowedTree(client, sites, root);
+    const all = [...applications, ...parents];
+    units.push(...all.filter(({ members }) => members.some(({ release }) => keys.has(keyOf(release)))));
+  }
+  return units;
 }
 
-async function planFinish({ unit, planTool }: Planning): Promise<UnitPlan> {
-  const tool = await planTool("planRemove");
-  const early = unit.members.filter(({ release }) => !hasTakenOver(release)).map(({ release }) =>
-    `Release ${keyOf(release)} has no successful rollout. Run "convoy switch ${release.metadata.name}" first.`
-  );
-  return { ...tool, blockers: [...early, ...tool.blockers], commits: [] };
+/** Returns why the action does not apply to an object that a root converts. */
+function findObstacle(unit: FollowedUnit, action: Action): string | undefined {
+  const { root, title, members, deployers } = unit;
+  const command = `convoy switch ${root.metadata.name}`;
+  if (action === "Finish") {
+    return `${title} must stay in Git, because Release ${
+      keyOf(root)
+    } converts it. To stop its parents, run "${command} --finish".`;
+  }
+  if (unit.isParent) {
+    return action === "Back"
+      ? `${title} applies other applications, so only "${command} --back" resumes it.`
+      : `${title} applies other applications, so it keeps running until "${command} --finish".`;
+  }
+  if (unit.isSet) return `${title} is converted to a ReleaseSet, which cannot be switched.`;
+  if (members.length === 0) {
+    return action === "Back" ? undefined : `${title} has no Release. It has left Git, or is not converted yet.`;
+  }
+  const isDone = members.every(({ release }) => isObserving(release) === (action === "Back"));
+  if (deployers.length > 0 || isDone) return undefined;
+  return `${title} is in Git, but not on the cluster. Wait until its parent has created it, or pass the cluster that ` +
+    "runs the tool with --tool-context.";
 }
 
 function planUnmatched(release: Release, action: Action): UnitPlan {
-  const empty = { blockers: [], gitChanges: [], notes: [], steps: [], commits: [] };
   const missing = `No object of Argo CD or Flux deploys the objects of Release ${keyOf(release)}`;
   const elsewhere = "If the tool runs on another cluster, pass that cluster with --tool-context.";
-  if (action !== "Back" && !isObserving(release)) return { ...empty, notes: [`${missing}. ${elsewhere}`] };
+  if (action !== "Back" && !isObserving(release)) return { ...EMPTY_PLAN, notes: [`${missing}. ${elsewhere}`] };
   const fix = action === "Back"
     ? "If its object was removed, create it again at the deployed revision, without automated sync in Argo CD or " +
       "suspended in Flux, and run this command again."
     : release.status?.next
     ? "If Helm or no tool deploys them, remove spec.observeOnly yourself."
     : `The Release has not rendered anything yet: see "convoy status ${release.metadata.name}".`;
-  return { ...empty, blockers: [`${missing}. ${elsewhere} ${fix}`] };
+  return { ...EMPTY_PLAN, blockers: [`${missing}. ${elsewhere} ${fix}`] };
 }
 
 function listUnfinished({ deployers }: Unit): string[] {
@@ -150,7 +227,7 @@ function listUnrendered({ members, deployers }: Unit): string[] {
 }
 
 /** Plans the items one after another, and omits repeated texts. */
-async function merge<T>(items: readonly T[], plan: (item: T) => Promise<Part>): Promise<Required<Part>> {
+export async function merge<T>(items: readonly T[], plan: (item: T) => Promise<Part>): Promise<Required<Part>> {
   const parts: Part[] = [];
   for (const item of items) parts.push(await plan(item));
   const join = <V>(select: (part: Part) => V[] | undefined): V[] => [...new Set(parts.flatMap((p) => select(p) ?? []))];

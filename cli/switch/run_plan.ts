@@ -4,9 +4,11 @@ import type { Progress } from "../../shared/relations/mod.ts";
 import type { CommandIo } from "../commands/common/shared.ts";
 import { formatError } from "../common/format_error.ts";
 import { poll } from "../wait/poll.ts";
-import type { Step } from "./adapter.ts";
 import { formatReleases } from "./format_plan.ts";
 import type { Action, Group, Plan } from "./plan.ts";
+
+export const INTERRUPTION_WARNING =
+  "\nIf you interrupt the command, run it again. Until then, some objects may be updated by neither tool.";
 
 /**
  * @param timeoutMs the time limit of each step
@@ -14,9 +16,7 @@ import type { Action, Group, Plan } from "./plan.ts";
  */
 export async function runPlan({ action, groups }: Plan, timeoutMs: number, io: CommandIo): Promise<void> {
   if (groups.some(({ steps }) => steps.some(({ leavesGap }) => leavesGap))) {
-    io.printError(
-      "\nIf you interrupt the command, run it again. Until then, some objects may be updated by neither tool.",
-    );
+    io.printError(INTERRUPTION_WARNING);
   }
   for (const [index, group] of groups.entries()) {
     for (const step of group.steps) {
@@ -32,7 +32,6 @@ export async function runPlan({ action, groups }: Plan, timeoutMs: number, io: C
         ];
         throw new Error(lines.join("\n"), { cause: error });
       }
-      step.isDone = true;
       io.printError(`done: ${step.description}`);
     }
     if (group.steps.length > 0 && group.commits.length === 0) io.print(describeResult(action, group));
@@ -41,7 +40,12 @@ export async function runPlan({ action, groups }: Plan, timeoutMs: number, io: C
   if (commits.length > 0) throw new Error(commits.join("\n"));
 }
 
-async function runStep(step: Step, timeoutMs: number, io: CommandIo): Promise<void> {
+export async function runStep(
+  step: Group["steps"][number],
+  timeoutMs: number,
+  io: CommandIo,
+  showsProgress = true,
+): Promise<void> {
   const warnings = new Set<string>();
   const warn = (text: string): void => {
     if (!warnings.has(text)) io.printError(`warning: ${text}`);
@@ -56,8 +60,9 @@ async function runStep(step: Step, timeoutMs: number, io: CommandIo): Promise<vo
     clock: io.clock,
     timeoutMs,
     timeoutMessage: `The step "${step.description}" did not finish`,
-    onProgress: io.confirm && ((message) => io.printError(`waiting: ${message}`)),
+    onProgress: io.confirm && showsProgress ? (message) => io.printError(`waiting: ${message}`) : undefined,
   });
+  step.isDone = true;
 }
 
 function describeResult(action: Action, group: Group): string {

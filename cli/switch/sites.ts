@@ -64,6 +64,13 @@ export class Sites implements Disposable {
     });
   }
 
+  /** Reads the objects of all tools on the Cluster that a root follows, whatever they deploy to. */
+  async readTool(root: Release): Promise<Located[]> {
+    const { hub: _, ...spec } = root.spec;
+    const site = await this.#readSite({ ...root, spec: { ...spec, cluster: spec.render.convert!.cluster } });
+    return site === this.#explicit ? (await readSite(site.client, site.id, this.api.clock)).deployers : site.deployers;
+  }
+
   async connectToTarget(release: Release): Promise<KubeClient> {
     const client = this.#targets.get(clusterKey(release)) ?? await this.#connect(release, {});
     this.#targets.set(clusterKey(release), client);

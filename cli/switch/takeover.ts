@@ -27,37 +27,51 @@ import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
-import { planObserveOnly } from "./observe_only.ts";
+import { describeToolInstallation } from "./tool_controllers.ts";
+import type { RootOptions } from "./following_root.ts";
 import type { Member } from "./units.ts";
 import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
 
 /** The reasons of `Applied` with which `status.next` is the Render that a takeover applies. */
 const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
 
-/** `checks` run after the other tool has stopped. `gitChanges` are due after those, and not before the switch. */
-export async function planTakeover(api: ApiConnection, member: Member, reason: string | undefined): Promise<Part> {
+export interface TakeoverOptions extends RootOptions {
+  /** Whether an earlier run has compared the Release, and begun to stop the other tool. */
+  isResumed: boolean;
+}
+
+/**
+ * `checks` run after the other tool has stopped. `gitChanges` are due after those, and not before the switch.
+ * @param change turns `spec.observeOnly` off
+ */
+export async function planTakeover(
+  api: ApiConnection,
+  member: Member,
+  change: Part,
+  options: TakeoverOptions,
+): Promise<Part> {
   const { release } = member;
-  const change = await planObserveOnly(api, release, false, reason);
+  const { reason } = options;
   if (hasTakenOver(release)) return change;
   const rollout = awaitRollout(api, release, reason);
   if (!isObserving(release)) return { ...change, steps: [...change.steps ?? [], rollout] };
-  const blockers = await Array.fromAsync(findBlockers(api, member));
+  const blockers = await Array.fromAsync(findBlockers(api, member, options));
   return {
     ...change,
     blockers: blockers.length > 0 ? blockers : change.blockers ?? [],
     notes: [...change.notes ?? [], ...await Array.fromAsync(listEffects(api.client, member, api.clock.now()))],
-    checks: [compareAgain(api, release)],
+    checks: [compareAgain(api, release, options)],
     steps: change.gitChanges ? [] : [...change.steps ?? [], rollout],
   };
 }
 
-export async function planHandBack(api: ApiConnection, release: Release, reason: string | undefined): Promise<Part> {
+/** @param change turns `spec.observeOnly` on */
+export function planHandBack(api: ApiConnection, release: Release, change: Part): Part {
   const hasStopped = (current: Release): boolean =>
     current.spec.observeOnly === true && current.status?.observedSince !== undefined &&
     readReleaseState(current).conditions.Applied.current !== undefined;
-  const change = await planObserveOnly(api, release, true, reason);
   const blockers = [...change.blockers ?? [], ...listLostInputs(release)];
-  if (hasStopped(release)) return { ...change, blockers };
+  if (hasStopped(release) && !(release.spec.convertedFrom && change.steps)) return { ...change, blockers };
   const verify: Step = {
     description: `Wait until Release ${keyOf(release)} has stopped writing`,
     advance: async (signal) =>
@@ -97,10 +111,15 @@ export function isObserving({ spec, status }: Release): boolean {
   return spec.observeOnly === true || status?.observedSince !== undefined;
 }
 
-async function* findBlockers(api: ApiConnection, { release, inventory }: Member): AsyncIterable<string> {
+async function* findBlockers(api: ApiConnection, member: Member, options: TakeoverOptions): AsyncIterable<string> {
+  const { release, inventory } = member;
   const { metadata: { namespace = "", name }, spec } = release;
   const title = `Release ${keyOf(release)}`;
-  for (const { message } of spec.convertedFrom?.blockers ?? []) yield `${title} cannot be switched: ${message}.`;
+  const installation = describeToolInstallation(member);
+  if (installation) return yield `${title} cannot be switched: ${installation}.`;
+  for (const { reason, message } of spec.convertedFrom?.blockers ?? []) {
+    if (reason !== "Restricted" || !options.ignoreRestrictions) yield `${title} cannot be switched: ${message}.`;
+  }
   const cluster = await api.client.get<Cluster>(CLUSTERS, getClusterRef(release));
   const freeze = readFreeze(cluster, api.clock.now());
   if (freeze) yield `${describeFreeze(cluster.metadata.name, freeze)}. Switch when the freeze has ended.`;
@@ -108,7 +127,7 @@ async function* findBlockers(api: ApiConnection, { release, inventory }: Member)
   if ((spec.desiredState ?? "Running") !== "Running") {
     return yield `${title} would stop its workloads. Set its spec.desiredState to Running.`;
   }
-  const difference = await findDifference(api, release);
+  const difference = await findDifference(api, release, options.isResumed && followsCommits(release));
   if (difference) yield difference;
   if (inventory?.inventory?.some(({ drift }) => drift?.estimated)) {
     yield `${title} may not patch its objects. Grant that permission to the credentials of Cluster ${spec.cluster.name}.`;
@@ -138,6 +157,10 @@ async function* listEffects(hub: KubeClient, { release, inventory }: Member, now
   const renderRef = release.status?.next?.renderRef;
   if (!renderRef) return;
   const title = `Release ${keyOf(release)}`;
+  for (const difference of release.spec.convertedFrom?.differences ?? []) yield `${title} differs: ${difference}.`;
+  if (followsCommits(release) && readReleaseState(release).conditions.InSync.current?.status === "False") {
+    yield `The takeover by ${title} changes the cluster. See "convoy diff ${release.metadata.name}".`;
+  }
   const { objects } = await readRender(hub, release, renderRef);
   const hooks = previewHooks(release, inventory, objects, { renderRef }, now).hooks
     .filter(({ phase }) => phase !== "OnFailure")
@@ -147,12 +170,19 @@ async function* listEffects(hub: KubeClient, { release, inventory }: Member, now
   if (unhealthy) yield `The rollout of ${title} fails unless its objects become healthy: ${unhealthy}.`;
 }
 
-function compareAgain(api: ApiConnection, release: Release): Step {
+/** Commits keep arriving while the other tool is stopped. Only the takeover can deploy them, so they must not block it. */
+function followsCommits({ spec }: Release): boolean {
+  return spec.convertedFrom !== undefined && spec.syncPolicy !== "Manual";
+}
+
+function compareAgain(api: ApiConnection, release: Release, { isResumed }: TakeoverOptions): Step {
   return {
     description: `Check that Release ${keyOf(release)} still matches its cluster`,
     async advance(signal) {
       const current = await rereadRelease(api.client, release, signal);
-      const difference = isObserving(current) && await findDifference(api, current);
+      const hasMoved = isResumed || current.status?.next?.renderRef !== release.status?.next?.renderRef;
+      const difference = isObserving(current) &&
+        await findDifference(api, current, hasMoved && followsCommits(current));
       if (!difference) return { done: true };
       const differs = readReleaseState(current).conditions.InSync.current?.status === "False";
       return { pending: difference, ...differs && { failsIfLasting: difference } };
@@ -191,7 +221,7 @@ function awaitRollout(api: ApiConnection, release: Release, reason: string | und
 }
 
 /** Returns why the Release is not known to match its cluster. It reads the live objects, because `InSync` can lag. */
-async function findDifference(api: ApiConnection, release: Release): Promise<string | undefined> {
+async function findDifference(api: ApiConnection, release: Release, mayDiffer = false): Promise<string | undefined> {
   const { namespace = "", name } = release.metadata;
   const title = `Release ${keyOf(release)}`;
   const { Applied: { current: applied }, InSync: { current: inSync } } = readReleaseState(release).conditions;
@@ -203,6 +233,7 @@ async function findDifference(api: ApiConnection, release: Release): Promise<str
     const cause = inSync ? ` (${inSync.reason}: ${inSync.message})` : "";
     return `${title} is not compared with its cluster yet${cause}. See "convoy status ${name}".`;
   }
+  if (mayDiffer) return undefined;
   const hint = `See "convoy diff ${name}".`;
   if (inSync.status === "False") return `${title} differs from its cluster: ${inSync.message}. ${hint}`;
   const options = { isInventoryOnly: true, format: "text" } as const;

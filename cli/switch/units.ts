@@ -22,11 +22,13 @@ export interface Member {
 
 /** Releases and Deployers that share objects, and therefore switch together. Without a match it has no Deployer. */
 export interface Unit {
+  /** The root that converts them. */
+  root?: Release;
   members: Member[];
   deployers: (Located & { members: Member[] })[];
 }
 
-/** Returns the units that contain the selected Releases, in the order of a switch to Convoy. */
+/** Returns the units that contain the selected Releases. */
 export async function findUnits(hub: KubeClient, sites: Sites, selected: Release[]): Promise<Unit[]> {
   const all = await listReleases(hub, selected);
   const units: Unit[] = selected.filter(isHubOnly)
@@ -55,9 +57,19 @@ export async function findUnits(hub: KubeClient, sites: Sites, selected: Release
       });
     }
   }
+  return units;
+}
+
+/** Returns the units in the order of a switch to Convoy. */
+export function sortUnits<T extends Unit>(units: T[]): T[] {
   // The order that the tool needs takes precedence over that of spec.dependsOn.
   const sorted = sortAfter(units, (a, b) => a.members.some((one) => b.members.some((other) => dependsOn(one, other))));
-  return sortAfter(sorted, (a, b) => a.deployers.some((one) => b.deployers.some((other) => follows(one, other))));
+  return sortAfter(sorted, mustFollow);
+}
+
+/** Whether the tool needs the other unit to switch first. */
+export function mustFollow(unit: Unit, { deployers }: Unit): boolean {
+  return unit.deployers.some((one) => deployers.some((other) => follows(one, other)));
 }
 
 /** Lists the Releases of all namespaces, or else of the selected ones. */
@@ -72,7 +84,7 @@ async function listReleases(hub: KubeClient, selected: Release[]): Promise<Relea
   }
 }
 
-async function readMember(hub: KubeClient, release: Release): Promise<Member> {
+export async function readMember(hub: KubeClient, release: Release): Promise<Member> {
   const inventory = await readInventory(hub, release);
   return { release, inventory, objects: monitoredEntries(inventory).filter(({ stale }) => !stale).map(entryKey) };
 }
@@ -99,7 +111,7 @@ function dependsOn({ release }: Member, { release: { metadata } }: Member): bool
 }
 
 /** Puts each item after those that it follows, and otherwise keeps the order. */
-function sortAfter<T>(items: readonly T[], isAfter: (item: T, other: T) => boolean): T[] {
+export function sortAfter<T>(items: readonly T[], isAfter: (item: T, other: T) => boolean): T[] {
   const visited = new Set<T>();
   const sorted: T[] = [];
   const visit = (item: T): void => {

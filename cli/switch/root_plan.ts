@@ -1,0 +1,335 @@
+/** Plans `convoy switch` for a whole following root. It changes nothing. @module */
+import type { Release } from "../../shared/api/mod.ts";
+import { TOOL_NAMES } from "../../shared/api/state/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
+import { mapLimit } from "../../shared/base/runtime/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
+import { entryId } from "../../shared/status/inventory/mod.ts";
+import { formatError } from "../common/format_error.ts";
+import type { Step } from "./adapter.ts";
+import { type FollowedTree, type FollowedUnit, isChildOf, readFollowedTree } from "./followed_tree.ts";
+import { isListed, type RootWriter } from "./following_root.ts";
+import {
+  type Action,
+  createGroup,
+  EMPTY_PLAN,
+  type Group,
+  merge,
+  type Plan,
+  type Planner,
+  type UnitPlan,
+} from "./plan.ts";
+import { readRecord } from "./record.ts";
+import { isObserving, planHandBack, planTakeover } from "./takeover.ts";
+import { describeToolInstallation } from "./tool_controllers.ts";
+import { mustFollow } from "./units.ts";
+
+/** Its `gitChanges` hold back only the skipped applications. */
+export interface RootPlan extends Plan {
+  root: string;
+  stages: Stage[];
+  skipped: Skipped[];
+  notes: string[];
+  /** Whether the rest can only be planned after these stages. */
+  isPartial: boolean;
+}
+
+/** Groups that run concurrently. The next stage starts when all of them have succeeded. */
+export interface Stage {
+  title: string;
+  /** What has happened to a group after its steps, such as `switched`. */
+  result: string;
+  tasks: Task[];
+}
+
+export interface Task {
+  title: string;
+  group: Group;
+  /** The earlier tasks of the stage that must succeed first. */
+  after: Task[];
+}
+
+export interface Skipped {
+  object: string;
+  releases: string[];
+  causes: string[];
+}
+
+type Planned = Map<FollowedUnit, UnitPlan>;
+
+interface Context extends FollowedTree {
+  planner: Planner;
+  root: Release;
+  writer: RootWriter;
+  tool: string;
+}
+
+export async function createRootPlan(planner: Planner, root: Release, action: Action): Promise<RootPlan> {
+  const tree = await readFollowedTree(planner.api.client, planner.sites, root);
+  const writer = planner.getWriter(root);
+  const tool = TOOL_NAMES[root.spec.render.convert!.tool];
+  const context = { ...tree, planner, root, writer, tool };
+  const blockers = [...await writer.findBlockers()];
+  if (![...tree.applications, ...tree.parents].some(({ deployers }) => deployers.length > 0)) {
+    blockers.push(
+      `${tool} has none of the objects that Release ${keyOf(root)} converts. ` +
+        "If it runs on another cluster, pass that cluster with --tool-context.",
+    );
+  }
+  const plan = { Switch: planApplications, Finish: planFinish, Back: hasBegunFinish(context) ? planUndo : planReturn };
+  const part = blockers.length > 0 ? { blockers } : await plan[action](context);
+  const { stages = [], ...rest }: Partial<RootPlan> = part;
+  const busy = stages.filter(({ tasks }) => tasks.length > 0);
+  const groups = busy.flatMap(({ tasks }) => tasks.map(({ group }) => group));
+  const empty = { blockers: [], gitChanges: [], skipped: [], notes: [], isPartial: false };
+  return { action, root: keyOf(root), groups, ...empty, ...rest, stages: busy };
+}
+
+async function planApplications(context: Context): Promise<Partial<RootPlan>> {
+  const { planner, applications, tool } = context;
+  const { chosen, dropped } = await choose(applications, (unit, all) => planner.plan(unit, "Switch", all));
+  // The later rollouts of an application are no part of its switch.
+  const due = new Map([...chosen].filter(([unit, { steps }]) => steps.length > (hasSwitched(unit) ? 1 : 0)));
+  const stage = createStage(`Switch from ${tool} to Convoy`, "switched", due, mustFollow);
+  return { stages: [stage], ...report(dropped), notes: listSwitched(chosen.size - due.size) };
+}
+
+async function planReturn({ planner, applications, writer, tool }: Context): Promise<Partial<RootPlan>> {
+  const touched = await mapLimit(applications, async (unit) => {
+    const entries = await merge(unit.members, ({ release }) => writer.planEntry(release, false));
+    return isStopped(unit) || entries.steps.length > 0 || !isObserved(unit) ? [unit] : [];
+  });
+  const units = touched.flat().reverse();
+  const { chosen, dropped } = await choose(units, (unit, all) => planner.plan(unit, "Back", all));
+  const stage = createStage(`Return to ${tool}`, "returned", chosen, (one, other) => mustFollow(other, one));
+  return { stages: [stage], ...report(dropped) };
+}
+
+async function planFinish(context: Context): Promise<Partial<RootPlan>> {
+  const { planner, root, writer, applications, tool } = context;
+  const parents = context.parents.filter(exists);
+  const planStop = (unit: FollowedUnit, all: FollowedUnit[]): Promise<UnitPlan> => planner.plan(unit, "Switch", all);
+  const live = applications.filter(exists);
+  // An interrupted finish has stopped parents, so it must be able to go on.
+  const alone = hasBegunFinish(context) ? [] : (await choose(live, planStop)).chosen.keys();
+  const early = [...alone].filter((unit) => awaitsTakeover(unit) || !isStopped(unit)).map(({ title }) => title);
+  if (early.length > 0) {
+    return {
+      blockers: [
+        `These applications can be switched, and still depend on their parents: ${formatNames(early, 10)}. ` +
+        `Run "convoy switch ${root.metadata.name}" first.`,
+      ],
+    };
+  }
+  const { chosen, dropped } = await choose(live, (unit, all) => planStop(unit, [...parents, ...all]));
+  const along = [...chosen.keys()].filter((unit) => awaitsTakeover(unit) || !isStopped(unit));
+  const absent = [...context.parents, ...applications].filter((unit) => !exists(unit));
+  const idle = [...parents, ...absent].filter((unit) => unit.isSet || unit.members.some(describeToolInstallation));
+  const staying = [...dropped.keys()];
+  const selected = [...parents, ...chosen.keys()];
+  const stops: Planned = new Map();
+  const takeovers: Planned = new Map();
+  for (const unit of [...parents, ...along]) {
+    const stop = await planner.planTool(unit, "planStop", selected);
+    const convoy = await merge(idle.includes(unit) ? [] : unit.members, (member) => {
+      const steps = isObserving(member.release) ? [writer.awaitRelease(member.release, true)] : [];
+      return planTakeover(planner.api, member, { steps }, planner.getTakeoverOptions(unit));
+    });
+    stops.set(unit, {
+      ...await merge([stop, convoy], async (part) => part),
+      steps: [...stop.steps, ...convoy.checks],
+      commits: [],
+    });
+    takeovers.set(unit, { ...EMPTY_PLAN, steps: hasSwitched(unit) ? [] : convoy.steps });
+  }
+  const added = absent.filter((unit) => !idle.includes(unit) && awaitsTakeover(unit));
+  const except = [...staying, ...idle].map(({ title }) => title);
+  const isSame = String(root.spec.render.convert!.finished?.except) === String(except);
+  const record = isSame ? [] : [recordFinish(context, staying, except)];
+  const only = (units: FollowedUnit[]): Planned => new Map(units.map((unit) => [unit, stops.get(unit)!]));
+  const left = idle.filter((unit) => parents.includes(unit)).map(({ title }) => title);
+  return {
+    stages: [
+      createStage("Stop the parents", "stopped", only(parents), isChildOf),
+      createStage("Stop the applications that only switch with their parents", "stopped", only(along), mustFollow),
+      createRootStage(root, "Record the finish", "recorded", record),
+      createStage("Take over", "switched", takeovers, () => false),
+    ],
+    blockers: [
+      ...new Set([...stops.values()].flatMap(({ blockers, gitChanges }) => [...blockers, ...gitChanges])),
+      // Neither tool or both would deploy these.
+      ...[...dropped].filter(([unit]) => isStopped(unit) || !isObserved(unit)).flatMap(([unit, plan]) => [
+        `The switch of ${unit.title} is incomplete. Complete it, or undo it with --back.`,
+        ...plan.blockers,
+        ...plan.gitChanges,
+      ]),
+      ...listOverlaps(added, staying),
+    ],
+    skipped: report(dropped).skipped,
+    notes: [
+      ...describeAll(staying, `stay with ${tool}, and no longer get their specs from Git`),
+      ...left.map((title) => `${title} installs ${tool}, so no tool updates its own objects any more.`),
+      ...describeAll(added, `are in Git but not in ${tool}, and Convoy will deploy them`),
+      `Convoy deploys every application that is added to Git from now on. Nothing of ${tool} is deleted.`,
+    ],
+  };
+}
+
+/** Plans the first half of `--back`. The applications return once their parents have given them current specs. */
+async function planUndo({ planner, root, writer, applications, parents, tool }: Context): Promise<Partial<RootPlan>> {
+  const settings = root.spec.render.convert!;
+  const stopped = parents.filter(isStopped);
+  const released = [...parents, ...applications]
+    .filter(({ members }) => members.some(({ release }) => !isListed(settings, release)));
+  const selected = [...stopped, ...released.filter(isStopped)];
+  const checks: Planned = new Map();
+  const resumes: Planned = new Map();
+  const handBacks: Planned = new Map();
+  for (const unit of stopped) {
+    const part = await planner.planTool(unit, "planResume", selected);
+    checks.set(unit, { ...EMPTY_PLAN, steps: part.checks });
+    resumes.set(unit, { ...part, commits: [] });
+  }
+  const { except = [] } = settings.finished ?? {};
+  for (const unit of released.filter(({ title }) => !except.includes(title))) {
+    const part = await merge(
+      unit.members,
+      async ({ release }) => planHandBack(planner.api, release, { steps: [writer.awaitRelease(release, false)] }),
+    );
+    handBacks.set(unit, { ...part, commits: [] });
+  }
+  const remove: Step = {
+    description: `Remove spec.render.convert.finished from Release ${keyOf(root)}`,
+    advance: () => writer.writeFinished(undefined).then(() => ({ done: true })),
+  };
+  const parts = await merge([...resumes.values(), ...handBacks.values()], async (part) => part);
+  return {
+    stages: [
+      createStage(`Check that ${tool} can resume the parents`, "checked", checks, isChildOf),
+      createRootStage(root, "Undo the finish", "recorded", settings.finished ? [remove] : []),
+      createStage("Stop deploying what the finish took over", "observing", handBacks, () => false),
+      createStage("Resume the parents", "resumed", resumes, isChildOf),
+    ],
+    blockers: [...parts.blockers, ...parts.gitChanges],
+    notes: ["The applications return in a second plan, when their parents run again."],
+    isPartial: true,
+  };
+}
+
+/** Drops the units that cannot proceed, and then those that needed them. */
+async function choose(
+  units: FollowedUnit[],
+  plan: (unit: FollowedUnit, selected: FollowedUnit[]) => Promise<UnitPlan>,
+): Promise<{ chosen: Planned; dropped: Planned }> {
+  const dropped: Planned = new Map();
+  while (true) {
+    const selected = units.filter((unit) => !dropped.has(unit));
+    const plans = await mapLimit(selected, async (unit): Promise<[FollowedUnit, UnitPlan]> => [
+      unit,
+      await plan(unit, selected).catch((error) => ({ ...EMPTY_PLAN, blockers: [formatError(error)] })),
+    ]);
+    const blocked = plans.filter(([, { blockers, gitChanges }]) => blockers.length + gitChanges.length > 0);
+    if (blocked.length === 0) return { chosen: new Map(plans), dropped };
+    for (const [unit, part] of blocked) dropped.set(unit, part);
+  }
+}
+
+/** A change in Git is only worth making for an application that nothing else blocks. */
+function report(dropped: Planned): Pick<RootPlan, "skipped" | "gitChanges"> {
+  const gitChanges = [...dropped.values()].flatMap(({ blockers, gitChanges }) => blockers.length > 0 ? [] : gitChanges);
+  const skipped = [...dropped].map(([{ title, members }, { blockers }]) => ({
+    object: title,
+    releases: members.map(({ release }) => keyOf(release)),
+    causes: blockers.length > 0 ? blockers : [`${title} needs a change in Git.`],
+  }));
+  return { skipped, gitChanges: [...new Set(gitChanges)] };
+}
+
+/** The stopped parents create nothing more, so this read finds every object that the tool still deploys. */
+function recordFinish({ planner, root, writer }: Context, staying: FollowedUnit[], except: string[]): Step {
+  return {
+    description: `Check that no application has appeared, and set spec.render.convert.finished in Release ${
+      keyOf(root)
+    }`,
+    async advance() {
+      const { applications, parents } = await readFollowedTree(planner.api.client, planner.sites, root);
+      const expected = new Set(staying.map(({ title }) => title));
+      const changed = [...parents, ...applications]
+        .filter((unit) => exists(unit) && isStopped(unit) === expected.has(unit.title));
+      if (changed.length > 0) {
+        const names = formatNames(changed.map(({ title }) => title));
+        return { failed: `These have appeared or changed since the plan was made: ${names}` };
+      }
+      await writer.writeFinished(except);
+      return { done: true };
+    },
+  };
+}
+
+/** After a rename that the tool has not carried out, the old and the new application have the same objects. */
+function* listOverlaps(added: FollowedUnit[], staying: FollowedUnit[]): Iterable<string> {
+  for (const unit of added) {
+    const ids = new Set(unit.members.flatMap(({ objects }) => objects.map(entryId)));
+    const other = staying.find(({ deployers }) => deployers[0]!.deployer.objects.some((one) => ids.has(entryId(one))));
+    if (!other) continue;
+    yield `${unit.title} is only in Git, and has objects that ${other.title} deploys. Sync their parent first.`;
+  }
+}
+
+function createStage(
+  title: string,
+  result: string,
+  planned: Planned,
+  isAfter: (unit: FollowedUnit, other: FollowedUnit) => boolean,
+): Stage {
+  const tasks = new Map<FollowedUnit, Task>();
+  for (const [unit, plan] of planned) {
+    if (plan.steps.length === 0) continue;
+    const after = [...tasks].filter(([other]) => isAfter(unit, other)).map(([, task]) => task);
+    tasks.set(unit, { title: unit.title, group: createGroup(unit, plan), after });
+  }
+  return { title, result, tasks: [...tasks.values()] };
+}
+
+function createRootStage(root: Release, title: string, result: string, steps: Step[]): Stage {
+  const group = { releases: [keyOf(root)], tool: undefined, toolObjects: [], steps, commits: [], notes: [] };
+  return { title, result, tasks: steps.length > 0 ? [{ title: `Release ${keyOf(root)}`, group, after: [] }] : [] };
+}
+
+function describeAll(units: FollowedUnit[], predicate: string): string[] {
+  return units.length > 0 ? [`These applications ${predicate}: ${units.map(({ title }) => title).join(", ")}.`] : [];
+}
+
+function listSwitched(count: number): string[] {
+  return count > 0 ? [`Already switched: ${formatCount(count, "application")}.`] : [];
+}
+
+function hasBegunFinish({ root, parents }: Context): boolean {
+  return root.spec.render.convert!.finished !== undefined || parents.some(isStopped);
+}
+
+function exists({ deployers }: FollowedUnit): boolean {
+  return deployers.length > 0;
+}
+
+/** Whether a switch has begun to stop the tool's object. */
+function isStopped({ deployers }: FollowedUnit): boolean {
+  return deployers.some(({ deployer }) => readRecord(deployer.object));
+}
+
+/** Whether no Release of the unit deploys. */
+function isObserved({ members }: FollowedUnit): boolean {
+  return members.every(({ release }) =>
+    release.spec.observeOnly && (!release.status?.history?.length || release.status.observedSince)
+  );
+}
+
+function awaitsTakeover({ members }: FollowedUnit): boolean {
+  return members.some(({ release }) => isObserving(release));
+}
+
+function hasSwitched({ members }: FollowedUnit): boolean {
+  return members.every(({ release }) =>
+    !isObserving(release) && release.status?.history?.some(({ result }) => result === "Succeeded")
+  );
+}
