@@ -1,6 +1,6 @@
 /** Collects the result of converting one object. @module */
 import { canonicalJson, isObject, type JsonObject } from "../base/json/mod.ts";
-import { API_VERSION, type SwitchBlocker } from "../api/mod.ts";
+import { API_VERSION, type ConvertedFrom, type SwitchBlocker } from "../api/mod.ts";
 import { removeCredentials } from "./credentials.ts";
 import { createName } from "./names.ts";
 import { Fields, type Impact, type Remark } from "./fields.ts";
@@ -64,6 +64,8 @@ export class Conversion {
   readonly blockers: SwitchBlocker[] = [];
   /** The parents, as `KIND NAMESPACE/NAME`, whose removal from Git leaves what the object has deployed. */
   readonly keptWithout: string[] = [];
+  /** For `convertedFrom.argocd`. */
+  argocd: ConvertedFrom["argocd"];
 
   constructor(object: JsonObject, private readonly namespace: string | undefined, private readonly naming: Naming) {
     this.fields = new Fields(object);

@@ -3,14 +3,15 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
 import { readArgoDestination, STOPPED_DESTINATION } from "../../../shared/convert/argocd/destination.ts";
+import { SKIP_RECONCILE } from "../../../shared/convert/argocd/stop_fields.ts";
 import { readRecord } from "../record.ts";
 
 const API = { group: "argoproj.io", version: "v1alpha1", namespaced: true };
 export const APPLICATIONS: Resource = { ...API, plural: "applications", kind: "Application" };
 export const APPLICATION_SETS: Resource = { ...API, plural: "applicationsets", kind: "ApplicationSet" };
 
-/** Makes the controller ignore the Application's events. Work that it has already queued still runs. */
-export const SKIP_RECONCILE = "argocd.argoproj.io/skip-reconcile";
+export { SKIP_RECONCILE };
+export const SYNC_OPTIONS = "argocd.argoproj.io/sync-options";
 /** The controller removes this annotation when it has compared the Application. */
 export const REFRESH = "argocd.argoproj.io/refresh";
 
@@ -21,6 +22,16 @@ interface Source {
 }
 
 type Automated = { enabled?: boolean; prune?: boolean; selfHeal?: boolean };
+type Revisions = { revision?: string; revisions?: string[] };
+
+export interface IgnoreRule {
+  group?: string;
+  kind?: string;
+  namespace?: string;
+  name?: string;
+  jsonPointers?: string[];
+  jqPathExpressions?: string[];
+}
 
 export interface Application extends KubeObject {
   spec: {
@@ -28,15 +39,21 @@ export interface Application extends KubeObject {
     sources?: Source[];
     destination?: { server?: string; name?: string };
     syncPolicy?: { automated?: Automated | null; syncOptions?: string[] };
-    ignoreDifferences?: { kind?: string }[];
+    ignoreDifferences?: IgnoreRule[];
   };
   operation?: JsonObject;
   status?: {
     controllerNamespace?: string;
     conditions?: { type: string; message?: string }[];
-    sync?: { status?: string };
+    sync?: Revisions & { status?: string };
     health?: { status?: string };
-    operationState?: { phase?: string; message?: string; startedAt?: string };
+    operationState?: {
+      phase?: string;
+      message?: string;
+      startedAt?: string;
+      operation?: { sync?: { resources?: unknown[] } };
+      syncResult?: Revisions & { source?: Source; sources?: Source[] };
+    };
     resources?: ManagedResource[];
   };
 }
@@ -55,9 +72,11 @@ export interface ManagedResource {
 export interface ApplicationSet extends KubeObject {
   spec: {
     preservedFields?: { annotations?: string[] };
-    ignoreApplicationDifferences?: { name?: string; jsonPointers?: string[] }[];
+    ignoreApplicationDifferences?: IgnoreRule[];
     strategy?: { type?: string };
+    generators?: object[];
   };
+  status?: { conditions?: { type: string; status: string; message?: string }[] };
 }
 
 /** The settings that a switch has removed. */
@@ -66,17 +85,6 @@ export interface Restore {
   finalizers: string[];
   /** Whether the user had already set `SKIP_RECONCILE`. */
   wasSkipped?: boolean;
-}
-
-/** Argo CD's objects on one cluster. */
-export interface Installation {
-  client: KubeClient;
-  applications: Application[];
-  /** The Applications that have at least one Application among their objects. */
-  parents: Application[];
-  sets: ApplicationSet[];
-  /** Whether the Application deploys to this cluster. */
-  isLocal(application: Application): boolean;
 }
 
 export function listResources({ status }: Application): (ManagedResource & EntryKey)[] {

@@ -6,18 +6,17 @@ import { entryKey } from "../../../shared/status/inventory/mod.ts";
 import { readArgoDestination } from "../../../shared/convert/argocd/destination.ts";
 import { listAll } from "../../common/list_all.ts";
 import type { Adapter, Deployer } from "../adapter.ts";
-import {
-  type Application,
-  APPLICATION_SETS,
-  APPLICATIONS,
-  type ApplicationSet,
-  type Installation,
-  listResources,
-} from "./application.ts";
+import { type Application, APPLICATION_SETS, APPLICATIONS, type ApplicationSet, listResources } from "./application.ts";
+import { awaitCurrentSpec } from "./current_spec.ts";
+import { Family } from "./family.ts";
+import { planFollowedResume, planFollowedStop } from "./followed.ts";
+import type { Installation } from "./installation.ts";
 import { findParents, listChildren } from "./parents.ts";
 import { planRemove } from "./remove.ts";
 import { planResume } from "./resume.ts";
+import { listSetResume, planSetStop } from "./sets.ts";
 import { planStop } from "./stop.ts";
+import { readSurroundings, type Surroundings } from "./surroundings.ts";
 
 type Destination = NonNullable<Deployer["destination"]>;
 
@@ -32,20 +31,57 @@ export const argocd: Adapter = {
     const parents = applications.filter((application) => listChildren(application).length > 0);
     const clusters = await listClusters(client);
     const isLocal = (application: Application): boolean => !resolveDestination(application, clusters);
-    const installation: Installation = { client, applications, parents, sets, isLocal };
-    return applications.map((application): Deployer => ({
+    const family = new Family(applications, sets);
+    const read = new Map<string, Promise<Surroundings>>();
+    const installation: Installation = {
+      client,
+      applications,
+      parents,
+      sets,
+      family,
+      isLocal,
+      readSurroundings: ({ metadata, status }) =>
+        read.getOrInsertComputed(
+          status?.controllerNamespace ?? metadata.namespace!,
+          (at) => readSurroundings(client, at),
+        ),
+    };
+    const deployers = applications.map((application): Deployer => ({
       title: formatTitle(application),
       object: application,
       objects: listResources(application).map(entryKey),
       destination: resolveDestination(application, clusters),
       // A stopped parent cannot revert the stop of its children.
       after: findParents(installation, application).map(formatTitle),
-      planStop: async (context) => planStop(installation, application, context),
-      planResume: (context) => planResume(installation, application, context),
+      children: family.listChildren(application).length > 0
+        ? family.listChildren(application).map(formatTitle)
+        : undefined,
+      planStop: async (context) =>
+        await (context.root ? planFollowedStop : planStop)(installation, application, context),
+      planResume: (context) => (context.root ? planFollowedResume : planResume)(installation, application, context),
       planRemove: async (context) => planRemove(installation, application, context),
     }));
+    return [...deployers, ...sets.map((set) => describeSet(installation, set))];
   },
 };
+
+/** Only the finish of a following root stops an ApplicationSet. */
+function describeSet(installation: Installation, set: ApplicationSet): Deployer {
+  const { client, family } = installation;
+  return {
+    title: formatTitle(set),
+    object: set,
+    objects: [],
+    after: family.listParents(set).map(formatTitle),
+    children: family.listChildren(set).map(formatTitle),
+    planStop: async (context) => planSetStop(client, set, context),
+    planResume: async () => {
+      const steps = listSetResume(client, set);
+      return steps.length > 0 ? { steps: [...awaitCurrentSpec(installation, set), ...steps] } : {};
+    },
+    planRemove: async () => ({}),
+  };
+}
 
 /** Returns the names and addresses in Argo CD's cluster Secrets, if the user may list them. */
 async function listClusters(client: KubeClient): Promise<Destination[]> {

@@ -1,23 +1,21 @@
 /** Finds what manages an Application, and what it would revert. @module */
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { formatTitle, keyOf } from "../../../shared/kube/client/mod.ts";
-import { SWITCH_RECORD } from "../record.ts";
+import { STOP_ANNOTATIONS, SYNC_POINTERS } from "../../../shared/convert/argocd/stop_fields.ts";
 import {
   type Application,
   APPLICATIONS,
   type ApplicationSet,
   findUnusedDestinationField,
-  type Installation,
   isStopped,
   listCascadeFinalizers,
   listResources,
   type ManagedResource,
   readAutomated,
-  SKIP_RECONCILE,
+  SYNC_OPTIONS,
 } from "./application.ts";
-
-const SYNC_OPTIONS = "argocd.argoproj.io/sync-options";
-const IGNORED_POINTERS = ["/spec/syncPolicy/automated", "/metadata/finalizers"];
+import { isSet } from "./family.ts";
+import type { Installation } from "./installation.ts";
 
 export function listChildren(parent: Application): ManagedResource[] {
   return listResources(parent).filter(({ group, kind }) => group === APPLICATIONS.group && kind === APPLICATIONS.kind);
@@ -28,11 +26,8 @@ export function findChildEntry(parent: Application, child: Application): Managed
 }
 
 /** Returns the other Applications that have this one in their source. */
-export function findParents({ parents }: Installation, child: Application): Application[] {
-  return parents.filter((other) => {
-    const entry = other !== child && findChildEntry(other, child);
-    return entry && !entry.requiresPruning;
-  });
+export function findParents({ family }: Installation, child: Application): Application[] {
+  return family.listParents(child).filter((parent): parent is Application => !isSet(parent));
 }
 
 export function findSet({ sets }: Installation, { metadata }: Application): ApplicationSet | undefined {
@@ -77,14 +72,10 @@ export function findWaitingParents(
 }
 
 /** A stopped Application keeps its last health. */
-export function listStalledParents(
-  installation: Installation,
-  child: Application,
-  selected: ReadonlySet<string>,
-): string[] {
+export function listStalledParents(child: Application, waiting: readonly Application[]): string[] {
   const health = child.status?.health?.status ?? "Healthy";
   if (health === "Healthy" || isStopped(child)) return [];
-  return findWaitingParents(installation, child, selected).map((parent) =>
+  return waiting.map((parent) =>
     `${formatTitle(child)} would stay ${health} in Argo CD, which can stall the later sync waves of ${
       formatTitle(parent)
     }. ` +
@@ -125,13 +116,13 @@ export function* listGitChanges(
 function* listSetChanges(set: ApplicationSet, application: Application): Iterable<string> {
   const { preservedFields, ignoreApplicationDifferences = [], strategy } = set.spec;
   const title = formatTitle(set);
-  const annotations = [SKIP_RECONCILE, SWITCH_RECORD].filter((key) => !preservedFields?.annotations?.includes(key));
+  const annotations = STOP_ANNOTATIONS.filter((key) => !preservedFields?.annotations?.includes(key));
   if (annotations.length > 0) {
     yield `Add [${annotations.join(", ")}] to spec.preservedFields.annotations of ${title}.`;
   }
   const ignored = ignoreApplicationDifferences.filter(({ name }) => !name || name === application.metadata.name)
     .flatMap(({ jsonPointers = [] }) => jsonPointers);
-  const pointers = [...IGNORED_POINTERS, `/spec/destination/${findUnusedDestinationField(application)}`].filter((
+  const pointers = [...SYNC_POINTERS, `/spec/destination/${findUnusedDestinationField(application)}`].filter((
     path,
   ) => !ignored.some((other) => `${path}/`.startsWith(`${other}/`)));
   if (pointers.length > 0) {

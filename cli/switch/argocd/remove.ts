@@ -5,11 +5,11 @@ import {
   type Application,
   APPLICATIONS,
   hasHarmfulFinalizers,
-  type Installation,
   isSkipped,
   isStopped,
   readRestore,
 } from "./application.ts";
+import type { Installation } from "./installation.ts";
 import { describeOtherSource, describeSource, findParents, findSet } from "./parents.ts";
 import { skip } from "./stop.ts";
 

@@ -8,7 +8,6 @@ import {
   type Application,
   APPLICATIONS,
   hasOperation,
-  type Installation,
   isDisconnected,
   isRefreshing,
   isSkipped,
@@ -17,8 +16,10 @@ import {
   readAutomated,
   readRestore,
   REFRESH,
+  type Restore,
   SKIP_RECONCILE,
 } from "./application.ts";
+import type { Installation } from "./installation.ts";
 import { findChildEntry, listChildren } from "./parents.ts";
 import { listQueuedSync, NO_REFRESH, skip } from "./stop.ts";
 import { listHarmfulOptions } from "./sync_options.ts";
@@ -50,13 +51,18 @@ export async function planResume(
         ? `${title} deploys its own source and values, without later changes to the Release. A sync may run its hooks.`
         : `${title} has no automated sync, so it applies nothing until you sync it or turn that on where it is defined.`,
     ],
-    checks: [compare(installation, application, context)],
-    steps: restore ? [restoreSettings(installation.client, application)] : [],
+    checks: [compare(installation, application, context, restore)],
+    steps: restore ? [restoreSettings(installation.client, application, restore)] : [],
   };
 }
 
 /** A skipped Application's status is out of date, so Argo CD must compare it again. Automated sync stays off. */
-function compare(installation: Installation, planned: Application, context: SwitchContext): Step {
+export function compare(
+  installation: Installation,
+  planned: Application,
+  context: SwitchContext,
+  wanted: Restore | undefined,
+): Step {
   const { client } = installation;
   let isRequested = false;
   return {
@@ -79,7 +85,7 @@ function compare(installation: Installation, planned: Application, context: Swit
         return { pending: NO_REFRESH };
       }
       if (isRefreshing(application)) return { pending: NO_REFRESH };
-      const risk = findRisk(installation, application, context);
+      const risk = findRisk(installation, application, context, wanted);
       if (risk) {
         if (readRestore(application) && !hasOperation(application)) {
           await skip(client, application, isDisconnected(planned));
@@ -97,7 +103,12 @@ function compare(installation: Installation, planned: Application, context: Swit
   };
 }
 
-function findRisk(installation: Installation, application: Application, context: SwitchContext): string | undefined {
+function findRisk(
+  installation: Installation,
+  application: Application,
+  context: SwitchContext,
+  wanted: Restore | undefined,
+): string | undefined {
   const title = formatTitle(application);
   const error = application.status?.conditions?.find(({ type }) =>
     /^(Comparison|InvalidSpec|Unknown)Error$/.test(type)
@@ -106,7 +117,7 @@ function findRisk(installation: Installation, application: Application, context:
     return `Argo CD cannot compare ${title}: ${error?.message ?? "its sync status is unknown"}`;
   }
   const managed = new Set(context.releases.flatMap(({ objects }) => objects.map(entryId)));
-  const prunes = (readRestore(application)?.automated ?? readAutomated(application))?.prune;
+  const prunes = (wanted?.automated ?? readAutomated(application))?.prune;
   const pruned = listResources(application)
     .filter((entry) => entry.requiresPruning && (prunes || managed.has(entryId(entry))));
   if (pruned.length > 0) {
@@ -122,25 +133,28 @@ function findRisk(installation: Installation, application: Application, context:
     "Remove them from its source, or return them first";
 }
 
-function restoreSettings(client: KubeClient, planned: Application): Step {
+export function restoreSettings(client: KubeClient, planned: Application, restore: Restore, awaitsSync = true): Step {
   let earlierSync: string | undefined;
   return {
     description: `Restore the sync policy and the finalizers of ${formatTitle(planned)}, and wait for Argo CD`,
     async advance(signal) {
       const application = await client.get<Application>(APPLICATIONS, planned.metadata, { signal });
-      const restore = readRestore(application);
       const sync = application.status?.operationState;
-      if (restore) {
+      if (readRestore(application)) {
         earlierSync = sync?.startedAt;
-        const trigger = restore.wasSkipped ? { [SKIP_RECONCILE]: "true" } : { [REFRESH]: "normal" };
+        const trigger = restore.wasSkipped
+          ? { [SKIP_RECONCILE]: "true" }
+          : { [SKIP_RECONCILE]: null, [REFRESH]: "normal" };
         await patchApplication(client, application, {
           annotations: { [SWITCH_RECORD]: null, ...trigger },
           finalizers: [...new Set([...application.metadata.finalizers ?? [], ...restore.finalizers])],
           automated: restore.automated,
+          isDisconnected: false,
         });
         return restore.wasSkipped ? { done: true } : { pending: NO_REFRESH };
       }
       if (isRefreshing(application)) return { pending: NO_REFRESH };
+      if (!awaitsSync) return { done: true };
       if (hasOperation(application)) return { pending: `a sync is in progress: ${sync?.message ?? "it is queued"}` };
       if (!sync || sync.startedAt === earlierSync || sync.phase === "Succeeded") return { done: true };
       return { failed: `Argo CD has resumed ${formatTitle(planned)}, but its sync failed: ${sync.message}` };

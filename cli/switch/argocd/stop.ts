@@ -14,7 +14,6 @@ import {
   APPLICATIONS,
   hasHarmfulFinalizers,
   hasOperation,
-  type Installation,
   isRefreshing,
   isSkipped,
   isStopped,
@@ -27,28 +26,43 @@ import {
   type Restore,
   SKIP_RECONCILE,
 } from "./application.ts";
+import type { Installation } from "./installation.ts";
 import { findChildEntry, findWaitingParents, listGitChanges, listStalledParents } from "./parents.ts";
 
 export const NO_REFRESH = "Argo CD has not refreshed the Application; check that its application controller runs";
 
-export function planStop(installation: Installation, application: Application, context: SwitchContext): Part {
+/** What the parents that keep running mean for a stop. */
+interface Parents {
+  /** Those that may wait for the health of the Application. */
+  waiting: Application[];
+  gitChanges: string[];
+}
+
+export function planStop(
+  installation: Installation,
+  application: Application,
+  context: SwitchContext,
+  { waiting, gitChanges }: Parents = {
+    waiting: findWaitingParents(installation, application, context.selected),
+    gitChanges: [...listGitChanges(installation, application, context.selected)],
+  },
+): Part {
   const { client } = installation;
   const title = formatTitle(application);
   if (application.metadata.deletionTimestamp) {
     const fix = isStopped(application) ? "Use --finish to complete that without a cascade." : "Wait until it is gone.";
     return { blockers: [`${title} is being deleted. ${fix}`] };
   }
-  const blockers = [...listQueuedSync(application), ...listStalledParents(installation, application, context.selected)];
-  const gitChanges = [...listGitChanges(installation, application, context.selected)];
+  const blockers = [...listQueuedSync(application), ...listStalledParents(application, waiting)];
   if (isStopped(application) && !hasHarmfulFinalizers(application)) return { blockers, gitChanges };
   // A refresh with an invalid destination would make the health Unknown, which can stall a parent.
-  const disconnects = findWaitingParents(installation, application, context.selected).length === 0;
+  const disconnects = waiting.length === 0;
   const warning = `Do not sync or delete ${title} in Argo CD. For some minutes, Argo CD may still carry that out.`;
   return {
     blockers,
     gitChanges,
-    notes: [...listNotes(installation, application), ...disconnects ? [] : [warning]],
-    steps: [disableSync(client, application, context), skipReconciliation(client, application, disconnects)],
+    notes: [...context.root ? [] : listNotes(installation, application), ...disconnects ? [] : [warning]],
+    steps: [disableSync(client, application, context), skipReconciliation(client, application, disconnects, context)],
   };
 }
 
@@ -92,7 +106,9 @@ function disableSync(client: KubeClient, planned: Application, context: SwitchCo
     async advance(signal) {
       const application = await client.get<Application>(APPLICATIONS, planned.metadata, { signal });
       if (!isSkipped(application) && isRefreshing(application)) return { pending: NO_REFRESH };
-      if (isWritten) return checkIdle(application) ?? { done: true };
+      // A parent's sync that had already started, or that of the Application itself, can write the old settings again.
+      const isReverted = context.root && (readAutomated(application) || !readRestore(application));
+      if (isWritten && !isReverted) return checkIdle(application, context) ?? { done: true };
       const stored = readRestore(application);
       const cascade = listCascadeFinalizers(application);
       const automated = readAutomated(application);
@@ -115,12 +131,17 @@ function disableSync(client: KubeClient, planned: Application, context: SwitchCo
   };
 }
 
-function skipReconciliation(client: KubeClient, planned: Application, disconnects: boolean): Step {
+function skipReconciliation(
+  client: KubeClient,
+  planned: Application,
+  disconnects: boolean,
+  context: SwitchContext,
+): Step {
   return {
     description: `Make Argo CD skip ${formatTitle(planned)}, and remove its finalizers`,
     async advance(signal) {
       const application = await client.get<Application>(APPLICATIONS, planned.metadata, { signal });
-      const busy = checkIdle(application);
+      const busy = checkIdle(application, context);
       if (busy) return busy;
       if (isSkipped(application) && !hasHarmfulFinalizers(application)) return { done: true };
       await skip(client, application, disconnects);
@@ -130,11 +151,13 @@ function skipReconciliation(client: KubeClient, planned: Application, disconnect
 }
 
 /** Returns undefined if the Application neither syncs nor can start to. */
-function checkIdle(application: Application): Progress<never> | undefined {
+function checkIdle(application: Application, { root }: SwitchContext): Progress<never> | undefined {
   if (readAutomated(application) || !readRestore(application) || application.metadata.deletionTimestamp) {
     return {
       failed: `Another client has changed Application ${keyOf(application)} back, or deleted it. ` +
-        "Remove spec.syncPolicy.automated and the resources finalizer where the Application is defined",
+        (root
+          ? "Check that its parent ignores the stop"
+          : "Remove spec.syncPolicy.automated and the resources finalizer where the Application is defined"),
     };
   }
   return hasOperation(application) ? { pending: "a sync is in progress; wait for it, or terminate it" } : undefined;

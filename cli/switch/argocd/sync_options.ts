@@ -11,9 +11,7 @@ import {
 } from "../../../shared/kube/client/mod.ts";
 import { listAll } from "../../common/list_all.ts";
 import type { SwitchContext } from "../adapter.ts";
-import type { Application } from "./application.ts";
-
-const SYNC_OPTIONS = "argocd.argoproj.io/sync-options";
+import { type Application, SYNC_OPTIONS } from "./application.ts";
 
 /** Returns a blocker for each such setting, in the Application, in `argocd-cm` or on an object. */
 export async function listHarmfulOptions(

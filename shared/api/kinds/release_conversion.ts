@@ -94,6 +94,11 @@ export const convertedFrom = z.object({
     }),
     CONVERTED_LIMITS.blockers,
   ).optional().describe("Why the application cannot be switched to Convoy."),
+  argocd: z.object({
+    parentFile: text(CONVERTED_LIMITS.text).optional().describe("The file that defines the closest parent."),
+    automated: anyObject().optional().describe("The settings of automated sync, if it is on."),
+    finalizers: atomicList(text(253), 10).optional().describe("The finalizers that make a deletion cascade."),
+  }).optional().describe("What Git says about an Application, for convoy switch and its way back."),
   lapsedSwitch: time().optional().describe(
     "The time of a switch that no longer counts, because the Application has been removed and created again.",
   ),

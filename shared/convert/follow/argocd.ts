@@ -10,12 +10,13 @@ import { type ApplicationRef, readImageUpdater } from "../argocd/image_rules.ts"
 import { getConfigurationType, GROUP, KINDS, SETTINGS } from "../argocd/kinds.ts";
 import { Repositories } from "../argocd/repositories.ts";
 import { readParameter, readSetting } from "../argocd/settings.ts";
+import { removeStopRules } from "../argocd/stop_fields.ts";
 import { convertWindows } from "../argocd/sync_windows/mod.ts";
 import { compact } from "../argocd/values.ts";
 import type { Conversion, OutputObject } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
-import { listRestrictions, noteImageUpdater } from "./argocd_notes.ts";
+import { describeForSwitch, listRestrictions, noteImageUpdater } from "./argocd_notes.ts";
 import { type ArgoTree, type Entry, findTree } from "./argocd_tree.ts";
 import { isPlaceholder, listLastReleases, type NameRelease } from "./assemble.ts";
 import type { Following } from "./following.ts";
@@ -119,8 +120,10 @@ class TreeConverter {
       });
       if (automatic.length > 0) previous = automatic;
     }
+    const object = cloneJson(entry.remainder ?? entry.object);
+    removeStopRules(object);
     const isConverted = !entry.isKept &&
-      await following.convert({ ...entry, object: cloneJson(entry.remainder ?? entry.object) }, (conversion) => {
+      await following.convert({ ...entry, object }, (conversion) => {
         if (entry.problem) throw new ConversionError(entry.problem);
         for (
           const note of [...entry.notes, ...entry.parent?.object.kind === "ApplicationSet" ? entry.parent.notes : []]
@@ -143,6 +146,7 @@ class TreeConverter {
     const application = convertApplication(fields, context);
     // These instruct the parent, or configure what keeps running next to Argo CD.
     fields.ignore("metadata.labels", "metadata.annotations", "operation");
+    conversion.argocd = describeForSwitch(entry);
     noteImageUpdater(conversion, this.#updaters);
     const cluster = this.#clusters.resolve(application.destination, fields.at("spec.destination"));
     const until = this.#settings.assessesApplications ? undefined : "Applied";

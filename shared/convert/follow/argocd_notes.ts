@@ -1,10 +1,14 @@
 /** Names what keeps depending on Argo CD while a root follows its repository. @module */
+import type { ConvertedFrom } from "../../api/mod.ts";
 import { cloneJson, type JsonObject } from "../../base/json/mod.ts";
 import { objectItems } from "../../base/json_fields/mod.ts";
+import { CASCADE } from "../argocd/application_set/generate.ts";
 import { type ApplicationRef, findRules } from "../argocd/image_rules.ts";
 import { isSet } from "../argocd/values.ts";
 import type { Conversion } from "../conversion.ts";
 import { Fields } from "../fields.ts";
+import type { Entry } from "./argocd_tree.ts";
+import { getFile } from "./assemble.ts";
 
 const OTHER_RESTRICTIONS = [
   "clusterResourceBlacklist",
@@ -14,6 +18,18 @@ const OTHER_RESTRICTIONS = [
   "signatureKeys",
   "sourceIntegrity",
 ];
+
+/** Returns what `convoy switch` cannot read from the cluster, because the parent ignores it there. */
+export function describeForSwitch({ object, parent }: Entry): ConvertedFrom["argocd"] {
+  const fields = new Fields(object);
+  const automated = fields.object("spec.syncPolicy.automated");
+  const finalizers = fields.strings("metadata.finalizers").filter((name) => name.startsWith(CASCADE));
+  return {
+    ...parent?.location && { parentFile: getFile(parent) },
+    ...automated && automated.enabled !== false && { automated },
+    ...finalizers.length > 0 && { finalizers },
+  };
+}
 
 export function noteImageUpdater(conversion: Conversion, updaters: readonly ApplicationRef[]): void {
   // Image Updater keeps running, so its other settings need no report.

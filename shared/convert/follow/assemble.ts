@@ -135,7 +135,7 @@ function withoutInstructions({ metadata: { name, namespace, annotations }, ...re
 }
 
 function describeOrigin({ settings: { tool } }: Root, outcome: Outcome, inherited: readonly string[]): ConvertedFrom {
-  const { from, keptWithout = [], blockers = [] } = outcome;
+  const { from, keptWithout = [], blockers = [], argocd } = outcome;
   const { namespace, name } = getNamespacedName(from.object);
   const parents: string[] = [];
   for (let at = from.parent; at && parents.length < CONVERTED_LIMITS.parents; at = at.parent) {
@@ -159,12 +159,13 @@ function describeOrigin({ settings: { tool } }: Root, outcome: Outcome, inherite
         message: limit(message),
       })),
     },
+    ...argocd && { argocd },
     ...differences.length > 0 && { differences },
   };
 }
 
 /** Omits the line, which an edit of another object would change. */
-function getFile({ location }: InputObject): string {
+export function getFile({ location }: InputObject): string {
   return location.replace(/:\d+$/, "");
 }
 

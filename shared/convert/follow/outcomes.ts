@@ -1,5 +1,5 @@
 /** Records what became of each of the other tool's objects in one conversion. @module */
-import type { SwitchBlocker } from "../../api/mod.ts";
+import type { ConvertedFrom, SwitchBlocker } from "../../api/mod.ts";
 import { stringifyJson } from "../../base/json/mod.ts";
 import type { Findings } from "../collector.ts";
 import type { Conversion, OutputObject, SecretOrigin } from "../conversion.ts";
@@ -17,6 +17,7 @@ export interface Outcome {
   differences: string[];
   blockers?: readonly SwitchBlocker[];
   keptWithout?: readonly string[];
+  argocd?: ConvertedFrom["argocd"];
   /** Set if the object was not converted. */
   error?: string;
 }
@@ -31,7 +32,7 @@ export class Outcomes implements Findings {
   readonly #notes = new Map<string, string[]>();
 
   addConversion(from: InputObject, conversion: Conversion): void {
-    const { fields, notes, outputs, secretOrigins, blockers, keptWithout } = conversion;
+    const { fields, notes, outputs, secretOrigins, blockers, keptWithout, argocd } = conversion;
     const differences = this.#listDifferences(from);
     for (const { path, reason, impact } of [...fields.listDropped(), ...fields.notes, ...notes]) {
       if (impact !== "Minor") differences.push(path ? `${path}: ${reason}` : reason);
@@ -40,7 +41,7 @@ export class Outcomes implements Findings {
       differences.push(LACKS_CREDENTIAL);
       blockers.push({ reason: "Unsupported", message: LACKS_CREDENTIAL });
     }
-    this.all.set(getObjectKey(from.object), { from, outputs, differences, blockers, keptWithout });
+    this.all.set(getObjectKey(from.object), { from, outputs, differences, blockers, keptWithout, argocd });
     for (const [name, origin] of secretOrigins) this.secrets.set(name, origin);
   }
 

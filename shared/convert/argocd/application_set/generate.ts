@@ -3,6 +3,7 @@ import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mo
 import { mergePatch } from "../../../kube/patch/mod.ts";
 import { Fields } from "../../fields.ts";
 import { GROUP } from "../kinds.ts";
+import { removeStopRules } from "../stop_fields.ts";
 import { describeFile, ExternalGenerator, type GeneratorInputs, Generators, getGeneratorType } from "./generators.ts";
 import { readYaml } from "./git_generator.ts";
 import { findRandomFunction } from "./go_chart.ts";
@@ -135,10 +136,16 @@ function listNotes(spec: Fields, { parameters }: GeneratorInputs): string[] {
     "its ApplicationSet has a RollingSync strategy: Argo CD syncs the Applications in steps, which Releases do not follow",
     policy !== "sync" &&
     `its ApplicationSet has the applicationsSync policy ${policy}: Convoy updates and removes Releases with every commit`,
-    spec.items("ignoreApplicationDifferences").length > 0 &&
+    ignoresOthers(spec) &&
     "its ApplicationSet has ignoreApplicationDifferences: Convoy does not see changes made directly to the Application",
     random && `its ApplicationSet calls ${random}, whose result differs each time: Convoy uses a fixed value`,
   ].filter((note) => typeof note === "string");
+}
+
+function ignoresOthers(fields: Fields): boolean {
+  const spec = { ...fields.peek() as JsonObject };
+  removeStopRules({ kind: "ApplicationSet", spec });
+  return Boolean(spec.ignoreApplicationDifferences);
 }
 
 function listStrings(value: JsonValue | undefined): string[] {

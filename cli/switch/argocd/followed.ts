@@ -1,0 +1,94 @@
+/** Plans the stop and the return of an Application that a following root converts, while its parents keep running. @module */
+import { formatTitle } from "../../../shared/kube/client/mod.ts";
+import type { Part, SwitchContext } from "../adapter.ts";
+import { readRecord } from "../record.ts";
+import { type Application, isStopped, listResources, readAutomated, readRestore, type Restore } from "./application.ts";
+import { awaitCurrentSpec } from "./current_spec.ts";
+import { findEntry, isSet, type Member } from "./family.ts";
+import type { Installation } from "./installation.ts";
+import { describeParentEdit } from "./parent_edit.ts";
+import { describeOtherSource } from "./parents.ts";
+import { compare, planResume, restoreSettings } from "./resume.ts";
+import { listQueuedSync, planStop } from "./stop.ts";
+import { listOtherWork } from "./surroundings.ts";
+import { listHarmfulOptions } from "./sync_options.ts";
+
+export async function planFollowedStop(
+  installation: Installation,
+  application: Application,
+  context: SwitchContext,
+): Promise<Part> {
+  const { family } = installation;
+  const title = formatTitle(application);
+  const surroundings = await installation.readSurroundings(application);
+  const isRunning = (parent: Member): boolean => !readRecord(parent) && !context.selected.has(formatTitle(parent));
+  const waiting = family.listLineage(application).flatMap(({ parent, child }) =>
+    surroundings.assessesApplications && !isSet(parent) && isRunning(parent) && hasLaterWork(parent, child)
+      ? [parent]
+      : []
+  );
+  const parents = family.listParents(application).filter(isRunning);
+  const file = context.releases[0]?.release.spec.convertedFrom?.argocd?.parentFile;
+  const gitChanges = parents.flatMap((parent) => describeParentEdit(family, parent, application, file) ?? []);
+  const stop = planStop(installation, application, context, { waiting, gitChanges });
+  if (!stop.steps) return stop;
+  const work = listOtherWork(surroundings, application);
+  const other = describeOtherSource(application);
+  const notes = [
+    ...work.notes!,
+    ...parents.map((parent) =>
+      `With its edit, ${formatTitle(parent)} ignores changes in Git to automated sync and finalizers, also of the ` +
+      "Applications that stay with Argo CD."
+    ),
+    ...waiting.map((parent) =>
+      `The later sync waves of ${formatTitle(parent)} that stay with Argo CD no longer wait for a switched Application.`
+    ),
+    ...other ? [`${title} is applied from ${other}. Make that leave it alone, or it may undo the stop.`] : [],
+  ];
+  return { ...stop, blockers: [...stop.blockers ?? [], ...work.blockers!], notes: [...stop.notes ?? [], ...notes] };
+}
+
+export async function planFollowedResume(
+  installation: Installation,
+  application: Application,
+  context: SwitchContext,
+): Promise<Part> {
+  const { client, family } = installation;
+  const stored = readRestore(application);
+  if (!stored || application.metadata.deletionTimestamp) return await planResume(installation, application, context);
+  const inGit = context.releases[0]?.release.spec.convertedFrom?.argocd;
+  // The parent has ignored these settings since the stop.
+  const wanted: Restore = inGit
+    ? { automated: inGit.automated, finalizers: inGit.finalizers ?? [] }
+    : { ...stored, automated: readAutomated(application) ?? stored.automated };
+  const children = family.listChildren(application);
+  const isParent = children.length > 0 || context.releases.length === 0;
+  const title = formatTitle(application);
+  // A stopped parent syncs no edit, so only the cluster can show it.
+  const edits = children.flatMap((child) =>
+    !isSet(child) && isStopped(child) && !context.selected.has(formatTitle(child)) &&
+      describeParentEdit(family, application, child, undefined) || []
+  );
+  const checksOptions = wanted.automated && context.releases.length > 0;
+  return {
+    blockers: [
+      ...listQueuedSync(application),
+      ...checksOptions ? await listHarmfulOptions(client, application, context) : [],
+    ],
+    gitChanges: edits,
+    notes: wanted.automated ? [] : [`${title} has no automated sync, so it applies nothing until you sync it.`],
+    // A parent's own parents are still stopped during the checks.
+    checks: isParent || readAutomated(application)
+      ? []
+      : [...awaitCurrentSpec(installation, application), compare(installation, application, context, wanted)],
+    // Convoy may have deployed another commit since the checks.
+    steps: [...awaitCurrentSpec(installation, application), restoreSettings(client, application, wanted, !isParent)],
+  };
+}
+
+/** Whether a sync of the parent does something only after this child is healthy. */
+function hasLaterWork(parent: Application, child: Member): boolean {
+  const wave = findEntry(parent, child)?.syncWave ?? 0;
+  return listResources(parent).some(({ syncWave = 0 }) => syncWave > wave) ||
+    Boolean(parent.spec.syncPolicy?.syncOptions?.includes("PruneLast=true"));
+}
