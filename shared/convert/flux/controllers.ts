@@ -1,4 +1,5 @@
 /** Recognizes the objects of Flux's installation, and reads the flags of its controllers. @module */
+import type { SwitchBlocker } from "../../api/mod.ts";
 import { getField, getItems } from "../../base/json_fields/mod.ts";
 import { isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { getGroupKind, getNamespacedName } from "../objects.ts";
@@ -25,6 +26,11 @@ const CONTROLLER_IDS = [
   /^flux-system_([a-z-]+-controller|source-watcher|webhook-receiver)_(apps_Deployment|_Service|_ServiceAccount)$/,
   /^flux-system_(allow-(egress|scraping|webhooks)_.*_NetworkPolicy|critical-pods[\w-]*__ResourceQuota)$/,
 ];
+
+export const INSTALLS_FLUX: SwitchBlocker = {
+  reason: "InstallsTool",
+  message: "it installs Flux, which Convoy never installs or removes",
+};
 
 export function isInstallationId(id: string): boolean {
   return CONTROLLER_IDS.some((pattern) => pattern.test(id));

@@ -1,9 +1,13 @@
 /** Converts every Flux object once, after the objects that it refers to. @module */
+import type { SwitchBlocker } from "../../api/mod.ts";
+import type { JsonObject } from "../../base/json/mod.ts";
 import { type Conversion, type Spec, unlessEmpty } from "../conversion.ts";
-import { ConversionError, Fields } from "../fields.ts";
+import { ConversionError, type Fields } from "../fields.ts";
 import type { Collector } from "../collector.ts";
 import { hasStrictSubstitutions, reportFlags } from "./controllers.ts";
 import { convertDependencies, type FindRelease } from "./dependencies.ts";
+import { assignCopies } from "./copies.ts";
+import { convertDeletion, isProtected } from "./deletion.ts";
 import { followGeneratedNames } from "./generated_names.ts";
 import { convertHelmRelease, readHookPolicy } from "./helm_release.ts";
 import { readIgnoreFiles } from "./ignore.ts";
@@ -28,10 +32,13 @@ export interface ConverterHooks {
   explainFailure?(source: FluxNode): string | undefined;
   /** Returns `spec.render` of the last Release of an object that `isKept`. @throws ConversionError */
   recallRender?(node: FluxNode): Spec;
+  /** Whether the Kustomization's last Release had an object that other Kustomizations have too. */
+  hasOwned?(node: FluxNode, object: JsonObject): boolean;
 }
 
 export class Converter {
   readonly #sources = new Map<FluxNode, ConvertedSource | undefined>();
+  readonly #sourceBlockers = new Map<FluxNode, SwitchBlocker[]>();
   readonly #releases = new Map<FluxNode, string | undefined>();
   /** All converted Releases, including suspended ones. */
   readonly outputs = new Map<FluxNode, { name: string; spec: Spec }>();
@@ -40,6 +47,7 @@ export class Converter {
 
   /** Converts the Kustomizations, HelmReleases and sources. */
   async convertNodes(cluster: FluxCluster): Promise<void> {
+    assignCopies(cluster, this.hooks.hasOwned);
     for (const node of [...cluster.nodes.values()].sort((a, b) => a.key < b.key ? -1 : 1)) {
       if (deploys(node)) await this.convertRelease(node);
       else if (!INDIRECT_SOURCES.includes(node.kind)) await this.convertSource(node);
@@ -82,6 +90,7 @@ export class Converter {
       // Sources with equal specs share one object, which therefore has no labels of its own.
       if (unlessEmpty(conversion.copyMetadata())) conversion.note("its labels and annotations are not copied", "Minor");
       conversion.addSource(source.kind, source.spec);
+      this.#sourceBlockers.set(node, conversion.blockers);
     });
     return this.#sources.set(node, isConverted ? source : undefined).get(node);
   }
@@ -115,11 +124,12 @@ export class Converter {
       node,
       conversion,
       spec,
-      getSource: (key) => this.#getSource(node, key),
+      getSource: (key) => this.#getSource(node, conversion, key),
       getFolderSource: (folder) => this.#getFolderSource(node, conversion, folder),
     };
     const release = await (isChart ? convertHelmRelease : convertKustomization)(context);
     useFluxStatus(node, release, conversion);
+    convertDeletion(node, release, conversion);
     const substitute = (release.render as Spec | undefined)?.substitute as Spec | undefined;
     if (substitute && hasStrictSubstitutions(node.cluster)) substitute.strict = undefined;
     const images = this.hooks.listImages?.(node, conversion);
@@ -156,7 +166,8 @@ export class Converter {
     const { content, cluster: { isFollowed } } = node;
     const isBlank = content?.isComplete && content.objects.length === 0;
     // The root has seen that the folder exists, and a commit cannot add this field.
-    const allowEmpty = (isFollowed && isBlank) || undefined;
+    const allowEmpty = (isFollowed && isBlank) || (content?.ceded && content.ceded.length === content.objects.length) ||
+      undefined;
     conversion.add("Release", name, { ...release, allowEmpty, images, dependsOn: unlessEmpty(dependsOn), suspend }, {
       labels,
       annotations: unlessEmpty({
@@ -171,10 +182,11 @@ export class Converter {
     return !release.suspend;
   }
 
-  async #getSource(user: FluxNode, key: string): Promise<ConvertedSource> {
+  async #getSource(user: FluxNode, conversion: Conversion, key: string): Promise<ConvertedSource> {
     const node = user.cluster.find(key);
     if (!node) throw new ConversionError(describeMissingSource(user.cluster, key));
     const source = await this.convertSource(node);
+    conversion.blockers.push(...this.#sourceBlockers.get(node) ?? []);
     if (source) return source;
     const cause = this.hooks.explainFailure?.(node);
     const place = cause && node.location ? ` in ${node.location}` : "";
@@ -205,7 +217,7 @@ export class Converter {
       conversion.fields.report(key, `it is not in the input: create a GitRepository named ${repository}`);
       return { source: { git: { repository, path } }, ignore };
     }
-    const { kind, spec, artifact, ...rest } = await this.#getSource(node, key);
+    const { kind, spec, artifact, ...rest } = await this.#getSource(node, conversion, key);
     const name = conversion.addSource(kind, spec);
     if (kind === "HelmRegistry") throw new ConversionError(`its source ${key} has charts, not folders`);
     const source = artifact ? { oci: { registry: name, ...artifact, path } } : { git: { repository: name, path } };
@@ -243,13 +255,4 @@ function readInstructions(metadata: Fields): void {
     }
     map.key("sharding.fluxcd.io/key").drop("", "Convoy assigns its shards itself", "Minor");
   }
-}
-
-/** Whether Flux keeps the object, and what it has deployed, when it is removed from Git. */
-function isProtected({ object, parent }: FluxNode): boolean {
-  const metadata = new Fields(object).at("metadata");
-  return (parent !== undefined && parent.spec.peek("prune") !== true) ||
-    ["labels", "annotations"].some((field) =>
-      /^disabled$/i.test(String(metadata.at(field).key("kustomize.toolkit.fluxcd.io/prune").peek()))
-    );
 }

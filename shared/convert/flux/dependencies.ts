@@ -1,7 +1,8 @@
 /** Converts the order that Flux enforces to `dependsOn`. @module */
 import type { Spec } from "../conversion.ts";
 import type { Fields } from "../fields.ts";
-import { getNamespacedName } from "../objects.ts";
+import { objectItems } from "../../base/json_fields/mod.ts";
+import { getNamespacedName, getObjectKey } from "../objects.ts";
 import { skipsWait } from "./helm_release.ts";
 import { isOmitted } from "./kustomization.ts";
 import { deploys, type FluxNode } from "./objects.ts";
@@ -69,6 +70,11 @@ export async function convertDependencies(node: FluxNode, spec: Fields, findRele
   }
 
   await addPrerequisites(node, spec);
+  if (node.kind === "HelmRelease" && node.cluster.isFollowed) {
+    // The parent's Release cannot pass the order on while it observes, or if the commit does not change it.
+    for (const other of node.parent ? listDependencies(node.parent) : []) await addReady(other);
+    for (const other of listSuppliers(node)) await addRelease(other, "Applied");
+  }
   if (found.size > MAX_DEPENDENCIES) {
     spec.report(
       "spec.dependsOn",
@@ -79,4 +85,44 @@ export async function convertDependencies(node: FluxNode, spec: Fields, findRele
     name,
     until: until === "Applied" ? until : undefined,
   }));
+}
+
+function listDependencies(node: FluxNode): FluxNode[] {
+  return objectItems(node.spec.peek("dependsOn")).flatMap(({ namespace, name }) =>
+    node.cluster.nodes.get(`${node.kind} ${namespace || node.namespace}/${name}`) ?? []
+  );
+}
+
+/** Returns the Kustomizations that have a HelmRelease's `valuesFrom`, and that it can wait for without a cycle. */
+function listSuppliers(node: FluxNode): FluxNode[] {
+  const wanted = objectItems(node.spec.peek("valuesFrom")).map(({ kind, name }) => `${kind} ${node.namespace}/${name}`);
+  if (wanted.length === 0) return [];
+  return [...node.cluster.nodes.values()].filter((other) =>
+    !other.spec.has("kubeConfig") &&
+    other.content?.objects.some((one) => wanted.includes(getObjectKey(one)) && !other.content!.ceded?.includes(one)) &&
+    !listAwaited(other).has(node)
+  );
+}
+
+/** Returns every object that the node may wait for, at any depth. */
+export function listAwaited(node: FluxNode): Set<FluxNode> {
+  const found = new Set([node]);
+  const mustBeReady = new Set<FluxNode>();
+  const addReady = (other: FluxNode): void => {
+    if (mustBeReady.has(other)) return;
+    mustBeReady.add(other);
+    found.add(other);
+    const checks = objectItems(other.spec.peek("healthChecks"));
+    if (other.spec.peek("wait") || checks.length > 0) other.children.filter(deploys).forEach(addReady);
+    for (const { kind, namespace, name } of checks) {
+      const checked = node.cluster.nodes.get(`${kind} ${namespace || other.namespace}/${name}`);
+      if (checked) addReady(checked);
+    }
+  };
+  for (const one of found) {
+    if (one.parent) found.add(one.parent);
+    listDependencies(one).forEach(addReady);
+  }
+  found.delete(node);
+  return found;
 }

@@ -4,6 +4,7 @@ import { posix } from "node:path";
 import { overlapsTargetPath } from "../../render/pipeline/mod.ts";
 import { type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, Fields } from "../fields.ts";
+import { INSTALLS_FLUX } from "./controllers.ts";
 import { readSourcePath } from "./locate.ts";
 import type { FluxNode } from "./objects.ts";
 import { convertOverlayImages, readPatches } from "./overlay.ts";
@@ -44,6 +45,7 @@ export async function convertHelmRelease(context: ReleaseContext): Promise<Spec>
   }
   const installsFlux = FLUX_CHARTS.test(chart.name);
   const isSuspended = installsFlux && !node.cluster.isFollowed;
+  if (installsFlux) conversion.blockers.push(INSTALLS_FLUX);
   if (isSuspended) conversion.note("it installs Flux, so its Release is suspended and never deletes anything");
   readUninstall(spec);
   ignoreEquivalents(spec);

@@ -9,8 +9,9 @@ import { type Spec, unlessEmpty } from "../conversion.ts";
 import type { Fields } from "../fields.ts";
 import { getNamespacedName } from "../objects.ts";
 import { findKustomization, readEdits, readKustomization } from "./build.ts";
+import { createDropPatch } from "./drop_patch.ts";
 import { readSourcePath } from "./locate.ts";
-import { type Content, deploys, FLUX_GROUPS, FLUX_NAMESPACE, type FluxNode } from "./objects.ts";
+import { type Content, deploys, FLUX_GROUPS, FLUX_KINDS, FLUX_NAMESPACE, type FluxNode } from "./objects.ts";
 import type { Overlay, Patch } from "./overlay.ts";
 import {
   convertHealthRules,
@@ -23,6 +24,14 @@ import { convertSecretRef } from "./sources.ts";
 import { readPostBuild } from "./variables.ts";
 
 const DROP_FLUX_OBJECTS: Patch[] = [{ patch: DELETE_PATCH, target: { group: FLUX_GROUPS.join("|") } }];
+const DROP_ALL_BUT_REPOSITORIES: Patch[] = [{
+  patch: DELETE_PATCH,
+  target: {
+    group: FLUX_GROUPS.join("|"),
+    kind: FLUX_KINDS.filter(({ group, kind }) => FLUX_GROUPS.includes(group) && kind !== "GitRepository")
+      .map(({ kind }) => kind).join("|"),
+  },
+}];
 const DROP_CONTROLLERS: Patch[] = [
   { patch: DELETE_PATCH, target: { labelSelector: "app.kubernetes.io/part-of=flux" } },
   { patch: DELETE_PATCH, target: { kind: "FluxInstance" } },
@@ -156,9 +165,15 @@ async function readOverlay(spec: Fields, node: FluxNode): Promise<Spec | undefin
   const edits = readEdits(spec);
   const patches = [
     ...edits.patches!.filter(({ target }) =>
-      !hasFluxObjects || !(deploys({ kind: target?.kind }) || FLUX_GROUPS.includes(target?.group ?? ""))
+      !hasFluxObjects || content?.hasRepositories ||
+      !(deploys({ kind: target?.kind }) || FLUX_GROUPS.includes(target?.group ?? ""))
     ),
-    ...hasFluxObjects || children.length > 0 || isBootstrap ? DROP_FLUX_OBJECTS : [],
+    ...content?.hasRepositories
+      ? DROP_ALL_BUT_REPOSITORIES
+      : hasFluxObjects || children.length > 0 || isBootstrap
+      ? DROP_FLUX_OBJECTS
+      : [],
+    ...content?.ceded?.map((object) => createDropPatch(node, object)) ?? [],
     ...content?.hasFluxControllers || isBootstrap ? DROP_CONTROLLERS : [],
   ];
   const ignoresMissing = spec.boolean("ignoreMissingComponents") && edits.components!.length > 0;

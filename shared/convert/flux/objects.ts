@@ -66,6 +66,12 @@ export interface Content {
   hasFluxControllers: boolean;
   /** False if remote resources add further objects. */
   isComplete: boolean;
+  /** Whether `objects` are only an outline, because the Kustomization is suspended or cannot be built. */
+  isRecalled?: boolean;
+  /** Whether `objects` has the folder's GitRepositories, because Flux's image automation uses one. */
+  hasRepositories?: boolean;
+  /** The objects that the Release leaves to another Kustomization, which has them too. */
+  ceded?: JsonObject[];
   /** Set if the folder is available. `objects` are those of the field above, before variables are substituted. */
   folder?: Folder & { objects: JsonObject[]; files: ReadonlySet<string> };
 }
@@ -110,6 +116,8 @@ export class FluxNode implements InputObject {
   isImplied = false;
   /** Whether only an outline of the object is known, because its parent is suspended or cannot be built. */
   isKept = false;
+  /** Whether its parent has been suspended for as long as a root has known it. Flux may not have the object. */
+  isUnconfirmed = false;
   /** Why a kustomization probably keeps the object from Flux. */
   omission: string | undefined;
 

@@ -132,6 +132,9 @@ export function readVerify(node: FluxNode, conversion: Conversion, verify: Field
     conversion.secrets.set("sigstore-root", "create it with Sigstore's trust root in the key trusted_root.json");
     return { mode: "keyless", secretRef: { name: "sigstore-root" }, identities };
   }
+  const message = `Flux verifies the signatures of ${node.key}, and Convoy would not: use cosign keys or exact ` +
+    "identities, or accept that with --ignore-restrictions";
+  conversion.blockers.push({ reason: "Restricted", message });
   verify.drop("", "signatures will NOT be verified: set the registry's verify to cosign keys or to exact identities");
   return undefined;
 }

@@ -40,6 +40,8 @@ import {
 /** Stops a tree in which each level generates new names. */
 const MAX_DEPTH = 32;
 const SLICE = 20;
+/** An outline keeps this note until the Kustomization is resumed. */
+const UNCONFIRMED = "was already suspended when Convoy found it, so Flux may have an earlier spec or none";
 
 /** What a Kustomization applies, after its variables are substituted. */
 export interface Applied extends BuiltFolder {
@@ -174,8 +176,7 @@ export class Walker {
       await this.#mapInSlices(built.objects, (slice) => slice.map((object) => postBuild.apply(object, required)));
     objects.set(String(required), applied);
     if (suspended) {
-      const note =
-        `${suspended.key} was already suspended when Convoy found it, so Flux may have an earlier spec or none`;
+      const note = `${suspended.key} ${UNCONFIRMED}`;
       applied = applied.map((one) => ({ ...one, notes: [...one.notes ?? [], note] }));
     }
     this.#expand(node, { ...built, objects: applied }, folder, built.objects);
@@ -203,6 +204,7 @@ export class Walker {
       hasFluxObjects: false,
       hasFluxControllers: skipped.some((url) => url.includes("fluxcd/flux2/")),
       isComplete: skipped.length === 0,
+      isRecalled: !written,
       ...folder && { folder: { ...folder, files, objects: [] } },
     };
     if (!content.isComplete) {
@@ -263,6 +265,7 @@ export class Walker {
       return;
     }
     child.parent = parent;
+    child.isUnconfirmed = parent.isUnconfirmed || child.notes.some((note) => note.endsWith(UNCONFIRMED));
     // A root knows what a suspended Kustomization has applied.
     if (!this.memory) child.creator = parent;
     parent.children.push(child);

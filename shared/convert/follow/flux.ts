@@ -1,19 +1,22 @@
 /** Converts what Flux reaches from its first Kustomizations. @module */
-import { isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
-import { getField } from "../../base/json_fields/mod.ts";
+import { equalJson, isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
+import { getField, getItems } from "../../base/json_fields/mod.ts";
 import { REDACTED } from "../../masking/mod.ts";
+import { DELETE_PATCH } from "../../render/pipeline/mod.ts";
 import type { Checkout } from "../checkout.ts";
 import type { Spec } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { describeAssumption, readController, reduceController } from "../flux/controllers.ts";
 import { Converter } from "../flux/convert.ts";
+import { createDropPatch } from "../flux/drop_patch.ts";
 import { readBranch, toSourcePath } from "../flux/locate.ts";
 import { deploys, FLUX_NAMESPACE, FluxCluster, FluxNode, isFluxObject } from "../flux/objects.ts";
 import { addConfig, type Substituted } from "../flux/variables.ts";
 import { type Applied, type BuildMemory, Walker } from "../flux/walker.ts";
-import { getNamespacedName, type InputObject } from "../objects.ts";
+import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
 import type { ArtifactCheckout } from "./artifact_checkout.ts";
 import { listLastReleases, type NameRelease } from "./assemble.ts";
+import { restrictTakeovers } from "./flux_blockers.ts";
 import type { Following, Outline } from "./following.ts";
 
 /** Longer values of a ConfigMap are files, not variables. */
@@ -70,13 +73,16 @@ export async function followFlux(following: Following): Promise<NameRelease> {
     if (object.kind !== "Kustomization") return undefined;
     return following.createName(name, ...namespace === FLUX_NAMESPACE ? [] : [namespace || "default", "ks"]);
   };
+  keepAutomationSources(cluster);
   const converter = new Converter(following, {
+    hasOwned: (node, object) => hasOwned(following, node, object),
     nameRelease: (node) => nameRelease(node)!,
     explainFailure: ({ key }) => report.all.get(key)?.error,
     recallRender: (node) => recallRender(following, node),
   });
   await converter.convertNodes(cluster);
   converter.reportOthers(cluster);
+  restrictTakeovers(following, cluster);
   for (const outcome of report.all.values()) {
     outcome.differences = outcome.differences.filter((text) => !ROLLOUT_SETTING.test(text));
   }
@@ -106,6 +112,29 @@ function openArtifact(checkout: ArtifactCheckout, { spec }: FluxNode): Checkout 
     .map((file) => file.path.slice(0, file.path.indexOf(`/${path}/`)))
     .sort((a, b) => a.split("/").length - b.split("/").length);
   return folder === undefined ? undefined : checkout.open(folder);
+}
+
+/** Image automation keeps running, so a Release applies the GitRepository through which it commits. */
+function keepAutomationSources({ others, nodes }: FluxCluster): void {
+  for (const automation of [...others.values()].filter(({ kind }) => kind === "ImageUpdateAutomation")) {
+    const namespace = automation.spec.peek("sourceRef.namespace") || automation.namespace;
+    const holder = nodes.get(`GitRepository ${namespace}/${automation.spec.peek("sourceRef.name")}`)?.parent;
+    if (!holder?.content || holder.content.hasRepositories) continue;
+    const repositories = holder.children.filter(({ kind }) => kind === "GitRepository").map(({ object }) => object);
+    holder.content.hasRepositories = true;
+    holder.content.objects.push(...repositories);
+    holder.content.folder?.objects.push(...repositories);
+  }
+}
+
+function hasOwned(following: Following, node: FluxNode, object: JsonObject): boolean {
+  const [last] = listLastReleases(following.root, node);
+  const { target } = createDropPatch(node, object);
+  const key = getObjectKey(object);
+  return last !== undefined &&
+    following.recall(node)?.objects.some((one) => getObjectKey(one.object) === key) === true &&
+    !getItems(last, "spec", "render", "kustomize", "patches")
+      .some((one) => one.patch === DELETE_PATCH && equalJson(one.target, target));
 }
 
 /** An outline has no values, so a HelmRelease that was not converted before stays so. */
@@ -138,6 +167,9 @@ function reduce(object: JsonObject): JsonObject {
   }
   const { name, namespace, labels } = metadata as JsonObject;
   const identity = { apiVersion, kind, metadata: { name, namespace, labels } } as JsonObject;
+  if (kind === "ImageUpdateAutomation") {
+    return { ...identity, spec: { sourceRef: getField(spec, "sourceRef") ?? null } };
+  }
   const settings = reduceController(object);
   if (kind !== "ConfigMap" && kind !== "Secret") return settings ? { ...identity, spec: settings } : identity;
   const entries = [data, stringData].filter(isObject).flatMap((map) => Object.entries(map)).map(([key, value]) => {
