@@ -74,7 +74,7 @@ export async function findForced(target: Connection, entries: readonly EntryKey[
   return found.sort();
 }
 
-function forEachLive(
+export function forEachLive(
   { client, mapper }: Connection,
   entries: readonly EntryKey[],
   signal: AbortSignal | undefined,

@@ -47,6 +47,14 @@ export class FluxGraph {
     return this.#byFollower.get(follower) ?? [];
   }
 
+  children(node: FluxNode): FluxNode[] {
+    return this.edgesFrom(node).filter(({ type }) => type === "child").map(({ follower }) => follower);
+  }
+
+  dependents(node: FluxNode): FluxNode[] {
+    return this.edgesFrom(node).filter(({ type }) => type === "dependent").map(({ follower }) => follower);
+  }
+
   /** Returns the objects whose inventory lists the node. */
   parents(node: FluxNode): FluxNode[] {
     return this.edgesTo(node).filter(({ type }) => type === "child").map(({ leader }) => leader);

@@ -4,18 +4,29 @@ import { formatTitle, type KubeClient } from "../../../shared/kube/client/mod.ts
 import { listAll } from "../../common/list_all.ts";
 import { createName } from "../../../shared/convert/names.ts";
 import type { Adapter, Deployer } from "../adapter.ts";
-import { Connection, type FluxNode, type FluxObject, HELM_RELEASE, isDeployer, KUSTOMIZATION } from "./objects.ts";
+import {
+  Connection,
+  type FluxNode,
+  type FluxObject,
+  HELM_RELEASE,
+  isDeployer,
+  isParent,
+  KUSTOMIZATION,
+} from "./objects.ts";
 import { FluxGraph } from "./graph.ts";
 import { readFluxInventory } from "./inventory.ts";
 import { planRemove } from "./remove.ts";
 import { planResume } from "./resume.ts";
+import { type Companions, readCompanions } from "./side_effects.ts";
 import { planStop } from "./stop.ts";
+import { planConvertedStop } from "./stop_converted.ts";
 
 export const flux: Adapter = { title: "Flux", read };
 
 async function read(client: KubeClient, clock: Clock): Promise<Deployer[]> {
   const connection = new Connection(client, clock);
   const graph = new FluxGraph(await readNodes(connection));
+  let companions: Promise<Companions> | undefined;
   return graph.nodes.map((node) => {
     const { kubeConfig } = node.object.spec;
     // A remote cluster is recognized by the name that the import gives its Cluster.
@@ -27,7 +38,11 @@ async function read(client: KubeClient, clock: Clock): Promise<Deployer[]> {
       objects: node.inventory.filter((entry) => kubeConfig || !isDeployer(entry)),
       destination: kubeConfig && { name: createName([reference?.name, kubeConfig.secretRef?.key]) },
       after: graph.followers(node).map(({ title }) => title),
-      planStop: async (context) => planStop(connection, graph, node, context),
+      children: isParent(node) ? graph.children(node).map(({ title }) => title) : undefined,
+      planStop: async (context) =>
+        context.root
+          ? await planConvertedStop(connection, graph, node, context, await (companions ??= readCompanions(connection)))
+          : planStop(connection, graph, node, context),
       planResume: (context) => planResume(connection, graph, node, context),
       planRemove: async (context) => planRemove(connection, graph, node, context),
     };

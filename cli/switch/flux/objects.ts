@@ -9,6 +9,8 @@ import {
   type RestMapper,
 } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
+import { getField } from "../../../shared/base/json_fields/mod.ts";
+import { FLUX_GROUPS } from "../../../shared/convert/flux/objects.ts";
 import { SWITCH_RECORD } from "../record.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 
@@ -45,7 +47,7 @@ export interface FluxObject extends KubeObject {
     artifact?: { revision: string };
     storageNamespace?: string;
     /** The revisions of a HelmRelease's Helm release. */
-    history?: { name: string; namespace: string; version: number }[];
+    history?: { name: string; namespace: string; version: number; chartVersion?: string }[];
   };
 }
 
@@ -73,6 +75,21 @@ export function isSwitched({ object }: FluxNode): boolean {
 /** Whether the entry is a Kustomization or a HelmRelease. */
 export function isDeployer({ group, kind }: EntryKey): boolean {
   return [KUSTOMIZATION, HELM_RELEASE].some((type) => type.group === group && type.kind === kind);
+}
+
+/** Flux needs the sources that a Kustomization applies as much as its Kustomizations and HelmReleases. */
+export function isParent({ object, inventory }: FluxNode): boolean {
+  return !object.spec.kubeConfig && inventory.some(({ group }) => FLUX_GROUPS.includes(group));
+}
+
+export function hasSpecField({ fieldsV1 }: { fieldsV1?: unknown }, field: string): boolean {
+  return getField(fieldsV1 as JsonObject, "f:spec", `f:${field}`) !== undefined;
+}
+
+/** A parent owns the field only while its manifest has the live value. */
+export function isSuspendedInGit({ metadata: { managedFields = [] }, spec }: FluxObject): boolean {
+  return spec.suspend === true &&
+    managedFields.some((entry) => entry.manager === "kustomize-controller" && hasSpecField(entry, "suspend"));
 }
 
 export function findCondition({ status }: FluxObject, type: string): Condition | undefined {

@@ -2,6 +2,7 @@
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Progress } from "../../../shared/relations/mod.ts";
 import type { Step } from "../adapter.ts";
+import { toAttachedName } from "../../../shared/convert/flux/switch_edits.ts";
 import { type Address, type Connection, findCondition, type FluxNode, type FluxObject } from "./objects.ts";
 import { formatTitle, ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 
@@ -106,7 +107,9 @@ export function applyCurrent(flux: Connection, node: FluxNode, options: RequestO
 
 /** Returns the Kustomization's source, or why it cannot be used. */
 export async function readFluxSource(flux: Connection, kustomization: FluxObject): Promise<Address | string> {
-  const { kind = "", namespace = kustomization.metadata.namespace!, name = "" } = kustomization.spec.sourceRef ?? {};
+  const { kind = "", namespace = kustomization.metadata.namespace!, name: written = "" } =
+    kustomization.spec.sourceRef ?? {};
+  const name = toAttachedName(written);
   const title = `${kind} ${namespace}/${name}`;
   const resource = await flux.mapper.resourceFor({ group: "source.toolkit.fluxcd.io", kind });
   const object = resource && await ignoreNotFound(flux.client.get<FluxObject>(resource, { namespace, name }));

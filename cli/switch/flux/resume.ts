@@ -16,6 +16,8 @@ import type { FluxGraph } from "./graph.ts";
 import { readFluxInventory } from "./inventory.ts";
 import { findForced, FLUX_FORCE, FLUX_PRUNE, HELM_KEEP, returnFields, setKeepMarker } from "./deployed.ts";
 import { findMove, planHelmResume } from "./resume_helm_release.ts";
+import { attachSource } from "../../../shared/convert/flux/switch_edits.ts";
+import { hasLeftGit, staysSuspended } from "./resume_converted.ts";
 import { RECONCILE, type Restore, suspend, toResumed } from "./stop.ts";
 
 /** A parent adopts the fields of managers whose name starts with `kubectl`, and removes those that Git lacks. */
@@ -30,7 +32,7 @@ export async function planResume(
   context: SwitchContext,
 ): Promise<Part> {
   const { title, object } = node;
-  if (!isSwitched(node) && !object.spec.suspend) return {};
+  if (!isSwitched(node) && (context.root || !object.spec.suspend)) return {};
   const target = new Connection(await context.connectToTarget(), context.clock);
   const parents = graph.parents(node).filter((parent) =>
     isKustomization(parent) && (!parent.object.spec.suspend || context.selected.has(parent.title))
@@ -58,15 +60,23 @@ export async function planResume(
     : planHelmResume(flux, node, context);
   const finish: Step = {
     description: `Restore the settings of ${title}`,
-    advance: inOrder(restore(flux, target, node), awaitAdoption(flux, node, parents)),
+    advance: inOrder(restore(flux, target, node, context), awaitAdoption(flux, node, parents)),
   };
+  if (context.root) {
+    for (const step of resume.steps ?? []) {
+      step.advance = unless(async (signal) => {
+        const live = await flux.get(node, signal);
+        return staysSuspended(live) || await hasLeftGit(flux, node, live);
+      }, step.advance);
+    }
+  }
   const sources = await Promise.all(
     [node, ...parents].filter(isKustomization).map((n) => readFluxSource(flux, n.object)),
   );
   return {
     blockers: [
       ...resume.blockers ?? [],
-      ...findSwitchedLeaders(graph, node, context),
+      ...context.root ? [] : findSwitchedLeaders(graph, node, context),
       ...isKustomization(node) ? await checkRecreation(target, context) : [],
       // A parent may be about to correct the spec.
       ...[...sources, parents.length === 0 && findMove(object)].filter((cause) => typeof cause === "string"),
@@ -96,9 +106,25 @@ async function checkRecreation(target: Connection, { releases }: SwitchContext):
   ];
 }
 
-function restore(flux: Connection, target: Connection, node: FluxNode): Step["advance"] {
-  return async (signal) => {
+/** Skips a step. The condition is evaluated once, after the earlier steps. */
+function unless(isNeedless: (signal: AbortSignal) => Promise<boolean>, advance: Step["advance"]): Step["advance"] {
+  let isSkipped: boolean | undefined;
+  return async (signal, warn) => {
+    isSkipped ??= await isNeedless(signal);
+    return isSkipped ? { done: true } : await advance(signal, warn);
+  };
+}
+
+function restore(flux: Connection, target: Connection, node: FluxNode, { root }: SwitchContext): Step["advance"] {
+  return async (signal, warn) => {
     const live = await flux.get(node, signal);
+    if (root && live.spec.suspend && await hasLeftGit(flux, node, live)) {
+      warn(`${node.title} is no longer in Git, so it stays suspended. Deleting it deletes nothing else`);
+      await flux.patch(node, { metadata: { annotations: { [SWITCH_RECORD]: null, [PROBE]: null } } }, signal);
+      return { done: true };
+    }
+    const isSuspended = root && staysSuspended(live);
+    if (isSuspended) warn(`${node.title} stays suspended, as Git says or as it was before the switch`);
     const { releases = [], restore: { annotations, spec } = {} } = readRecord<Restore>(live) ?? {};
     const entries = await readFluxInventory(live, target);
     const manager = isKustomization(node) ? "kustomize-controller" : "helm-controller";
@@ -106,7 +132,8 @@ function restore(flux: Connection, target: Connection, node: FluxNode): Step["ad
     // The objects that Flux no longer lists keep their marker.
     await setKeepMarker(target, entries, undefined, signal);
     const metadata = { annotations: { ...annotations, [SWITCH_RECORD]: null, [FORCE_AT]: null, [PROBE]: null } };
-    await flux.patch(node, { metadata, spec: { ...spec, suspend: null } }, signal, ADOPTED_MANAGER);
+    const restored = { ...spec, ...attachSource(live), suspend: isSuspended || null };
+    await flux.patch(node, { metadata, spec: restored }, signal, ADOPTED_MANAGER);
     return { done: true };
   };
 }
@@ -127,6 +154,12 @@ function listNotes(graph: FluxGraph, { title, object, inventory }: FluxNode, con
   const notes = [
     `${title} deploys what its own spec and source specify, so copy any change that you made only to the Release.`,
   ];
+  if (context.root) {
+    return [
+      "Flux deploys what Git says now. It does not delete the objects that were removed from Git since the switch " +
+      "and that Convoy has kept.",
+    ];
+  }
   if (readRecord<Restore>(object)?.restore.spec?.suspend === true) {
     const source = describeGeneratingTool(object) ?? "its parent";
     notes.push(`${title} was suspended before the switch. Remove spec.suspend from the source of ${source} too.`);

@@ -10,10 +10,12 @@ import {
   type FluxNode,
   type FluxObject,
   isKustomization,
+  isSuspendedInGit,
   isSwitched,
   KUSTOMIZATION,
   SWITCH_MANAGER,
 } from "./objects.ts";
+import { attachSource, detachSource } from "../../../shared/convert/flux/switch_edits.ts";
 import { checkFollowers } from "./followers.ts";
 import { describeGeneratingTool } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
@@ -29,7 +31,7 @@ export const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 const MARKERS = { [RECONCILE]: "disabled", ...FLUX_PRUNE };
 
 /** What the record keeps, as the merge patch that undoes the switch. It is empty in a record that a user has written. */
-export type Restore = Change;
+export type Restore = Change & { wasSuspendedByHand?: boolean };
 
 const SAFE_HELM_ACTION = {
   disableHooks: true,
@@ -44,16 +46,28 @@ export function planStop(flux: Connection, graph: FluxGraph, node: FluxNode, con
   const hasTakenOver = context.releases.every(({ release }) => !release.spec.observeOnly);
   if (hasTakenOver && isSwitched(node) && object.spec.suspend) return {};
   const { blockers, notes } = checkFollowers(graph, node, context);
-  const remains = (other: FluxNode): boolean => !context.selected.has(other.title) && !other.object.spec.suspend;
   if (object.metadata.deletionTimestamp) blockers.push(`${title} is being deleted: wait until Flux has finished.`);
   if (!isSwitched(node)) {
-    for (const other of findWaiting(graph, node).filter(remains)) {
+    for (const other of findWaiting(graph, node).filter((other) => staysActive(other, context))) {
       blockers.push(
         `${other.title} would stall, because it waits for ${title}, which is not ready: ` +
           "try again when it is ready, or remove the health check in Git.",
       );
     }
   }
+  const suspension = planSuspension(flux, graph, node, context);
+  return { ...suspension, blockers, gitChanges: listGitChanges(graph, node), notes: [...notes, ...suspension.notes] };
+}
+
+/** Plans what every stop needs. */
+export function planSuspension(
+  flux: Connection,
+  graph: FluxGraph,
+  node: FluxNode,
+  context: SwitchContext,
+): Required<Pick<Part, "notes" | "steps">> {
+  const { title, object } = node;
+  const notes: string[] = [];
   const namespaces = new Set(context.releases.flatMap(({ objects }) => objects.map(({ namespace }) => namespace)));
   if (namespaces.has("flux-system")) {
     notes.push(`${title} has objects in the namespace flux-system, so run flux uninstall only with --keep-namespace.`);
@@ -63,7 +77,7 @@ export function planStop(flux: Connection, graph: FluxGraph, node: FluxNode, con
     advance: suspend(flux, node, graph.activeParents(node), context),
   }];
   if (isSwitched(node)) steps.push(withdrawKeepMarkers(node, context));
-  for (const other of graph.nodes.filter((other) => isKustomization(other) && remains(other))) {
+  for (const other of graph.nodes.filter((other) => isKustomization(other) && staysActive(other, context))) {
     if (!equalJson(other.object.spec.kubeConfig, object.spec.kubeConfig)) continue;
     const names = other.inventory.filter(({ group, kind, name }) =>
       !group && kind === "Namespace" && namespaces.has(name)
@@ -71,11 +85,15 @@ export function planStop(flux: Connection, graph: FluxGraph, node: FluxNode, con
       .map(({ name }) => name);
     if (names.length > 0) steps.push(protectNamespaces(names, other, context));
   }
-  return { blockers, gitChanges: listGitChanges(graph, node), notes, steps };
+  return { notes, steps };
+}
+
+export function staysActive({ title, object }: FluxNode, { selected }: SwitchContext): boolean {
+  return !selected.has(title) && !object.spec.suspend;
 }
 
 /** Returns the Kustomizations whose health checks would never pass, because a suspended object keeps its conditions. */
-function findWaiting(graph: FluxGraph, node: FluxNode): FluxNode[] {
+export function findWaiting(graph: FluxGraph, node: FluxNode): FluxNode[] {
   const status = findCondition(node.object, "Ready")?.status;
   return [
     ...status === "True" ? [] : graph.checkers(node),
@@ -90,6 +108,12 @@ function listGitChanges(graph: FluxGraph, node: FluxNode): string[] {
   if (generator && !object.spec.suspend) {
     return [`Set spec.suspend: true on ${title} in the source of ${generator}, which could revert the suspension.`];
   }
+  return listEarlyResumes(graph, node);
+}
+
+/** A root converts `suspend: false` like an absent field, so this change has no effect on a Release. */
+export function listEarlyResumes(graph: FluxGraph, node: FluxNode): string[] {
+  const { title, object } = node;
   if (isKustomization(node) || object.spec.suspend !== false) return [];
   return graph.activeParents(node).map((parent) =>
     `Remove spec.suspend: false from ${title} in the source of ${parent.title}. On the way back, it would resume ` +
@@ -137,7 +161,7 @@ function getSafeSettings({ kind, spec }: FluxObject): JsonObject {
 }
 
 export function toResumed(live: FluxObject): Change {
-  return { spec: { ...getSafeSettings(live), suspend: null } };
+  return { spec: { ...getSafeSettings(live), ...attachSource(live), suspend: null } };
 }
 
 /**
@@ -156,10 +180,11 @@ export function suspend(
     const restore: Restore = recorded?.spec ? recorded : {
       annotations: invert(MARKERS, live.metadata.annotations ?? {}),
       spec: { ...invert(settings, live.spec), suspend: live.spec.suspend ?? null },
+      ...context.root && live.spec.suspend && !isSuspendedInGit(live) && { wasSuspendedByHand: true },
     };
     return {
       annotations: { [SWITCH_RECORD]: formatRecord(context, restore), ...MARKERS },
-      spec: { ...settings, suspend: true },
+      spec: { ...settings, ...context.root && detachSource(live), suspend: true },
     };
   };
   const own = requestReconcile(flux, node, { change });
