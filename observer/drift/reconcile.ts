@@ -1,6 +1,6 @@
 /** The drift loop's part of a reconcile. @module */
 import type { Release } from "../../shared/api/mod.ts";
-import { isDeployedByTool, readReleaseState, TOOL_NAMES } from "../../shared/api/state/mod.ts";
+import { isDeployedByTool, readReleaseState, SYNCED_BY_TOOL, TOOL_NAMES } from "../../shared/api/state/mod.ts";
 import { msUntilExpiry } from "../../shared/cluster/apply/mod.ts";
 import { type CheckedEntry, driftWriter, entryId, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import { type ConditionResult, writeInSync } from "../../shared/status/release/mod.ts";
@@ -60,7 +60,8 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
     const renderRef = findMonitoredRender(release, entries);
     const isComparable = isDeployedByTool(release) && renderRef === release.status?.next?.renderRef &&
       readReleaseState(release).conditions.Applied.current?.reason === "ObserveOnly";
-    if (!hasUnexplainedDifference(summary.checked) || !isDeployedByTool(release)) {
+    const differs = summary.checked.some(({ finding }) => finding?.state === "Missing" || finding?.state === "Drifted");
+    if (!differs || !isDeployedByTool(release)) {
       cache.syncedRender = undefined;
       return { ...summary, hasInheritedResults };
     }
@@ -73,7 +74,8 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
       return { ...summary, hasInheritedResults, after: Math.min(summary.after, OPINION_POLL_MS) };
     }
     const tool = TOOL_NAMES[release.spec.convertedFrom!.tool];
-    const opinion = `${tool} reports this revision as synced, so the conversion is probably wrong`;
+    const blame = hasUnexplainedDifference(summary.checked) ? ", so the conversion is probably wrong" : "";
+    const opinion = `${tool} ${SYNCED_BY_TOOL}${blame}`;
     return { ...summary, hasInheritedResults, opinion };
   }
 

@@ -31,6 +31,8 @@ const WRITERS: Record<string, readonly string[]> = {
     "controllers/release/modes/delete.ts",
     // The annotations of a restore are updated and removed with a merge patch.
     "controllers/release/restore/restore.ts",
+    // A following root annotates a child whose objects stay, before it deletes that child.
+    "controllers/release/prune/remove.ts",
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",
     "controllers/releaseset/writes.ts",

@@ -8,6 +8,8 @@ import { Memo } from "./memo.ts";
 import { expandSet } from "./sets.ts";
 import type { PlanContext, Subject } from "./types.ts";
 import type { Gap } from "../../../shared/api/plan/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import { isKeptByTool } from "../../../shared/release/changes/converted_children.ts";
 
 const TWO_WRITERS: Gap = {
   cause: "Failure",
@@ -80,12 +82,27 @@ export class SubjectSelector {
       readsChangedRepository(this.ctx.change, merged!);
     if (!isTouched) return undefined;
     const inputs = [base, merged, obstacle?.message, consequence?.message, ...subject.holds, ...lifted, ...edits];
-    return this.#subjects.get(key, inputs, () => ({ ...subject, edits, obstacle, lifted }));
+    const isKept = !merged && base?.spec.convertedFrom?.keptWithout && isKeptByTool(base, listRemaining(view, key));
+    return this.#subjects.get(key, [...inputs, isKept], () => ({
+      ...subject,
+      ...isKept && { base: { ...base, spec: { ...base.spec, deletionPolicy: "Orphan" } } },
+      edits,
+      obstacle,
+      lifted,
+    }));
   }
 }
 
 export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
+}
+
+/** Returns the Releases that the parent of a removed one has after the merge. */
+function listRemaining(view: PlanSides, removed: string): Release[] {
+  const parent = view.findEdit("Release", removed)?.owner;
+  return [...view.objects<Release>("merged", "Release")].flatMap(([key, release]) =>
+    (view.findEdit("Release", key)?.owner ?? getOwner(release)?.release) === parent ? release : []
+  );
 }
 
 function listReleases(view: PlanSides): Subject[] {

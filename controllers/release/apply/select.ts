@@ -10,8 +10,8 @@ import {
 import { isAppliedDespiteRefusal } from "../../../shared/api/state/mod.ts";
 import { recentCorrections } from "../../../shared/status/release/mod.ts";
 import { type ApplyCache, awaitsDependency } from "../caches/apply_cache.ts";
-import { correctsDrift } from "../caches/drift_cache.ts";
-import { isRolloutSucceeded, requeueDelay } from "../../../shared/release/common/mod.ts";
+import { correctsDrift, restoresDeleted } from "../caches/drift_cache.ts";
+import { requeueDelay } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem, DesiredState } from "../../../shared/release/desired/mod.ts";
 
@@ -52,7 +52,7 @@ export function selectObjects(ctx: SelectContext, { plan, items, rendered: { ren
   if (correctable.size > 0) selectDrifted(ctx, entries.filter((entry) => correctable.has(entryId(entry))));
   const isRetryDue = ctx.peers.waits.takeRetry(keyOf(release)) || now >= cache.retry.dueAt;
   if (isRetryDue) cache.dropFailures();
-  if (!isRolloutSucceeded(status)) selectDeleted(ctx, entries);
+  if (restoresDeleted(ctx)) selectDeleted(ctx, entries);
   return isRetryDue;
 }
 

@@ -4,11 +4,15 @@ import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { type Correction, recentCorrections } from "../../../shared/status/release/mod.ts";
+import { isRolloutSucceeded } from "../../../shared/release/common/mod.ts";
+import type { Uses } from "../../../shared/release/context.ts";
 
 /**
  * The delay before an object is reapplied, if the last apply changed nothing and its drift result is still the same.
  */
 const NO_OP_RETRY_MS = 30_000;
+/** How long the other tool may take to apply a commit. */
+const TOOL_LAG_MS = 3_600_000;
 /** Limits the size of `status.corrections`. */
 const MAX_STORED_CORRECTIONS = 100;
 
@@ -102,4 +106,14 @@ export class DriftCache {
 
 export function correctsDrift({ spec }: Release): boolean {
   return spec.drift.mode === "Correct";
+}
+
+/**
+ * Whether a deleted object is created again without drift correction. A rollout needs that to finish. After it, the other
+ * tool may still prune an object that the commit has moved here from one of its applications.
+ */
+export function restoresDeleted({ release, status, now, peers }: Inputs & Uses<"peers">): boolean {
+  if (!isRolloutSucceeded(status)) return true;
+  return !correctsDrift(release) && now < Date.parse(status.history!.at(-1)!.startedAt) + TOOL_LAG_MS &&
+    peers.listObservers(release).length > 0;
 }

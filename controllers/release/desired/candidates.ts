@@ -25,6 +25,7 @@ import { loadSource, type SourceContext } from "../../../shared/release/render/r
 import type { ReadOptions } from "../../../shared/render/inputs/mod.ts";
 import { setCandidate, storedCandidate } from "./set_render.ts";
 import { describeReads } from "./source_reads.ts";
+import { checkCommitOfSpec } from "../../../shared/release/gates/converted_order.ts";
 
 export type CandidateContext =
   & SourceContext
@@ -57,6 +58,8 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (found instanceof Blocked) return found;
   const parents = await checkParents(ctx, found);
   if (parents instanceof Blocked) return parents;
+  const early = await checkCommitOfSpec(ctx);
+  if (early) return early;
   // Register before reading the source object, so that any later change of its dependencies triggers a reconcile.
   const source = await loadSource({ ...ctx, onDependencies: () => waitingForCharts.add(keyOf(release)) }, found);
   if (source instanceof Blocked) return source;

@@ -26,7 +26,6 @@ import {
   type ConnectedCluster,
   isActionRunning,
   isReapplyRequested,
-  isRolloutSucceeded,
   isSyncRequested,
 } from "../../../shared/release/common/mod.ts";
 import { appliedCandidate, type CandidateContext, fallbackCandidate, preferredCandidate } from "./candidates.ts";
@@ -46,6 +45,7 @@ import { ParentPending } from "./parent.ts";
 import { checkRolledBack, keepLiveValues, withoutMovedObjects } from "./rollback.ts";
 import type { Uses } from "../context.ts";
 import { awaitsSetRollback, decideRolloutKind } from "../../../shared/release/diff/mod.ts";
+import { restoresDeleted } from "../caches/drift_cache.ts";
 
 type SelectContext = CandidateContext & SettledContext;
 
@@ -190,7 +190,7 @@ function withoutHandedOver(items: ApplyItem[], inventory: ReleaseInventory | und
 }
 
 export type SettledContext = Uses<
-  "release" | "status" | "now" | "wallTime" | "syncRequest" | "inventory" | "applyCache" | "driftCache"
+  "release" | "status" | "now" | "wallTime" | "syncRequest" | "inventory" | "applyCache" | "driftCache" | "peers"
 >;
 
 /**
@@ -206,7 +206,7 @@ export function findSettledRender(ctx: SettledContext, inputs: string, cluster: 
   const isSettled = planApply(ctx, renderRef, cluster.change).scope === "Drifted" &&
     ctx.applyCache.findUnproven(entries).size === 0 &&
     entries.length === results.size && entries.every((entry) => entry.renderRef === renderRef) &&
-    (isRolloutSucceeded(status) || entries.every((entry) => entry.state !== "Missing")) &&
+    (entries.every((entry) => entry.state !== "Missing") || !restoresDeleted(ctx)) &&
     status.appliedGeneration === release.metadata.generation &&
     driftCache.due(ctx, entries).length === 0 && !driftCache.arePrerequisitesDue(ctx);
   return isSettled ? renderRef : undefined;

@@ -26,15 +26,17 @@ import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { handOver } from "./handover.ts";
 import { findContent, type RemoveContext, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
-import { orphanEntries, removeEntries } from "./remove.ts";
+import { orphanChildren, orphanEntries, removeEntries } from "./remove.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
 import {
   type ChangeSet,
   describeWaits,
+  keepsObjects,
   listHolders,
   selectEntries,
 } from "../../../shared/release/changes/change_set.ts";
+import { NO_OBJECTS } from "../../../shared/release/changes/fleet_limit/release_effect.ts";
 
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {
@@ -102,7 +104,7 @@ function getPollDelay(
   changes: ChangeSet,
 ): number | undefined {
   const isUnsure = changes.values().some((change) => change.action === "Wait" && change.reason === "MayBeClaimed");
-  if (!handover || !(isUnsure || release.spec.hub)) return undefined;
+  if (!handover || !(isUnsure || release.spec.hub || release.spec.convertedFrom)) return undefined;
   return Math.min(POLL_MS, MIN_POLL_MS + (now - handover.since) / 2);
 }
 
@@ -137,6 +139,7 @@ async function pruneWithBackoff(
     entries.length,
     ...new Set(changes.values().map((change) => change.action === "Wait" && change.reason)),
     changes.size,
+    changes.values().filter(keepsObjects).toArray().length,
   ]
     .join();
   if (cached?.id !== id) pruneCache.deletionPolls = 0;
@@ -163,8 +166,11 @@ async function pruneEntries(
     isRollback: isRollingBack(ctx),
   };
   const limit = await checkPruneLimit(ctx, changes, options, entries);
-  if (limit) return { removed: new Set(), ...describeWaits(limit.changes), blocked: limit.blocked };
-  const { done, orphaned, pending, held, failed } = await removeEntries(ctx, entries, options);
+  const harmless = entries.filter((entry) => keepsObjects(changes.get(entry)));
+  const waits = describeWaits(limit?.changes ?? new Map());
+  if (limit && harmless.length === 0) return { removed: new Set(), ...waits, blocked: limit.blocked };
+  await orphanChildren(ctx, harmless);
+  const { done, orphaned, pending, held, failed } = await removeEntries(ctx, limit ? harmless : entries, options);
   const deleted = done.filter((entry) => !orphaned.has(entry)).map(formatObjectRef);
   objectCounter(metrics).inc({ result: "pruned" }, deleted.length);
   if (deleted.length > 0) {
@@ -182,7 +188,13 @@ async function pruneEntries(
   const polls = pruneCache.deletionPolls;
   const delay = pending.length > 0 && !failed ? deletionPollDelay(polls) : requeueDelay(polls, 300_000);
   const requeueAfter = done.length < entries.length ? delay : undefined;
-  return { removed: new Set(done.map(entryId)), pending, held, requeueAfter };
+  return {
+    removed: new Set(done.map(entryId)),
+    pending: [...pending, ...waits.pending],
+    held: [...held, ...waits.held],
+    ...limit && { blocked: limit.blocked },
+    requeueAfter,
+  };
 }
 
 /**
@@ -209,5 +221,5 @@ export async function explainEmptyRender(ctx: CandidateContext, changed: Release
   });
   // Report only the reason. The message could quote inputs that users who can read the parent may not see.
   if (rendered instanceof Blocked) return `has allowEmpty, and its new spec cannot be rendered: ${rendered.reason}`;
-  return selectManagedObjects(rendered.objects).length === 0 ? "would render no objects" : undefined;
+  return selectManagedObjects(rendered.objects).length === 0 ? NO_OBJECTS : undefined;
 }

@@ -6,7 +6,7 @@ import {
   releaseObject,
   removeObject,
 } from "../../../shared/cluster/apply/mod.ts";
-import { DiscoveryError, StatusError } from "../../../shared/kube/client/mod.ts";
+import { DiscoveryError, ignoreNotFound, StatusError } from "../../../shared/kube/client/mod.ts";
 import { formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
@@ -18,6 +18,8 @@ import {
   type RemoveOptions,
   walkRemovals,
 } from "../../../shared/release/changes/removal.ts";
+import { RELEASES } from "../../../shared/api/mod.ts";
+import { DELETION_POLICY_ANNOTATION } from "../../../shared/release/common/mod.ts";
 
 /** A reconcile deletes at most this many objects, so that it can report progress and yield to a newer commit. */
 export const MAX_DELETIONS = 250;
@@ -77,6 +79,17 @@ export async function removeEntries(
     );
   }
   return removal;
+}
+
+/** Makes the deletion of these Releases leave their objects on the cluster. */
+export async function orphanChildren(
+  { target, signal }: Uses<"target" | "signal">,
+  children: readonly ManagedEntry[],
+): Promise<void> {
+  const body = { metadata: { annotations: { [DELETION_POLICY_ANNOTATION]: "Orphan" } } };
+  await forEachLimit(children, async (child) => {
+    await ignoreNotFound(target.client.patch(RELEASES, child, { type: "merge", body }, { signal }));
+  });
 }
 
 function describeTerminating({ since, holders }: { since: string; holders: string[] }): string {

@@ -58,13 +58,18 @@ export async function executePlan(
   // The wait for a render engine does not count. A backlog would otherwise split every apply in two.
   const deadline = isDone ? Infinity : ctx.clock.monotonic() + MAX_APPLY_MS;
   const entries = entriesById(inventory);
-  const prunesOnlySets = stale.entries.every(isReleaseSet);
-  const isBystander = findPruneBystanders(ctx, stale.entries);
+  // The applications of a following root do not wait for each other, as under the other tool.
+  const isFollowing = ctx.release.spec.render.convert !== undefined;
+  const pruning = {
+    prunesOnlySets: stale.entries.every(isReleaseSet),
+    prunesDespiteRefusals: isFollowing,
+    isBystander: findPruneBystanders(ctx, stale.entries),
+  };
   for (;;) {
     const state = describeObjects(ctx, items, entries);
     const hooks = await checkHooks(ctx, state.objects.every((o) => o.sent === "accepted" && o.isHealthy));
     const staleCount = pruned ? 0 : stale.entries.length;
-    const next = nextStep({ ...state, hooks: hooks.all, stale: staleCount, prunesOnlySets, isBystander, isDone });
+    const next = nextStep({ ...state, ...pruning, hooks: hooks.all, stale: staleCount, isDone });
     if (next.do === "apply" && budget > 0) {
       const wave = items.filter((item) => item.wave === next.wave);
       const unsent = wave.filter((item) => !results.has(item.id));
@@ -78,7 +83,7 @@ export async function executePlan(
       healthPoll = await recheck();
     } else if (next.do === "hooks") {
       await startHooksInNamespaces(ctx, items, next.start);
-    } else if (next.do === "prune" && unconfirmed) {
+    } else if (next.do === "prune" && unconfirmed && !isFollowing) {
       pruned = { removed: new Set(), pending: [], held: stale.entries.map(formatObjectRef), blocked: unconfirmed };
     } else if (next.do === "prune") {
       pruned = await prune(ctx, items, stale.entries, stale.handoverErrors);

@@ -139,3 +139,10 @@ export function parseSetRevision(reason: string | undefined): string | undefined
 export function omitRevisions(message: string): string {
   return message.replace(/\S*sha\d+:[0-9a-f]+/g, "");
 }
+
+/** Follows the tool's name in `InSync`, if objects differ from a revision that the tool has applied. */
+export const SYNCED_BY_TOOL = "reports this revision as synced";
+
+export function isSyncedByReport(inSync: { message: string } | undefined): boolean {
+  return inSync?.message.includes(SYNCED_BY_TOOL) ?? false;
+}

@@ -22,17 +22,13 @@ import {
 const NOT_RECONCILED = "its spec is not reconciled yet";
 
 /**
- * Whether a parent's rollout is independent of the object. An application that another tool deploys reports its own
- * problems, and so do the Releases that read a converted source.
+ * Whether a parent's rollout is independent of the object. The applications of a following root report their own problems,
+ * and so does any that another tool deploys.
  */
 export function isIndependent(object: JsonObject, { isFollowing = false }: HealthContext): boolean {
   if (object["apiVersion"] !== API_VERSION) return false;
-  if (object["kind"] === "ReleaseSet") {
-    return isFollowing && getField(object, "spec", "template", "spec", "observeOnly") === true;
-  }
-  if (object["kind"] !== "Release") return isFollowing;
-  return getField(object, "spec", "observeOnly") === true &&
-    (isFollowing || getField(object, "spec", "convertedFrom") !== undefined);
+  return isFollowing || (object["kind"] === "Release" && getField(object, "spec", "observeOnly") === true &&
+    getField(object, "spec", "convertedFrom") !== undefined);
 }
 
 export function assessReleaseSet(object: JsonObject, ctx: HealthContext): Assessment {

@@ -7,7 +7,8 @@ import { isOrphaned } from "../common/mod.ts";
 const MAX_HOLDERS = 10;
 
 export type ObjectChange =
-  | { action: "Delete" }
+  /** With `keepsObjects`, it is a Release whose own objects stay on their cluster. */
+  | { action: "Delete"; keepsObjects?: true }
   /** The object stays, and no Release manages it any longer. */
   | { action: "Keep"; reason: "PruneDisabled" | "Orphan" | "InHub" | "Protected"; message: string }
   | { action: "HandOver"; to: string }
@@ -33,6 +34,10 @@ export function toDoubt({ metadata: { namespace, name } }: Release, heldBy: stri
   const message =
     `${cause}. To delete it now, with any data in it, run "convoy sync ${name} -n ${namespace} --prune-held"`;
   return { action: "Wait", reason: "MayBeClaimed", message, heldBy, isDoubt: true };
+}
+
+export function keepsObjects(change: ObjectChange | undefined): boolean {
+  return change?.action === "Delete" && change.keepsObjects === true;
 }
 
 /** Returns the value for `status.heldBy`. */

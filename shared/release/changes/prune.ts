@@ -19,10 +19,12 @@ import { findContent, previewRemoval, type RemoveContext, type RemoveOptions } f
 import type { ApplyItem } from "../desired/mod.ts";
 import { Blocked, isPruneFrozen } from "../common/mod.ts";
 import { isSyncHook } from "../../render/pipeline/mod.ts";
-import { type ChangeSet, type ObjectChange, selectEntries } from "./change_set.ts";
+import { type ChangeSet, keepsObjects, type ObjectChange, selectEntries } from "./change_set.ts";
 import { decideHandovers } from "./handover.ts";
 import { waitForUnfinishedSets } from "./unfinished_sets.ts";
 import type { HandoverInputs } from "./unrendered.ts";
+import { decideConvertedChildren } from "./converted_children.ts";
+import { waitForObservers } from "./observers.ts";
 
 /** Keeps a source that renders nothing by mistake from deleting the application. */
 export function checkAllowEmpty(
@@ -52,7 +54,7 @@ export function findPruneObstacle(
 
 /** Decides from the hub alone. {@link checkPruneLimit} and the deletion guard can still stop a deletion. */
 export async function decidePrune(
-  ctx: HandoverInputs & OwnRenderInputs & Uses<"status" | "inventory">,
+  ctx: HandoverInputs & OwnRenderInputs & Uses<"status" | "inventory" | "objects">,
   stale: readonly ManagedEntry[],
 ): Promise<ChangeSet> {
   const obstacle = findPruneObstacle(ctx);
@@ -63,6 +65,8 @@ export async function decidePrune(
   for (
     const find of [
       decideHandovers,
+      waitForObservers,
+      decideConvertedChildren,
       waitForUnfinishedSets,
       waitForSuccessorsOfChildren,
       waitForOwnRender,
@@ -107,7 +111,7 @@ export async function checkPruneLimit(
   const isFleet = (entry: ManagedEntry): boolean => isFleetObject(release, entry);
   const mayExceed = entries.some(isFleet) || isOverLimit(entries.length + delayed.length, before, maxPrune);
   if (!mayExceed || isConfirmed(release, status)) return undefined;
-  const deleted = await selectUnprotected(ctx, entries, options);
+  const deleted = await selectUnprotected(ctx, entries.filter((entry) => !keepsObjects(decided.get(entry))), options);
   const wait = `exceeds the deletion limit, and waits for "convoy sync ${release.metadata.name} --confirm-prune"`;
   const changes: ChangeSet = new Map(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),

@@ -29,6 +29,7 @@ import { formatObjectRef } from "../../base/format/mod.ts";
 import { Buffer } from "node:buffer";
 import { stringifyJson } from "../../base/json/mod.ts";
 import { listGeneratedReferences, readObjectData, removeHashSuffix } from "../../render/inputs/mod.ts";
+import { findObserved } from "./observers.ts";
 
 /** A removal takes several round trips. The limit of the target cluster decides how many requests run at once. */
 const CONCURRENT_REMOVALS = 64;
@@ -64,6 +65,7 @@ export async function* walkRemovals(
   const deleting = new Set(entries.map(entryId));
   const scope = { ...deletionScope(ctx, cause, deleting, desired), findUpdate };
   const deferred = new Map<ManagedEntry, Denial>();
+  const observed = findObserved(ctx);
   let guard = new DeletionGuard(scope);
   let started = 0;
   for (const group of groupForDeletion(entries)) {
@@ -72,7 +74,10 @@ export async function* walkRemovals(
       if (started - deferred.size >= limit) return;
       started++;
       const content = findContent(entry, deferred.keys());
-      const outcome: Outcome = content
+      const observer = observed.get(entryId(entry));
+      const outcome: Outcome = observer
+        ? { kind: "keep", reason: `the other tool deploys it for Release ${observer}` }
+        : content
         ? { kind: deferred.get(content)!.kind, reason: `${formatObjectRef(content)} would be deleted with it` }
         : await removeEntry(ctx, entry, guard, options);
       if (outcome.kind === "keep" || outcome.kind === "hold") deleting.delete(entryId(entry));
@@ -223,7 +228,7 @@ export function deletionScope(
     retained: () =>
       retained ??= [
         ...desired.map((key) => ({ key: entryKey(key) })),
-        ...peers.list(release).flatMap((peer) =>
+        ...[...peers.list(release), ...peers.listObservers(release)].flatMap((peer) =>
           peer.entries().map((entry) => ({ key: entryKey(entry), release: keyOf(peer.release) }))
         ),
       ],

@@ -40,6 +40,7 @@ import { listTemplates } from "./future_siblings.ts";
 import { describeSign } from "./handover.ts";
 import { describeDelay, isBeingRemoved, listLaterReceivers, type Receiver } from "./receivers.ts";
 import type { HandoverInputs, Removal } from "./unrendered.ts";
+import { waitForObservers } from "./observers.ts";
 
 type Context = Omit<HandoverInputs, "rendered">;
 
@@ -62,6 +63,12 @@ export async function findSuccessorWait(
   if (release.spec.pruneHandover !== "Wait") return undefined;
   const entries = all.filter(({ group }) => !goesToHub(release, group));
   if (entries.length === 0) return undefined;
+  const observers = await waitForObservers(ctx, entries, "uninstall");
+  for (const change of observers.values()) {
+    if (change.action === "Wait") {
+      return { isBrief: change.reason === "NotReadYet", message: `each object ${change.message}` };
+    }
+  }
   // Only a commit can both move objects and cause an uninstall.
   const own = peers.sets?.findSet(release);
   const parent = await peers.readRelease(getOwner(own ?? release)?.release);

@@ -71,6 +71,12 @@ export function isOrphaned({ metadata, spec }: Pick<Release, "metadata" | "spec"
   return spec.observeOnly || spec.deletionPolicy === "Orphan" || policy === "orphan";
 }
 
+/** Whether a parent has rendered specs that it has yet to send to its children. */
+export function isApplyingChildren({ status = {} }: Release): boolean {
+  return status.sourceRender?.renderRef !== status.renderRef &&
+    findCondition(status.conditions, "Applied")?.reason === "Progressing";
+}
+
 /** Whether a health state lets a rollout proceed. */
 export function isHealthyOrSuspended(state: HealthState | undefined): boolean {
   return state === "Healthy" || state === "Suspended";

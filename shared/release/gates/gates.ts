@@ -20,6 +20,7 @@ import { checkDeletionSuccessors, checkLeavingOwners, checkRetirementSuccessors 
 import type { PendingRollout } from "../desired/mod.ts";
 import { checkDependents, checkHigherWaves } from "./deletion_order.ts";
 import { checkResumed } from "./resume.ts";
+import { checkOtherTool } from "./other_tool.ts";
 
 /** Returns `Blocked` if the Release must not act on the subject. */
 export type Gate<T, Context = GateContext> = {
@@ -43,6 +44,12 @@ export const RENDER_GATES = {
    */
   Grant: async ({ release }, { objects, target }) =>
     checkRefusals(release, await findUngrantedObjects(objects, release, target)),
+  /**
+   * A [switched application](docs/reference/following.md#switched-applications) has a controller of the tool that it comes from.
+   * @reason NotGranted
+   * @end Remove the controller, or switch the application back.
+   */
+  OtherTool: ({ release }, { objects }) => checkOtherTool(release, objects),
 } satisfies Record<string, Gate<Uses<"objects" | "target">, Uses<"release">>>;
 
 /** These make a valid Render wait. */

@@ -1,6 +1,12 @@
 /** Holds a rollout back until its lower cluster waves and its dependencies are ready. @module */
 import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
-import { activePin, describeNotReady, readReleaseState } from "../../api/state/mod.ts";
+import {
+  activePin,
+  describeNotReady,
+  isDeployedByTool,
+  isSyncedByReport,
+  readReleaseState,
+} from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ignoreNotFound, keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -13,6 +19,7 @@ import { checkLowerWaves, type DescribeUnready, listLowerWaves } from "./cluster
 import { checkCycle, checkDependencies, listHealthDependencies } from "./dependencies.ts";
 import type { GateContext } from "../context.ts";
 import { withCarriedRevisions } from "../../hub/unaffected/mod.ts";
+import { checkToolHasApplied } from "./converted_order.ts";
 
 const HEARTBEAT_POLL_MS = 1_000;
 
@@ -52,7 +59,9 @@ export async function checkPredecessors(ctx: GateContext, desired: PendingRollou
       : "it has not applied this revision yet";
   };
   const describeUnready: DescribeUnready = (other, until) =>
-    describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ?? describeLag(other);
+    isLeftToTool(other, until)
+      ? undefined
+      : describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ?? describeLag(other);
   const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
   const lower: Release[] = [];
   for (const other of listLowerWaves(release, others)) {
@@ -68,9 +77,17 @@ export async function checkPredecessors(ctx: GateContext, desired: PendingRollou
     behind.set(keyOf(other), await peers.sets?.describeBehind(other, release));
   }
   return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, lower, describeUnready) ??
-    await checkFutureWaves(ctx, others) ??
+    checkToolHasApplied(ctx) ?? await checkFutureWaves(ctx, others) ??
     confirmHealth(ctx, lower, listHealthDependencies(releases, release)) ??
     await ctx.foreign?.confirmDependencies(release, ctx.signal);
+}
+
+/** Whether the health of an application that the other tool deploys is not needed, or says nothing about that application. */
+function isLeftToTool(other: Release, until: string): boolean {
+  const { Applied, InSync } = readReleaseState(other).conditions;
+  return isDeployedByTool(other) &&
+    (until === "Applied" || (Applied.current?.status === "False" && !other.status!.next) ||
+      isSyncedByReport(InSync.current));
 }
 
 /** Returns `Blocked` while a ReleaseSet has yet to create a Release of a lower cluster wave. */

@@ -52,13 +52,14 @@ import { canonicalJson } from "../../base/json/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
-import { entryId, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
+import { entryId, managedEntries, type ManagedEntry, monitoredEntries } from "../../status/inventory/mod.ts";
 import type { WriteThroughCache } from "../../status/release/mod.ts";
 import { isDeletedOrRetired, parentsInNamespace, releasesOfTenant } from "../common/mod.ts";
 import {
   activePin,
   type Input,
   isCurrent,
+  isDeployedByTool,
   listFetchedRevisions,
   listInputs,
   readFetch,
@@ -121,6 +122,13 @@ export class PeerReleases {
     return releasesOfTenant(this.deps.releases, release)
       .filter((other) => keyOf(other) !== own && (includeUninstalling || !isDeletedOrRetired(other)))
       .filter((other) => !other.spec.observeOnly)
+      .map((other) => this.toPeer(other));
+  }
+
+  /** Returns the applications next to a converted Release that the other tool deploys, with their observed objects. */
+  listObservers(release: Release): Peer[] {
+    return (release.spec.convertedFrom ? this.listAll(release) : [])
+      .filter((other) => isDeployedByTool(other) && !isDeletedOrRetired(other) && keyOf(other) !== keyOf(release))
       .map((other) => this.toPeer(other));
   }
 
@@ -195,6 +203,15 @@ export class PeerReleases {
     const last = this.#lastRendered.get(key);
     const isOld = (last?.generation ?? 0) < (other.metadata.generation ?? 0);
     const renderRef = last?.renderRef ?? activeRender(other.status)?.renderRef;
+    if (isDeployedByTool(other)) {
+      const entries = (): ManagedEntry[] => monitoredEntries(this.#getInventory(key));
+      return {
+        release: other,
+        lastRendered: undefined,
+        entries,
+        has: (id) => entries().some((one) => entryId(one) === id),
+      };
+    }
     const read = () => last && !isOld ? this.#carry(other, last) : undefined;
     return {
       release: other,
@@ -284,6 +301,13 @@ export class PeerReleases {
     }
     const isSuspended = listAllUses(release).some((use) => getSourceObject(this.deps.sources, use)?.spec.suspend);
     return applied.reason === "Progressing" && !isSuspended;
+  }
+
+  /** Whether the status of a Release is about to change, because it has yet to read its newest spec or commit. */
+  isAboutToRender(release: Release): boolean {
+    const { status, reason } = findCondition(release.status?.conditions, "Applied") ?? {};
+    const isFollowing = (status === "True" || reason === "ObserveOnly") && !activePin(release);
+    return this.isInBacklog(release) || (isFollowing && this.hasUnattemptedRevision(release));
   }
 
   sourceOverlap(a: Release, b: Release): SourceOverlap | undefined {

@@ -60,6 +60,10 @@ export class StoredPeers extends PeerReleases {
     return { digest, revision, renderRef, ...pending };
   }
 
+  override isAboutToRender(): boolean {
+    return false;
+  }
+
   /** The digest is empty if the source cannot be read. */
   findArtifact(release: Release): { digest: string; revision: string } {
     const { digest = "", revision = "" } = getSourceArtifact(release, this.deps.sources) ?? {};

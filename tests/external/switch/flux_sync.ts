@@ -3,7 +3,7 @@ import { getField, getItems, getString } from "../../../shared/base/json_fields/
 import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { formatId, type RecordedApplication } from "../../support/comparison/cases.ts";
-import { listObjects } from "./comparison/cluster_state.ts";
+import { listObjects } from "../../support/comparison/cluster_state.ts";
 import { FLUX_REPOSITORIES, HELM_RELEASES, KUSTOMIZATIONS } from "./flux_resources.ts";
 
 const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";

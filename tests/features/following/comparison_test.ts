@@ -1,17 +1,15 @@
 /** Takes each recorded case through a following root, whose Releases must render what Argo CD or Flux has deployed. */
 import assert from "node:assert/strict";
-import { buildAccess } from "../../../cli/create/bootstrap.ts";
 import { CONFIG_MAPS, NAMESPACES, type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { getObject } from "../../../shared/base/json_fields/mod.ts";
 import { sleep } from "../../../shared/base/runtime/mod.ts";
 import { loadStoredObjects } from "../../../shared/hub/mod.ts";
 import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
-import { condition, NS, type System } from "../../harness/system.ts";
+import { condition, type System } from "../../harness/system.ts";
 import { startVirtualSystem } from "../../harness/virtual_system.ts";
 import { getTestTime } from "../../support/base/test_time.ts";
 import {
-  type Case,
   type CaseCommit,
   formatId,
   getId,
@@ -22,29 +20,7 @@ import {
   type RecordedCommit,
 } from "../../support/comparison/cases.ts";
 import { isToolObject, readContent } from "../../support/comparison/content.ts";
-
-const ROOT = "c1";
-
-/** The controller that the recordings come from. Its version decides how variables are substituted. */
-function buildFluxController(args: string[]): object {
-  const containers = [{ name: "manager", image: "ghcr.io/fluxcd/kustomize-controller:v1.9.0", args }];
-  const metadata = { namespace: "flux-system", name: "kustomize-controller" };
-  return { apiVersion: "apps/v1", kind: "Deployment", metadata, spec: { template: { spec: { containers } } } };
-}
-
-async function createRoot(system: System, { tool, objects, flags }: Case): Promise<void> {
-  await system.addRepository();
-  for (const { resource, object } of buildAccess(NS)) await system.apply(resource, object);
-  const convert = {
-    tool,
-    cluster: { name: "c1" },
-    urls: [system.repository.url],
-    revisions: ["main", "HEAD"],
-    objects: tool === "Flux" ? [...objects, buildFluxController(flags)] : objects,
-  };
-  const spec = { hub: { scope: "Fleet" }, render: { convert } };
-  await system.addRelease(ROOT, { cluster: "convoy-hub", path: ".", spec });
-}
+import { createRoot, ROOT } from "../../support/comparison/root.ts";
 
 /** Gives the cluster the objects that a render can read, as the tool has left them. */
 async function replaceInputs(system: System, { cluster }: RecordedCommit, before?: RecordedCommit): Promise<void> {
@@ -72,7 +48,9 @@ async function replaceInputs(system: System, { cluster }: RecordedCommit, before
 /** Returns the content of the observed Render by ID, or the reason why the commit was not rendered. */
 async function readRender(system: System, release: Release): Promise<Record<string, JsonObject> | string> {
   const applied = condition(release, "Applied");
-  if (applied?.reason !== "ObserveOnly") return `${applied?.reason}: ${applied?.message}`;
+  if (applied?.reason !== "ObserveOnly" && applied?.reason !== "Suspended") {
+    return `${applied?.reason}: ${applied?.message}`;
+  }
   const objects = await loadStoredObjects(release.status!.next!.renderRef, release, system.client);
   const { inventory = [] } = await system.inventory(release.metadata.name);
   return Object.fromEntries(
@@ -87,7 +65,11 @@ async function readRender(system: System, release: Release): Promise<Record<stri
   );
 }
 
-async function compare(system: System, { differences }: CaseCommit, recorded: RecordedCommit): Promise<void> {
+async function compare(
+  system: System,
+  { differences, abandoned }: CaseCommit,
+  recorded: RecordedCommit,
+): Promise<void> {
   const { items } = await system.client.list<Release>(RELEASES);
   const releases = Map.groupBy(
     items.filter(({ spec }) => spec.convertedFrom),
@@ -104,7 +86,8 @@ async function compare(system: System, { differences }: CaseCommit, recorded: Re
     const pattern = differences[id];
     const isNamed = pattern !== undefined && [...errors, ...notes].some((text) => new RegExp(pattern).test(text));
     const application = recorded.applications[id];
-    if (application?.refusal) {
+    if (abandoned.includes(id)) assert.deepEqual(own, [], `${subject} has left Git`);
+    else if (application?.refusal) {
       assert.match(errors.join("\n"), new RegExp(pattern ?? "^RenderFailed"), `${subject} must be refused`);
     } else if (!isNamed) {
       assert.ok(application, `${subject} does not exist under the tool, but has a Release. ${errors}`);

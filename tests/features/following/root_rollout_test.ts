@@ -30,7 +30,7 @@ testObserved("the removal of a switched or a hand-written child still needs a co
   await fleet.expect({ api: "1 -" });
 });
 
-Deno.test("a following root assesses only the children that Convoy deploys", () => {
+Deno.test("a following root assesses none of its children", () => {
   const conditions = ["Ready", "Healthy", "RolloutSucceeded"].map((type) => ({
     type,
     status: "False",
@@ -45,5 +45,5 @@ Deno.test("a following root assesses only the children that Convoy deploys", () 
   assert.deepEqual(read("GitRepository", {}), [true, false]);
   assert.deepEqual(read("ReleaseSet", { template: { spec: { observeOnly: true } }, strategy: {} }), [true, false]);
   assert.deepEqual(read("Release", { observeOnly: true }), [true, false]);
-  assert.deepEqual(read("Release", { convertedFrom: {} }), [false, false]);
+  assert.deepEqual(read("Release", { convertedFrom: {} }), [true, false]);
 });

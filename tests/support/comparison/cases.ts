@@ -19,6 +19,10 @@ const commit = z.strictObject({
   tag: z.string().optional(),
   /** The applications that Convoy may render differently, with a pattern for the text that must say so. */
   differences: z.record(z.string(), z.string()).default({}),
+  /** The applications that have left Git but stay under the tool, and therefore have no Release. */
+  abandoned: z.array(z.string()).default([]),
+  /** The objects that the tool deletes with this commit, and that Convoy leaves. */
+  kept: z.array(z.string()).default([]),
 });
 const schema = z.strictObject({
   description: z.string(),

@@ -12,6 +12,7 @@ import { parseApiVersion, parseKubeMessage, StatusError, type Unstructured } fro
 import { findSkipMarker } from "../common/annotations.ts";
 import { findDroppedFields, mergeByKey, type MissingItems } from "./mutation_lists.ts";
 import { ObjectSizes } from "../common/size_limits.ts";
+import { withCurrentSwitch } from "./switched.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
 type MutationStatus = NonNullable<NonNullable<Release["status"]>["mutations"]>[number];
@@ -108,7 +109,7 @@ function overrideObject(
   spec: Release["spec"],
   onStep?: (step: MutationStep) => void,
 ): Unstructured {
-  let mutated = object;
+  let mutated = withCurrentSwitch(object, spec);
   for (const mutation of active.filter((m) => isTarget(m, object, spec))) {
     const step = mutate(mutated, mutation);
     mutated = step.after;
@@ -130,7 +131,7 @@ export function applyOverridesToAll(
   release: Pick<Release, "spec" | "status">,
   now: number,
 ): { objects: readonly Unstructured[]; mutations: MutationStatus[] } {
-  if (overridesKey(release, now) === "") return { objects, mutations: [] };
+  if (overridesKey(release, now) === "" && !release.spec.render?.convert) return { objects, mutations: [] };
   const active = activeMutations(release, now);
   const effects = new Map(active.map((m): [Mutation, MutationEffect] => [m, { objects: 0, isChanging: false }]));
   const sizes = new ObjectSizes();

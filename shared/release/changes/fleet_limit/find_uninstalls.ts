@@ -8,7 +8,7 @@ import { DELETION_POLICY_ANNOTATION } from "../../common/mod.ts";
 import type { ApplyItem } from "../../desired/mod.ts";
 import { explainLoosenedGuard, hasGuard, setsGuard, toGuarded } from "./guards.ts";
 import { type ChangeContext, listHubItems, listRemovals, predictChange, readLive } from "./hub_changes.ts";
-import { explainUninstall } from "./release_effect.ts";
+import { explainEmptied, explainUninstall } from "./release_effect.ts";
 import {
   canAffectGuards,
   canUninstall,
@@ -56,10 +56,10 @@ export async function findUninstalls(
     const change = changes.get<Release>("Release", keyOf(live));
     if (!change && compared.has(keyOf(live))) continue;
     const after = change?.after ?? live;
-    // A commit cannot end the observation of a following root's child, which therefore deletes nothing.
-    if (ctx.release.spec.render.convert && live.spec.observeOnly && after.spec.observeOnly) continue;
-    const cause = await explainUninstall(ctx, changes, live, live.spec, after.spec) ??
-      explainLoosenedGuard(toGuarded(live), toGuarded(after));
+    const cause = ctx.release.spec.render.convert
+      ? await explainEmptied(ctx, live, after)
+      : await explainUninstall(ctx, changes, live, live.spec, after.spec) ??
+        explainLoosenedGuard(toGuarded(live), toGuarded(after));
     if (cause) uninstalls.push({ object: live, cause });
   }
   return { uninstalls, members };

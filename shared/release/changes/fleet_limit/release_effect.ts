@@ -16,6 +16,8 @@ export type EffectContext =
 /** The spec of a Release, or the part of it that a ReleaseSet manages. */
 export type Spec = Pick<ReleaseSpec, "source" | "render"> & Partial<ReleaseSpec>;
 
+export const NO_OBJECTS = "would render no objects";
+
 /** Fields that cannot remove an object from a render, or allow its deletion. Every other field is assumed to. */
 const HARMLESS_FIELDS: ReadonlySet<string> = new Set([
   ...["interval", "timeout", "deletionTimeout", "clusterWave", "dependsOn", "waves", "postHooks", "createNamespace"],
@@ -50,6 +52,18 @@ export async function explainUninstall(
   if (input) return `has allowEmpty, and ${input} changes`;
   if (!hasRelevantChange(before, after, HARMLESS_FIELDS)) return undefined;
   return await ctx.explainEmptyRender(release);
+}
+
+/** For the child of a following root, whose guards are the other tool's settings. Only an empty render counts. */
+export async function explainEmptied(
+  ctx: EffectContext,
+  live: Release,
+  { spec }: Release,
+): Promise<string | undefined> {
+  if (live.spec.observeOnly || spec.observeOnly || !spec.allowEmpty || !spec.prune || isEmpty(ctx, live)) {
+    return undefined;
+  }
+  return await ctx.explainEmptyRender({ ...live, spec }) === NO_OBJECTS ? NO_OBJECTS : undefined;
 }
 
 /** Whether the apply changes which files a source provides. */

@@ -21,7 +21,7 @@ import { syncArgoCd } from "../argocd/sync.ts";
 import { startFlux } from "../flux_controllers.ts";
 import { startHelmStandIn } from "../flux_helm_stand_in.ts";
 import { syncFlux } from "../flux_sync.ts";
-import { listObjects, readAppliedContent } from "./cluster_state.ts";
+import { listObjects, readAppliedContent } from "../../../support/comparison/cluster_state.ts";
 
 const HEADER = "# deno-fmt-ignore-file\n# Written by tests/external/switch/comparison_test.ts.\n";
 

@@ -1,10 +1,10 @@
 /** Reads what has been applied to a cluster, without the defaults that Kubernetes adds. @module */
-import type { JsonObject, JsonValue } from "../../../../shared/base/json/mod.ts";
-import { asArray, asRecord } from "../../../../shared/base/json_fields/mod.ts";
-import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../../shared/kube/client/mod.ts";
-import { listResources } from "../../../support/cluster/leftovers.ts";
-import { getId } from "../../../support/comparison/cases.ts";
-import { isToolObject, readContent } from "../../../support/comparison/content.ts";
+import type { JsonObject, JsonValue } from "../../../shared/base/json/mod.ts";
+import { asArray, asRecord } from "../../../shared/base/json_fields/mod.ts";
+import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { listResources } from "../cluster/leftovers.ts";
+import { getId } from "./cases.ts";
+import { isToolObject, readContent } from "./content.ts";
 
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 /** Flux adds these fields as empty maps, which `managedFields` cannot tell from a value that is owned as a whole. */

@@ -1,0 +1,61 @@
+/** Decides whether a following root uninstalls an application that it no longer renders. @module */
+import { type ConvertedFrom, formatOrigin, type Release, RELEASES } from "../../api/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { ifReadable, keyOf } from "../../kube/client/mod.ts";
+import { entryId, type ManagedEntry } from "../../status/inventory/mod.ts";
+import { isOrphaned } from "../common/mod.ts";
+import type { Uses } from "../context.ts";
+import { readPeersOf } from "../peers/stored_peers.ts";
+import type { ChangeSet } from "./change_set.ts";
+import { findNewOwners } from "./handover.ts";
+import { findObserved, isSameApplication } from "./observers.ts";
+
+/**
+ * Whether the application has left Git together with a parent whose removal leaves it running.
+ * @param remaining the Releases that the root still renders
+ */
+export function isKeptByTool({ spec }: Pick<Release, "spec">, remaining: readonly Pick<Release, "spec">[]): boolean {
+  const has = (parent: string, origin: ConvertedFrom | undefined): boolean =>
+    origin !== undefined && (formatOrigin(origin) === parent || origin.parents?.includes(parent) === true);
+  return spec.convertedFrom?.keptWithout?.some((parent) =>
+    !remaining.some((one) => has(parent, one.spec.convertedFrom))
+  ) ??
+    false;
+}
+
+/** Returns the removals that delete nothing on a cluster, and those that wait for a manifest that was rejected. */
+export async function decideConvertedChildren(
+  ctx: Uses<"release" | "peers" | "client" | "objects">,
+  stale: readonly ManagedEntry[],
+): Promise<ChangeSet> {
+  const { release: root, client, objects } = ctx;
+  const changes: ChangeSet = new Map();
+  if (!root.spec.render.convert) return changes;
+  const remaining = objects.filter(({ kind }) => kind === "Release") as unknown as Release[];
+  for (const entry of stale.filter(({ kind }) => kind === "Release")) {
+    const release = await ifReadable(client.get<Release>(RELEASES, entry));
+    if (!release || getOwner(release)?.release !== keyOf(root)) continue;
+    const child = { client, release, peers: await readPeersOf(ctx, release) };
+    if (isOrphaned(release) || isKeptByTool(release, remaining) || await hasOnlyClaimedObjects(child)) {
+      changes.set(entry, { action: "Delete", keepsObjects: true });
+      continue;
+    }
+    for (const successor of remaining.filter((one) => isSameApplication(one, release))) {
+      const live = await ifReadable(client.get<Release>(RELEASES, { ...entry, name: successor.metadata.name }));
+      if (live && getOwner(live)?.release === keyOf(root)) continue;
+      const message = `waits until Release ${successor.metadata.name} is applied, which may take over its objects`;
+      changes.set(entry, { action: "Wait", reason: "Claimed", message });
+    }
+  }
+  return changes;
+}
+
+/** Whether other applications render all of its objects, as after a rename. */
+async function hasOnlyClaimedObjects(child: Uses<"release" | "peers" | "client">): Promise<boolean> {
+  const entries = await child.peers.readEntries(keyOf(child.release));
+  const observed = findObserved(child);
+  const claims = await findNewOwners(child, entries);
+  // Without an inventory, it is unknown what it has applied.
+  if (entries.length === 0) return child.release.status?.history === undefined;
+  return entries.map(entryId).every((id) => observed.has(id) || claims.has(id));
+}

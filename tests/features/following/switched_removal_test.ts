@@ -1,0 +1,104 @@
+/** What removals, renames and moves do to applications that are switched. */
+import assert from "node:assert/strict";
+import { CONFIG_MAPS, RELEASES } from "../../../shared/api/mod.ts";
+import { versioned } from "../../harness/simulated_fleet.ts";
+import { argoApp, argoFolders, FINALIZED } from "../../support/following/folders.ts";
+import { type FollowingRoot, testFollowing } from "../../support/following/root.ts";
+import { deploy } from "./observed_children.ts";
+
+const SHOP = argoFolders("cart", "pay", "ship");
+const CART = "Application argocd/cart";
+const PAY = "Application argocd/pay";
+
+async function readUid({ fleet }: FollowingRoot, name: string): Promise<string | undefined> {
+  return (await fleet.platform.clusters["c1"]!.client.get(CONFIG_MAPS, { namespace: "default", name })).metadata.uid;
+}
+
+async function listNames(root: FollowingRoot): Promise<string> {
+  return Object.keys(await root.listSpecs()).sort().join(" ");
+}
+
+testFollowing("only a removal that uninstalls waits for a confirmation", SHOP, async (root) => {
+  const { fleet } = root;
+  await root.push(argoApp("pay", "pay", {}));
+  await root.recordSwitched(CART, PAY);
+  await fleet.commit({
+    "root/cart.yaml": undefined,
+    "root/pay.yaml": undefined,
+    "root/ship.yaml": undefined,
+    ...argoApp("mail"),
+    "mail/a.yaml": versioned("mail", "1"),
+  });
+  await fleet.until(() => listNames(root), /^cart.c1 mail.c1$/);
+  await fleet.until(() => fleet.describe(RELEASES, "c1", "Applied"), /^PruneBlocked: .* 1 object in the hub.*cart.c1/);
+  await fleet.expect({ cart: "1 -", pay: "1 -" }, 10);
+  await fleet.cli("sync", "c1", "--confirm-prune");
+  await fleet.expect({ cart: "- -", pay: "1 -" });
+});
+
+testFollowing("a commit to the tool's settings needs no confirmation", SHOP, async (root) => {
+  const { fleet } = root;
+  await root.push(argoApp("cart", "cart", {}, { syncPolicy: { automated: {} } }));
+  await root.recordSwitched(CART);
+  const syncPolicy = { automated: { prune: true, allowEmpty: true } };
+  await fleet.commit({
+    ...argoApp("cart", "cart", FINALIZED, { syncPolicy }),
+    "cart/app.yaml": versioned("cart", "2"),
+  });
+  await fleet.expect({ cart: "2 -" }, 10);
+  assert.match(await fleet.describe(RELEASES, "c1", "Applied"), /^Applied/);
+});
+
+testFollowing("a renamed application is left to the other tool with its objects", SHOP, async (root) => {
+  const { fleet } = root;
+  await root.recordSwitched(CART);
+  const uid = await readUid(root, "cart");
+  const rename = { "root/cart.yaml": undefined, ...argoApp("basket", "cart") };
+  assert.doesNotMatch(JSON.stringify(await fleet.plan(rename)), /"Delete"|confirm-prune/);
+  await fleet.commit(rename);
+  await fleet.until(() => listNames(root), /^basket.c1 pay.c1 ship.c1$/);
+  assert.equal(await readUid(root, "cart"), uid);
+});
+
+testFollowing("a rename after the finish hands the objects over", SHOP, async (root) => {
+  const { fleet } = root;
+  await root.patchConvert({ finished: {} });
+  const uid = await readUid(root, "cart");
+  await fleet.commit({ "root/cart.yaml": undefined, ...argoApp("basket", "cart") });
+  await fleet.until(() => listNames(root), /^basket.c1 pay.c1 ship.c1$/);
+  await root.push({ "cart/app.yaml": versioned("cart", "2") });
+  await fleet.expect({ cart: "2 -" });
+  assert.equal(await readUid(root, "cart"), uid);
+});
+
+testFollowing("an object that moves stays, and one that is removed goes", SHOP, async (root) => {
+  const { fleet } = root;
+  const files = (folder: string, ...names: string[]): Record<string, string> =>
+    Object.fromEntries(names.map((name) => [`${folder}/${name}.yaml`, versioned(name, "1")]));
+  await root.push({ ...files("cart", "a", "b", "c", "d"), ...argoApp("broken"), "broken/app.yaml": "a: [" });
+  await root.recordSwitched(CART, PAY);
+  const uids = [await readUid(root, "a"), await readUid(root, "b")];
+  const removed = { "cart/a.yaml": undefined, "cart/b.yaml": undefined, "cart/c.yaml": undefined };
+  await root.push({ ...removed, ...files("pay", "a"), ...files("ship", "b") });
+  await fleet.expect({ a: "1 -", b: "1 -", c: "- -" }, 10);
+  assert.deepEqual([await readUid(root, "a"), await readUid(root, "b")], uids);
+
+  await root.push({ "cart/d.yaml": undefined, ...files("ship", "d"), "ship/bad.yaml": "a: [" });
+  await fleet.expect({ d: "1 -" }, 10);
+  await root.push({ "ship/bad.yaml": undefined });
+  await fleet.expect({ d: "1 -" }, 40);
+});
+
+testFollowing("an object that comes from the other tool returns when that prunes it", SHOP, async (root) => {
+  const { fleet } = root;
+  await root.push({
+    ...argoApp("cart", "cart", {}, { syncPolicy: { automated: {} } }),
+    "pay/a.yaml": versioned("a", "1"),
+  });
+  await deploy(fleet, "a", "1");
+  await root.recordSwitched(CART);
+  await root.push({ "pay/a.yaml": undefined, "cart/a.yaml": versioned("a", "2") });
+  await fleet.expect({ a: "2 -" }, 180);
+  await fleet.platform.clusters["c1"]!.client.delete(CONFIG_MAPS, { namespace: "default", name: "a" });
+  await fleet.expect({ a: "2 -" });
+});
