@@ -6,6 +6,7 @@ import {
   describeImages,
   describeNotReady,
   describeUnhealthy,
+  findMilestone,
   haveSameImages,
   readFreeze,
   readReleaseState,
@@ -139,7 +140,8 @@ async function* findBlockers(api: ApiConnection, member: Member, options: Takeov
   }
   for (const dependency of spec.dependsOn ?? []) {
     const other = await ignoreNotFound(api.client.get<Release>(RELEASES, { namespace, name: dependency.name }));
-    const until = dependency.until === "Applied" ? "Applied" : "RolledOut";
+    const until = other && findMilestone(release, other, dependency.until);
+    if (other && !until) continue;
     // An interrupted switch of the dependency must not block the rerun that completes it.
     const isSwitching = other && !other.spec.observeOnly && (isObserving(other) || isProgressing(other));
     const cause = other ? !isSwitching && describeNotReady(readReleaseState(other), until) : "it does not exist";

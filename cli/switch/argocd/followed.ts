@@ -2,7 +2,15 @@
 import { formatTitle } from "../../../shared/kube/client/mod.ts";
 import type { Part, SwitchContext } from "../adapter.ts";
 import { readRecord } from "../record.ts";
-import { type Application, isStopped, listResources, readAutomated, readRestore, type Restore } from "./application.ts";
+import {
+  type Application,
+  APPLICATIONS,
+  isStopped,
+  listResources,
+  readAutomated,
+  readRestore,
+  type Restore,
+} from "./application.ts";
 import { awaitCurrentSpec } from "./current_spec.ts";
 import { findEntry, isSet, type Member } from "./family.ts";
 import type { Installation } from "./installation.ts";
@@ -40,12 +48,16 @@ export async function planFollowedStop(
       `With its edit, ${formatTitle(parent)} ignores changes in Git to automated sync and finalizers, also of the ` +
       "Applications that stay with Argo CD."
     ),
+    ...parents.filter((parent) => !isSet(parent) && !readAutomated(parent)).map((parent) =>
+      `${formatTitle(parent)} is synced manually, but Convoy deploys a change to a switched child's spec at once.`
+    ),
     ...waiting.map((parent) =>
       `The later sync waves of ${formatTitle(parent)} that stay with Argo CD no longer wait for a switched Application.`
     ),
     ...other ? [`${title} is applied from ${other}. Make that leave it alone, or it may undo the stop.`] : [],
   ];
-  return { ...stop, blockers: [...stop.blockers ?? [], ...work.blockers!], notes: [...stop.notes ?? [], ...notes] };
+  const blockers = [...stop.blockers ?? [], ...work.blockers!, ...listOwnRoot(application, context)];
+  return { ...stop, blockers, notes: [...stop.notes ?? [], ...notes] };
 }
 
 export async function planFollowedResume(
@@ -78,12 +90,22 @@ export async function planFollowedResume(
     gitChanges: edits,
     notes: wanted.automated ? [] : [`${title} has no automated sync, so it applies nothing until you sync it.`],
     // A parent's own parents are still stopped during the checks.
-    checks: isParent || readAutomated(application)
+    checks: isParent
       ? []
       : [...awaitCurrentSpec(installation, application), compare(installation, application, context, wanted)],
     // Convoy may have deployed another commit since the checks.
     steps: [...awaitCurrentSpec(installation, application), restoreSettings(client, application, wanted, !isParent)],
   };
+}
+
+/** Only a render shows that a source in another repository, or at a tag, has Applications. */
+function listOwnRoot(application: Application, { releases }: SwitchContext): string[] {
+  const hasChildren = releases.some(({ objects }) =>
+    objects.some(({ group, kind }) => group === APPLICATIONS.group && kind.startsWith(APPLICATIONS.kind))
+  );
+  return hasChildren
+    ? [`${formatTitle(application)} is an app of apps that this root does not read. Give it its own root.`]
+    : [];
 }
 
 /** Whether a sync of the parent does something only after this child is healthy. */

@@ -73,6 +73,8 @@ export function compare(
         const [queued] = listQueuedSync(application);
         if (queued) return { failed: queued };
         if (isSkipped(application) && readAutomated(application)) {
+          // A parent has restored it, so Argo CD cannot compare without syncing.
+          if (context.root) return { done: true };
           return {
             failed: `Automated sync of ${formatTitle(planned)} is on again. Run the command without --back first`,
           };

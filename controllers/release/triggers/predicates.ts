@@ -31,6 +31,7 @@ export function readinessChanged(old: Release, release: Release): boolean {
     one.status?.source ?? null,
     one.status?.attemptedGenerators ?? null,
     findCondition(one.status?.conditions, "Applied")?.reason ?? "",
+    findCondition(one.status?.conditions, "RolloutSucceeded")?.status ?? "",
     ...(["Applied", "RolledOut"] as const).map((until) => describeNotReady(readReleaseState(one), until) === undefined),
   ]);
 }

@@ -4,6 +4,7 @@ import { RELEASE_SET, SET_NEXT } from "../metadata_keys.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { isCurrent } from "./is_current.ts";
 import { listSteps } from "./sets/promotion.ts";
+import { findMilestone } from "./dependency_milestone.ts";
 import { describeNotReady, hasRolledOut, type Milestone } from "./questions.ts";
 import { readReleaseState } from "./release_state.ts";
 import { getRolloutCondition } from "./sets/set_verdict.ts";
@@ -100,7 +101,8 @@ export class DesignedWaits {
   }
 
   /** Each dependency and each Release of a lower cluster wave must be ready, or wait as designed. */
-  #findForPredecessors({ spec, status }: Release): DesignedWait | undefined {
+  #findForPredecessors(release: Release): DesignedWait | undefined {
+    const { spec, status } = release;
     // Without a next Render, the Release waits for its parent or for its values.
     if (!status?.next) return undefined;
     const { releases, sets } = this.listNeighbors();
@@ -112,7 +114,8 @@ export class DesignedWaits {
     };
     const named = (spec.dependsOn ?? []).flatMap(({ name, until }) => {
       const other = releases.find(({ metadata }) => metadata.name === name);
-      if (other) return follow(other, until === "Applied" ? until : "RolledOut");
+      const milestone = other && findMilestone(release, other, until);
+      if (other) return milestone ? follow(other, milestone) : [];
       const creators = sets.filter((set) => set.status?.clusters?.pending && name.startsWith(`${set.metadata.name}-`));
       return [combine(creators.map((set) => this.find(set)))];
     });

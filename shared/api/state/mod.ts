@@ -5,6 +5,7 @@
  */
 export * from "./applied_reasons.ts";
 export * from "./conversion.ts";
+export * from "./dependency_milestone.ts";
 export * from "./designed_wait.ts";
 export * from "./evidence.ts";
 export * from "./expiry.ts";

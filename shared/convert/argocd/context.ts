@@ -1,5 +1,6 @@
 /** What the conversion of an Application or an ApplicationSet needs from the rest of the import. @module */
 import type { JsonObject } from "../../base/json/mod.ts";
+import { getString } from "../../base/json_fields/mod.ts";
 import type { SecretOrigin, SourceKind, Spec } from "../conversion.ts";
 import type { Fields, Impact } from "../fields.ts";
 import type { Exclusion } from "./exclusions.ts";
@@ -24,6 +25,11 @@ export interface Settings {
   setPolicy?: string;
   /** Whether an ApplicationSet may override `setPolicy`. */
   allowsPolicyOverride?: boolean;
+}
+
+/** Returns the `applicationsSync` policy that holds for an ApplicationSet. */
+export function readSetPolicy(set: JsonObject, { setPolicy, allowsPolicyOverride = !setPolicy }: Settings): string {
+  return (allowsPolicyOverride && getString(set, "spec", "syncPolicy", "applicationsSync")) || setPolicy || "sync";
 }
 
 export interface ConvertedSource {

@@ -16,6 +16,8 @@ import { compact } from "../argocd/values.ts";
 import type { Conversion, OutputObject } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
+import { listBlockers } from "./argocd_blockers.ts";
+import { isPruned, listKeptWithout } from "./argocd_deletion.ts";
 import { describeForSwitch, listRestrictions, noteImageUpdater } from "./argocd_notes.ts";
 import { type ArgoTree, type Entry, findTree } from "./argocd_tree.ts";
 import { isPlaceholder, listLastReleases, type NameRelease } from "./assemble.ts";
@@ -148,6 +150,13 @@ class TreeConverter {
     fields.ignore("metadata.labels", "metadata.annotations", "operation");
     conversion.argocd = describeForSwitch(entry);
     noteImageUpdater(conversion, this.#updaters);
+    conversion.blockers.push(...listBlockers(entry, context));
+    for (const { path, reason, impact } of fields.listDropped()) {
+      if (impact === "DataLoss") conversion.blockers.push({ reason: "Unsupported", message: `${path}: ${reason}` });
+    }
+    const isTool = conversion.blockers.some(({ reason }) => reason === "InstallsTool");
+    const isKept = isTool || !isPruned(entry, this.#settings);
+    conversion.keptWithout.push(...listKeptWithout(entry, this.#settings));
     const cluster = this.#clusters.resolve(application.destination, fields.at("spec.destination"));
     const until = this.#settings.assessesApplications ? undefined : "Applied";
     const dependsOn = earlier.slice(0, MAX_DEPENDENCIES).map(({ metadata: { name } }) => compact({ name, until }));
@@ -163,6 +172,7 @@ class TreeConverter {
         cluster,
         ...spec,
         ...compact({ dependsOn }),
+        ...isKept && { deletionPolicy: "Orphan" },
       });
     }
   }
@@ -182,6 +192,9 @@ class TreeConverter {
       names.push(count === 1 ? name : this.nameRelease(entry, draft.cluster, draft.suffix, `${title}-${count}`));
     }
     addDrafts(conversion, set, names);
+    const message =
+      "its generators read pull requests or another repository: write a ReleaseSet, as convoy import prints it";
+    conversion.blockers.push({ reason: "Unsupported", message });
     conversion.fields.ignore("metadata.labels", "metadata.annotations");
   }
 

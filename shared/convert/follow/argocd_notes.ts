@@ -36,10 +36,11 @@ export function noteImageUpdater(conversion: Conversion, updaters: readonly Appl
   const metadata = new Fields(cloneJson(conversion.fields.peek("metadata") ?? {}));
   const images = findRules(metadata, updaters).filter(({ writesToGit }) => !writesToGit);
   if (images.length === 0) return;
-  conversion.note(
+  const message =
     `Image Updater writes the tags of ${images.map(({ image }) => image.replace(/:[^/]*$/, "")).join(", ")} to the ` +
-      "Application on the cluster, and the Release renders those in Git: set its write-back method to git",
-  );
+    "Application on the cluster, and the Release renders those in Git: set its write-back method to git";
+  conversion.note(message);
+  conversion.blockers.push({ reason: "Unsupported", message });
 }
 
 /** Returns the fields with which an AppProject limits its Applications. */

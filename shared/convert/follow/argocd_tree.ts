@@ -1,11 +1,12 @@
 /** Finds what Argo CD reaches from its first Applications and ApplicationSets. @module */
+import { posix } from "node:path";
 import { cloneJson, isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { RenderError, type RenderSettings } from "../../render/pipeline/mod.ts";
 import { convertApplication, PluginError } from "../argocd/application/application.ts";
 import { generateApplications } from "../argocd/application_set/generate.ts";
 import { Clusters } from "../argocd/clusters.ts";
 import { getConfigurationType, isReplaced, PARAMETERS } from "../argocd/kinds.ts";
-import { type BuiltFolder, isWithin } from "../checkout.ts";
+import { type BuiltFolder, isEmptyBuild, isWithin } from "../checkout.ts";
 import { Conversion, type Spec } from "../conversion.ts";
 import { describeRenderError } from "../credentials.ts";
 import { ConversionError, Fields } from "../fields.ts";
@@ -26,6 +27,8 @@ export interface Entry extends InputObject {
   remainder?: JsonObject | undefined;
   /** Whether only its name is known, because its parent has a problem. Its Releases stay as they are. */
   isKept?: boolean;
+  /** Whether one of its folders installs Argo CD. */
+  installsTool?: boolean;
 }
 
 export interface ArgoTree {
@@ -42,6 +45,10 @@ const MAX_DEPTH = 32;
 const MAX_ENTRIES = 20_000;
 /** Only a source with such a text can render an object that configures Argo CD. */
 const MENTIONS_ARGO = /argoproj\.io\/(v1alpha1|secret-type)|\bargocd-cm\b/;
+/** Argo CD's manifests or chart, as a remote resource of a kustomization. */
+const REMOTE_TOOL = /\/argoproj\/argo-cd(\.git)?\/.*manifests\/(?!crds)|^chart argo-cd$/;
+/** A line in the dependencies of a chart. */
+const TOOL_CHART = /\bname"?:\s*["']?argo-cd["']?\s*(?=[,}#]|$)/;
 /** The entries of Argo CD's Secrets that are no credentials. */
 const PUBLIC_KEYS = ["name", "server", "url", "type", "project", "namespaces", "enableOCI", "insecureOCIForceHttp"];
 
@@ -141,10 +148,12 @@ class TreeWalker {
   async #build(entry: Entry): Promise<InputObject[]> {
     const found: InputObject[] = [];
     entry.holders.clear();
-    for (const { suffix, path, render } of this.#listOwnSources(entry)) {
+    const sources = this.#listOwnSources(entry);
+    for (const { suffix, path, render } of sources) {
       const built = await this.following.checkout.build(path, render, {}, { mentions: MENTIONS_ARGO })
         .catch((error) => this.#ignoreLeafError(entry, path, error));
       const objects = built.objects.map((input) => withNamespace(input, entry.object));
+      entry.installsTool ||= await this.#installsTool(path, built);
       const replaced = objects.filter(({ object }) => isReplaced(object));
       found.push(...replaced, ...objects.filter(({ object }) => getConfigurationType(object)));
       if (replaced.length === 0) continue;
@@ -157,7 +166,31 @@ class TreeWalker {
         entry.notes.push(`remote resources were not searched for Applications: ${built.skipped[0]}`);
       }
     }
+    if (found.length === 0) await this.#refuseEmpty(entry, sources);
     return found;
+  }
+
+  async #installsTool(path: string, { objects, skipped }: BuiltFolder): Promise<boolean> {
+    const chart = await this.following.checkout.file(posix.join(path, "Chart.yaml"))?.read();
+    const dependencies = chart ? new TextDecoder().decode(chart).split(/^dependencies:/m)[1] ?? "" : "";
+    return dependencies.split("\n").some((line) => TOOL_CHART.test(line)) ||
+      skipped.some((name) => REMOTE_TOOL.test(name)) ||
+      objects.some(({ object }) =>
+        object.kind === "ArgoCD" ||
+        object.kind === "StatefulSet" && getNamespacedName(object).name.endsWith("argocd-application-controller")
+      );
+  }
+
+  /** Automated sync does not prune all objects of an Application, so the children of an empty parent stay. */
+  async #refuseEmpty(entry: Entry, sources: readonly { path: string; render: RenderSettings }[]): Promise<void> {
+    const { prune, allowEmpty } = new Fields(entry.object).object("spec.syncPolicy.automated") ?? {};
+    if (!prune || allowEmpty || sources.length === 0 || !this.following.recall(entry)) return;
+    for (const { path, render } of sources) {
+      if (!isEmptyBuild(await this.following.checkout.build(path, render))) return;
+    }
+    throw new ConversionError(
+      "it renders no objects, so Argo CD keeps its Applications: remove it, or set spec.syncPolicy.automated.allowEmpty",
+    );
   }
 
   /** The Release of a source without Applications reports its own errors. */

@@ -1,5 +1,6 @@
 /** `spec.dependsOn` orders the rollout and the deletion of named Releases of one namespace. @module */
 import { FINALIZER, listGenerators, type Release } from "../../api/mod.ts";
+import { findMilestone } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { type Informer, keyOf } from "../../kube/client/mod.ts";
 import { getWave } from "../../hub/mod.ts";
@@ -36,7 +37,7 @@ export function checkDependencies(
 ): Blocked | undefined {
   const unmet = (release.spec.dependsOn ?? []).flatMap((dependency) => {
     const other = releases.get(dependencyKey(release, dependency.name));
-    const reason = describeUnmet(other, dependency, describeUnready);
+    const reason = describeUnmet(release, other, dependency, describeUnready);
     return reason ? [`${dependency.name} (${reason}${describeInvertedWaves(release, other)})`] : [];
   });
   if (unmet.length === 0) return undefined;
@@ -44,13 +45,15 @@ export function checkDependencies(
 }
 
 function describeUnmet(
+  release: Release,
   other: Release | undefined,
   { until }: Dependency,
   describeUnready: DescribeUnready,
 ): string | undefined {
   if (!other) return "not found in this namespace; create it or remove it from spec.dependsOn";
   if (other.metadata.deletionTimestamp) return "it is being deleted";
-  return describeUnready(other, until === "Applied" ? "Applied" : "RolledOut");
+  const milestone = findMilestone(release, other, until);
+  return milestone && describeUnready(other, milestone);
 }
 
 /**
@@ -69,7 +72,8 @@ function describeInvertedWaves(release: Release, other: Release | undefined): st
 export function listHealthDependencies(releases: Informer<Release>, release: Release): Release[] {
   return (release.spec.dependsOn ?? []).flatMap(({ name, until }) => {
     const other = releases.get(dependencyKey(release, name));
-    return other && (until !== "Applied" || other.spec.observeOnly) ? [other] : [];
+    const milestone = other && findMilestone(release, other, until);
+    return milestone && (milestone !== "Applied" || other.spec.observeOnly) ? [other] : [];
   });
 }
 

@@ -24,6 +24,7 @@ testFollowing("a root follows the chart that generates Applications", ARGO_REPOS
       namespace: "argocd",
       name: "cart",
       file: "root",
+      keptWithout: ["Application argocd/root"],
       argocd: { automated: { prune: true, selfHeal: true }, finalizers: ["resources-finalizer.argocd.argoproj.io"] },
       parents: ["Application argocd/root"],
     },

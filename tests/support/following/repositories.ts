@@ -18,7 +18,10 @@ const CHART = {
 export const ARGO_REPOSITORY: Followed = {
   tool: "ArgoCD",
   url: REPO_URL,
-  objects: [application("root", {}, { destination: { name: "in-cluster", namespace: "argocd" } })],
+  objects: [application("root", {}, {
+    destination: { name: "in-cluster", namespace: "argocd" },
+    syncPolicy: { automated: { prune: true } },
+  })],
   files: {
     ...CHART,
     "root/Chart.yaml": "{apiVersion: v2, name: root, version: 1.0.0}",

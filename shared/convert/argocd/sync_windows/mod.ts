@@ -5,10 +5,10 @@ import { getNamespacedName } from "../../objects.ts";
 import type { ClusterReference } from "../clusters.ts";
 import type { ProjectContext } from "../context.ts";
 import { Match, matchPattern } from "../patterns.ts";
-import { convertSchedules } from "./schedule.ts";
+import { convertSchedules, isAlwaysActive } from "./schedule.ts";
 import { selectWindows, type WindowSubject } from "./selection.ts";
 
-export { canBlock } from "./selection.ts";
+export { canBlock, listProjects } from "./selection.ts";
 export type { WindowSubject };
 
 const SUBJECT = "sync windows";
@@ -66,6 +66,12 @@ export function convertWindows(
     return undefined;
   }
   return windows;
+}
+
+/** Whether a sync window can ever block a sync of the Application. */
+export function hasWindows(subject: WindowSubject, context: ProjectContext): boolean {
+  const windows = selectWindows(subject, context);
+  return windows.some(({ isAllow }) => !isAllow) || windows.length > 0 && !isAlwaysActive(windows);
 }
 
 /** Adds a Release, or a ReleaseSet for its one cluster if it needs windows. */

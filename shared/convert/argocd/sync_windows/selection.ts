@@ -21,7 +21,8 @@ export interface SyncWindow extends Period {
 
 export type WindowSubject = ApplicationIdentity & { destination: Destination };
 
-export function selectWindows(subject: WindowSubject, context: ProjectContext): SyncWindow[] {
+/** Returns the project of an Application, and the global ones that it inherits from. */
+export function listProjects(subject: WindowSubject, context: ProjectContext): JsonObject[] {
   const { projects, settings: { globalProjects = [] } } = context;
   const own = projects.filter((project) =>
     matchPattern(getNamespacedName(project).name, subject.project) !== Match.None
@@ -34,7 +35,11 @@ export function selectWindows(subject: WindowSubject, context: ProjectContext): 
   );
   const isInherited = (project: JsonObject): boolean =>
     inherited.some((one) => one.projectName === getNamespacedName(project).name);
-  return projects.filter((project) => own.includes(project) || isInherited(project)).flatMap((project) =>
+  return projects.filter((project) => own.includes(project) || isInherited(project));
+}
+
+export function selectWindows(subject: WindowSubject, context: ProjectContext): SyncWindow[] {
+  return listProjects(subject, context).flatMap((project) =>
     new Fields(project.spec, `AppProject ${getNamespacedName(project).name}: spec`).items("syncWindows").flatMap(
       (window) => {
         const match = matchWindow(window, subject, context);
