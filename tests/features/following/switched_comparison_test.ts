@@ -33,8 +33,7 @@ async function describeReleases(system: System): Promise<string> {
 }
 
 /** The cases whose deletion settings or shared objects are not converted yet. */
-const AWAITED =
-  /^(argocd-removed-applications|flux-(orphaning-parent|parent-without-prune|shared-namespace|suspended-then-removed))$/;
+const AWAITED = /^(flux-(orphaning-parent|parent-without-prune|shared-namespace|suspended-then-removed))$/;
 
 for (const name of listCases()) {
   Deno.test(`switched ${name}: ${readCase(name).description}`, { ignore: AWAITED.test(name) }, async () => {
