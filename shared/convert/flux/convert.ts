@@ -1,12 +1,11 @@
 /** Converts every Flux object once, after the objects that it refers to. @module */
 import type { SwitchBlocker } from "../../api/mod.ts";
-import type { JsonObject } from "../../base/json/mod.ts";
 import { type Conversion, type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, type Fields } from "../fields.ts";
 import type { Collector } from "../collector.ts";
 import { hasStrictSubstitutions, reportFlags } from "./controllers.ts";
 import { convertDependencies, type FindRelease } from "./dependencies.ts";
-import { assignCopies } from "./copies.ts";
+import { assignCopies, type Ownership } from "./copies.ts";
 import { convertDeletion, isProtected } from "./deletion.ts";
 import { followGeneratedNames } from "./generated_names.ts";
 import { convertHelmRelease, readHookPolicy } from "./helm_release.ts";
@@ -22,7 +21,7 @@ import { useFluxStatus } from "./status.ts";
 const INDIRECT_SOURCES = ["HelmChart", "ArtifactGenerator", "ExternalArtifact"];
 
 /** What an import and a following root do differently. */
-export interface ConverterHooks {
+export interface ConverterHooks extends Ownership {
   nameRelease(node: FluxNode): string;
   /** Returns the Release's `spec.images`. */
   listImages?(node: FluxNode, conversion: Conversion): Spec[] | undefined;
@@ -32,8 +31,6 @@ export interface ConverterHooks {
   explainFailure?(source: FluxNode): string | undefined;
   /** Returns `spec.render` of the last Release of an object that `isKept`. @throws ConversionError */
   recallRender?(node: FluxNode): Spec;
-  /** Whether the Kustomization's last Release had an object that other Kustomizations have too. */
-  hasOwned?(node: FluxNode, object: JsonObject): boolean;
 }
 
 export class Converter {
@@ -47,7 +44,7 @@ export class Converter {
 
   /** Converts the Kustomizations, HelmReleases and sources. */
   async convertNodes(cluster: FluxCluster): Promise<void> {
-    assignCopies(cluster, this.hooks.hasOwned);
+    assignCopies(cluster, this.hooks);
     for (const node of [...cluster.nodes.values()].sort((a, b) => a.key < b.key ? -1 : 1)) {
       if (deploys(node)) await this.convertRelease(node);
       else if (!INDIRECT_SOURCES.includes(node.kind)) await this.convertSource(node);

@@ -10,8 +10,16 @@ interface Copy {
   object: JsonObject;
 }
 
-/** Sets `content.ceded` of all holders but one, and notes the copies that differ. */
-export function assignCopies(cluster: FluxCluster, hasOwned?: (node: FluxNode, object: JsonObject) => boolean): void {
+/** What a following root knows about the holders. */
+export interface Ownership {
+  /** Whether the Kustomization's last Release had the object. */
+  hasOwned?(node: FluxNode, object: JsonObject): boolean;
+  /** Whether the Release only observes. */
+  isObserved?(node: FluxNode): boolean;
+}
+
+/** Notes the copies that differ. Once a holder deploys, it sets `content.ceded` of all but one. */
+export function assignCopies(cluster: FluxCluster, { hasOwned, isObserved }: Ownership): void {
   const all = [...cluster.nodes.values()]
     .filter(({ content, spec, absence }) =>
       (content?.folder || content?.isRecalled) && !spec.has("kubeConfig") && !absence
@@ -22,10 +30,12 @@ export function assignCopies(cluster: FluxCluster, hasOwned?: (node: FluxNode, o
     .filter(({ object }) => !identify(object).includes("${"));
   for (const copies of Map.groupBy(all, ({ object }) => identify(object)).values()) {
     if (new Set(copies.map(({ holder }) => holder)).size < 2) continue;
-    const owner = copies.find(({ holder, object }) => hasOwned?.(holder, object)) ?? selectOwner(copies);
+    const deployed = copies.filter(({ holder }) => !isObserved?.(holder));
+    const last = copies.filter(({ holder, object }) => hasOwned?.(holder, object));
+    const owner = last.length === 1 ? last[0]! : selectOwner(deployed.length > 0 ? deployed : copies);
     const title = `${owner.object.kind} ${getNamespacedName(owner.object).name}`;
     const others = copies.filter(({ holder }) => holder !== owner.holder);
-    for (const { holder, object } of others) (holder.content!.ceded ??= []).push(object);
+    for (const { holder, object } of deployed.length > 0 ? others : []) (holder.content!.ceded ??= []).push(object);
     const different = others.filter((copy) => differs(copy, owner)).map(({ holder }) => holder);
     if (different.length === 0) continue;
     const note = `the copies of ${title} differ: Convoy applies that of ${owner.holder.key}, and not that of ${

@@ -18,6 +18,7 @@ import type { ArtifactCheckout } from "./artifact_checkout.ts";
 import { listLastReleases, type NameRelease } from "./assemble.ts";
 import { restrictTakeovers } from "./flux_blockers.ts";
 import type { Following, Outline } from "./following.ts";
+import { Takeovers } from "./takeover.ts";
 
 /** Longer values of a ConfigMap are files, not variables. */
 const MAX_VARIABLE_LENGTH = 512;
@@ -74,7 +75,9 @@ export async function followFlux(following: Following): Promise<NameRelease> {
     return following.createName(name, ...namespace === FLUX_NAMESPACE ? [] : [namespace || "default", "ks"]);
   };
   keepAutomationSources(cluster);
+  const takeovers = new Takeovers(following.root.settings, undefined);
   const converter = new Converter(following, {
+    isObserved: ({ key }) => !takeovers.decide(key).isWanted,
     hasOwned: (node, object) => hasOwned(following, node, object),
     nameRelease: (node) => nameRelease(node)!,
     explainFailure: ({ key }) => report.all.get(key)?.error,

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { NAMESPACES, RELEASES } from "../../../shared/api/mod.ts";
 import { versioned } from "../../harness/simulated_fleet.ts";
 import { CONFIG_MAPS } from "../../harness/system.ts";
-import { type Commit, follow } from "../../support/following/conversion.ts";
+import { follow } from "../../support/following/conversion.ts";
 import { FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
 import { type Files, testFollowing } from "../../support/following/root.ts";
 import { documents } from "../../support/import/argocd.ts";
@@ -141,25 +141,29 @@ Deno.test("a chart waits for its parent's dependencies and for its values, but n
 const namespace = (labels: object = {}): string =>
   documents({ apiVersion: "v1", kind: "Namespace", metadata: { name: "shop", labels } });
 
-function listCeding({ specs }: Commit): string[] {
-  return Object.keys(specs).filter((name) =>
-    specs[name]!.render.kustomize?.patches?.some(({ target }) => target?.kind === "Namespace")
-  );
-}
-
-Deno.test("an object in several Kustomizations keeps its owner, and copies that differ are named", async () => {
-  const push = followFlux({ "pay/namespace.yaml": namespace() });
-  assert.deepEqual(listCeding(await push()), []);
-  assert.deepEqual(listCeding(await push({ "cart/namespace.yaml": namespace() })), ["cart"]);
-  const equal = await push({ "README.md": "" });
-  assert.deepEqual([listCeding(equal), equal.specs["cart"]!.convertedFrom!.differences], [["cart"], undefined]);
-  const different = await push({ "cart/namespace.yaml": namespace({ team: "cart" }) });
-  assert.match(
-    different.specs["cart"]!.convertedFrom!.differences![0]!,
-    /copies of Namespace shop differ: Convoy applies that of Kustomization flux-system\/pay/,
-  );
-  assert.deepEqual(listCeding(await push({ "pay/namespace.yaml": undefined })), []);
-});
+testFollowing(
+  "an object in several Kustomizations keeps its owner, and copies that differ are named",
+  FLUX_REPOSITORY,
+  async (root) => {
+    const listCeding = async (): Promise<string[]> =>
+      Object.entries(await root.listSpecs()).flatMap(([name, { render }]) =>
+        render.kustomize?.patches?.some(({ target }) => target?.kind === "Namespace") ? name : []
+      );
+    const readDifferences = async (): Promise<string> =>
+      String((await root.get("cart.c1")).spec.convertedFrom!.differences);
+    await root.push({ "pay/namespace.yaml": namespace(), "cart/namespace.yaml": namespace() });
+    assert.deepEqual(await listCeding(), []);
+    await root.patchConvert({ finished: { except: ["Kustomization flux-system/cart"] } });
+    assert.deepEqual(await listCeding(), ["cart.c1"]);
+    await root.patchConvert({ finished: { except: [] } });
+    assert.deepEqual([await listCeding(), await readDifferences()], [["cart.c1"], "undefined"]);
+    await root.push({ "cart/namespace.yaml": namespace({ team: "cart" }) });
+    assert.match(
+      await readDifferences(),
+      /copies of Namespace shop differ: Convoy applies that of \S+ flux-system\/pay/,
+    );
+  },
+);
 
 const inShop = (name: string): Files => ({
   [`clusters/prod/${name}.yaml`]: documents(kustomization(name)),
@@ -177,6 +181,7 @@ testFollowing("a Namespace in several Kustomizations stays while one has it", FL
   await fleet.until(list, /^alerts,logs,metrics$/);
   const { uid } = (await client.get(NAMESPACES, { name: "shop" })).metadata;
 
+  await root.push({ "alerts/namespace.yaml": undefined });
   await root.push(Object.fromEntries(Object.keys(inShop("logs")).map((path) => [path, undefined])));
   await fleet.run(60);
   await fleet.output("sync c1 --confirm-prune");
