@@ -36,16 +36,19 @@ const FAILED = ["BuildFailed", "ReconciliationFailed"];
  * at a time, so all earlier reconciliations have ended too. If anyone changes the spec in between, the request is repeated.
  */
 export function requestReconcile(flux: Connection, address: Address, options: RequestOptions = {}): Step["advance"] {
-  let sent: { token: string; generation: number | undefined } | undefined;
+  let sent: { tokens: Set<string | undefined>; generation: number | undefined } | undefined;
   let changes = 0;
   return async (signal) => {
     const live = await flux.get(address, signal);
     const { generation, annotations, resourceVersion = null } = live.metadata;
     const cause = findCondition(live, "Reconciling")?.message ?? "check that its controller is running";
     const pending = `Flux has not finished reconciling ${address.title}: ${cause}`;
-    if (sent && sent.generation === generation && annotations?.[REQUESTED_AT] === sent.token) {
+    const requested = annotations?.[REQUESTED_AT];
+    // Applications that switch concurrently share parents and sources. A later request is as good as this one.
+    if (requested && !options.change) sent?.tokens.add(requested);
+    if (sent && sent.generation === generation && sent.tokens.has(requested)) {
       if (await options.isEnough?.(signal)) return { done: true };
-      if (live.status?.lastHandledReconcileAt !== sent.token) return { pending };
+      if (!sent.tokens.has(live.status?.lastHandledReconcileAt)) return { pending };
       return await options.verify?.(live, signal) ?? { done: true };
     }
     if (changes > MAX_CHANGES) {
@@ -61,7 +64,7 @@ export function requestReconcile(flux: Connection, address: Address, options: Re
       annotations: { ...change.annotations, [REQUESTED_AT]: token, ...options.force && { [FORCE_AT]: token } },
     };
     const written = await flux.patch(address, { metadata, ...change.spec && { spec: change.spec } }, signal);
-    sent = { token, generation: written.metadata.generation };
+    sent = { tokens: new Set([token]), generation: written.metadata.generation };
     changes++;
     return { pending };
   };

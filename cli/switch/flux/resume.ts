@@ -119,7 +119,9 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
   return async (signal, warn) => {
     const live = await flux.get(node, signal);
     if (root && live.spec.suspend && await hasLeftGit(flux, node, live)) {
-      warn(`${node.title} is no longer in Git, so it stays suspended. Deleting it deletes nothing else`);
+      warn(
+        `${node.title} is no longer in Git, so it stays suspended. Delete it, which deletes nothing else, before you add it again`,
+      );
       await flux.patch(node, { metadata: { annotations: { [SWITCH_RECORD]: null, [PROBE]: null } } }, signal);
       return { done: true };
     }

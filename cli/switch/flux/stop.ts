@@ -189,7 +189,14 @@ export function suspend(
   };
   const own = requestReconcile(flux, node, { change });
   // The second call checks that the spec is still the one that was written.
-  return inOrder(own, ...parents.map((parent) => requestReconcile(flux, parent)), own);
+  return inOrder(own, ...parents.map((parent) => awaitEndOfApply(flux, parent)), own);
+}
+
+/** A parent that waits for a broken neighbor's health applies nothing until its next reconciliation. */
+function awaitEndOfApply(flux: Connection, parent: FluxNode): Step["advance"] {
+  const isEnough = async (signal: AbortSignal): Promise<boolean> =>
+    findCondition(await flux.get(parent, signal), "Reconciling")?.message?.startsWith("Running health checks") ?? false;
+  return requestReconcile(flux, parent, { isEnough });
 }
 
 /** Returns the merge patch that undoes `patch`. */
