@@ -15,6 +15,7 @@ const MESSAGE_READERS: Record<string, string[]> = {
   // The second module reads the status output of gpg and ssh-keygen.
   Git: ["controllers/sources/git/failure.ts", "controllers/sources/git/signature/verify.ts"],
   "Helm and Kustomize": ["shared/render/pipeline/engine/failure.ts"],
+  Flux: ["cli/switch/flux/messages.ts"],
   Jsonnet: ["shared/render/pipeline/jsonnet/jsonnet.ts"],
   Operators: ["shared/cluster/health/generic.ts"],
   Databases: ["apiserver/storage/etcd/errors.ts", "apiserver/storage/sqlite/open.ts"],

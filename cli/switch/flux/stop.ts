@@ -19,6 +19,7 @@ import { attachSource, detachSource } from "../../../shared/convert/flux/switch_
 import { checkFollowers } from "./followers.ts";
 import { describeGeneratingTool } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
+import { isCheckingHealth } from "./messages.ts";
 import { FLUX_PRUNE, setKeepMarker } from "./deployed.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { formatRecord, readRecord, SWITCH_RECORD } from "../record.ts";
@@ -194,8 +195,7 @@ export function suspend(
 
 /** A parent that waits for a broken neighbor's health applies nothing until its next reconciliation. */
 function awaitEndOfApply(flux: Connection, parent: FluxNode): Step["advance"] {
-  const isEnough = async (signal: AbortSignal): Promise<boolean> =>
-    findCondition(await flux.get(parent, signal), "Reconciling")?.message?.startsWith("Running health checks") ?? false;
+  const isEnough = async (signal: AbortSignal): Promise<boolean> => isCheckingHealth(await flux.get(parent, signal));
   return requestReconcile(flux, parent, { isEnough });
 }
 
