@@ -1,11 +1,17 @@
 /** Keeps a converted Release from getting ahead of its dependencies, and of the Releases that supply its values. @module */
 import { listValueReferences, type Release } from "../../api/mod.ts";
-import { isDeployedByTool, isSyncedByReport, readReleaseState, TOOL_NAMES } from "../../api/state/mod.ts";
+import {
+  findMilestone,
+  isDeployedByTool,
+  isSyncedByReport,
+  readReleaseState,
+  TOOL_NAMES,
+} from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { entryId } from "../../status/inventory/mod.ts";
-import { Blocked, BRIEF_POLL_MS, dependencyKeys, FAST_POLL_MS, isApplyingChildren } from "../common/mod.ts";
+import { Blocked, BRIEF_POLL_MS, dependencyKey, FAST_POLL_MS, isApplyingChildren } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 
 /** A difference that is older than this when a rollout becomes due does not hold it. */
@@ -41,12 +47,22 @@ export async function checkCommitOfSpec(ctx: Context): Promise<Blocked | undefin
 
 /** Waits for the other tool to apply the recent changes of the applications that it still deploys. */
 export function checkToolHasApplied(ctx: Context): Blocked | undefined {
-  const { status, wallTime } = ctx;
+  const { status, wallTime, peers } = ctx;
   const applied = findCondition(status.conditions, "Applied");
   const dueAt = applied?.status === "Unknown" ? Date.parse(applied.lastTransitionTime) : wallTime;
   const since = Math.max(dueAt - MAX_TOOL_LAG_MS, Date.parse(status.history?.at(-1)?.startedAt ?? "") || 0);
   const { dependencies, suppliers } = listEarlier(ctx);
-  const behind = [...dependencies, ...suppliers].filter(isDeployedByTool).find((other) => {
+  const observers = [...dependencies, ...suppliers].filter(isDeployedByTool);
+  const unread = observers.filter((other) => peers.isAboutToRender(other));
+  for (const other of unread) peers.waits.onAwaited(keyOf(other));
+  if (unread[0]) {
+    return new Blocked(
+      "WaitingForDependency",
+      `Waiting for ${unread[0].metadata.name} to read the commit`,
+      BRIEF_POLL_MS,
+    );
+  }
+  const behind = observers.find((other) => {
     const { Applied, InSync } = readReleaseState(other).conditions;
     return Applied.current?.reason === "ObserveOnly" && other.spec.syncPolicy !== "Manual" &&
       Date.parse(other.status!.next?.time ?? "") > since &&
@@ -62,13 +78,16 @@ const NONE = { dependencies: [], suppliers: [] } as Record<"dependencies" | "sup
 
 /** A takeover applies what the other tool has already deployed, so it follows none. */
 function listEarlier({ release, status, releases, peers }: Context): typeof NONE {
-  if (!release.spec.convertedFrom || status.observedSince) return NONE;
+  if (!release.spec.convertedFrom || !getOwner(release) || status.observedSince) return NONE;
   const ids = listValueReferences(release.spec.render).flatMap(({ kind, name, clusterNamespace: namespace }) =>
     namespace === undefined ? [] : entryId({ kind, namespace, name })
   );
   const siblings = ids.length > 0 ? [...peers.list(release), ...peers.listObservers(release)] : [];
   return {
-    dependencies: dependencyKeys(release).flatMap((key) => releases.get(key) ?? []),
+    dependencies: (release.spec.dependsOn ?? []).flatMap(({ name, until }) => {
+      const other = releases.get(dependencyKey(release, name));
+      return other && (!isDeployedByTool(other) || findMilestone(release, other, until)) ? other : [];
+    }),
     // One whose rollout has failed or timed out may never apply the values.
     suppliers: siblings.filter((peer) => ids.some(peer.has)).map((peer) => peer.release).filter((other) =>
       !isInRollout(other) || findCondition(other.status!.conditions, "RolloutSucceeded")?.status !== "False"

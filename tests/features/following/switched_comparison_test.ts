@@ -32,11 +32,8 @@ async function describeReleases(system: System): Promise<string> {
   return items.map((release) => `${release.metadata.name}: ${condition(release, "Applied")?.message}`).join("\n");
 }
 
-/** The cases whose deletion settings or shared objects are not converted yet. */
-const AWAITED = /^(flux-(orphaning-parent|parent-without-prune|shared-namespace|suspended-then-removed))$/;
-
 for (const name of listCases()) {
-  Deno.test(`switched ${name}: ${readCase(name).description}`, { ignore: AWAITED.test(name) }, async () => {
+  Deno.test(`switched ${name}: ${readCase(name).description}`, async () => {
     await using system = await startVirtualSystem();
     await using stack = new AsyncDisposableStack();
     const client = stack.adopt(await system.cluster().client(), (one) => one.close());

@@ -1,12 +1,14 @@
 /** A chart from a registry is not upgraded ahead of the rest of its commit. */
 import assert from "node:assert/strict";
-import type { Release } from "../../../shared/api/mod.ts";
+import { CONFIG_MAPS, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { FLUX_REPOSITORY } from "../../support/following/repositories.ts";
 import { type Files, FollowingRoot } from "../../support/following/root.ts";
 import { documents } from "../../support/import/argocd.ts";
 import { flux, helmRelease, kustomization } from "../../support/import/flux_repository.ts";
-import { content } from "./observed_children.ts";
+import { content, deploy } from "./observed_children.ts";
+
+const CHART = "HelmRelease default/cart";
 
 /** Version N of the chart reads the value `keyN`. */
 function chart(version: number): Files {
@@ -63,4 +65,58 @@ testOrder("a chart gets its new version together with its values", async (root, 
   }
   const { status }: Release = await root.get("cart.default.c1");
   assert.equal(status!.history!.length, 3);
+});
+
+testOrder(
+  "a chart waits until the other tool has applied its commit to a dependency and its values",
+  async (root, fleet) => {
+    const deployValues = (version: number): Promise<unknown> =>
+      fleet.platform.clusters["c1"]!.client.apply(CONFIG_MAPS, JSON.parse(values(version)["cart/settings.yaml"]!), {
+        fieldManager: "kustomize-controller",
+      });
+    await deploy(fleet, "db", "1");
+    await deployValues(1);
+    await root.recordSwitched(CHART);
+    await fleet.expect({ cart: "1 set -" });
+    await root.push({ ...chart(2), ...values(2), ...content("db", "2") });
+    await fleet.expect({ cart: "1 set -" }, 60);
+    await deployValues(2);
+    await fleet.run(30);
+    assert.match(await fleet.describe(RELEASES, "cart.default.c1", "Applied"), /db.c1.*Flux has not applied/);
+    await deploy(fleet, "db", "2");
+    await fleet.expect({ cart: "2 set -" });
+
+    // The next commits do not affect the dependency, which differs, and then cannot be rendered.
+    await deploy(fleet, "db", "edited");
+    await root.push({ ...chart(3), ...values(3) });
+    await fleet.expect({ cart: "2 set -" }, 60);
+    await deployValues(3);
+    await fleet.expect({ cart: "3 set -" });
+    assert.equal((await root.get("cart.default.c1")).status!.history!.length, 3);
+    await root.push({ "db/bad.yaml": "a: [" });
+    await root.push(chart(4));
+    await fleet.expect({ cart: "4  -" });
+  },
+);
+
+testOrder("a chart waits for a switched dependency that its commit changes", async (root, fleet) => {
+  await root.patchConvert({ finished: {} });
+  await fleet.expect({ cart: "1 set -" });
+  await root.push({ ...chart(2), "db/bad.yaml": versioned("Not_Valid", "1") });
+  await fleet.expect({ cart: "1 set -" }, 30);
+  await root.push({ "db/bad.yaml": undefined });
+  await fleet.expect({ cart: "2  -" });
+});
+
+testOrder("a folder waits for the other tool too", async (root, fleet) => {
+  await deploy(fleet, "db", "1");
+  const api = documents(kustomization("api", { dependsOn: [{ name: "db" }] }));
+  await root.push({ "clusters/prod/api.yaml": api, ...content("api", "1") });
+  await root.recordSwitched("Kustomization flux-system/api");
+  await root.push({ ...content("api", "2"), ...content("db", "2") });
+  await fleet.expect({ api: "1 -" }, 30);
+  await deploy(fleet, "db", "2");
+  await fleet.expect({ api: "2 -" });
+  await root.push(content("api", "3"));
+  assert.equal(await fleet.read("api"), "3 -");
 });

@@ -3,7 +3,10 @@ import assert from "node:assert/strict";
 import { CONFIG_MAPS, RELEASES } from "../../../shared/api/mod.ts";
 import { versioned } from "../../harness/simulated_fleet.ts";
 import { argoApp, argoFolders, FINALIZED } from "../../support/following/folders.ts";
+import { FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
 import { type FollowingRoot, testFollowing } from "../../support/following/root.ts";
+import { documents } from "../../support/import/argocd.ts";
+import { kustomization } from "../../support/import/flux_repository.ts";
 import { deploy } from "./observed_children.ts";
 
 const SHOP = argoFolders("cart", "pay", "ship");
@@ -47,6 +50,40 @@ testFollowing("a commit to the tool's settings needs no confirmation", SHOP, asy
   });
   await fleet.expect({ cart: "2 -" }, 10);
   assert.match(await fleet.describe(RELEASES, "c1", "Applied"), /^Applied/);
+});
+
+const ORPHANING = { "clusters/prod/apps.yaml": documents(kustomization("apps", { deletionPolicy: "Orphan" })) };
+
+testFollowing("the removal of a parent that orphans leaves its applications, as its plan says", {
+  ...FLUX_REPOSITORY,
+  files: { ...FLUX_REPOSITORY.files, ...ORPHANING, "clusters/prod/stay.yaml": versioned("stay", "1") },
+}, async (root) => {
+  const { fleet } = root;
+  await root.recordSwitched("HelmRelease default/cart");
+  await fleet.expect({ cart: "1 -" });
+  const removal = { "clusters/prod/apps.yaml": undefined };
+  const plan = JSON.stringify(await fleet.plan(removal));
+  assert.doesNotMatch(plan, /"(Delete|Removed)"|confirm-prune/);
+  await root.push(removal);
+  await fleet.until(() => listNames(root), /^flux-system.c1$/);
+  await fleet.expect({ cart: "1 -" }, 10);
+});
+
+testFollowing("an emptied folder waits for a confirmation, as its plan says", FLUX_REPOSITORY, async (root) => {
+  const { fleet } = root;
+  await root.push({
+    "pay/release.yaml": undefined,
+    "pay/kustomization.yaml": "resources: [app.yaml]",
+    "pay/app.yaml": versioned("pay", "1"),
+  });
+  await root.patchConvert({ finished: {} });
+  await fleet.expect({ cart: "1 -", pay: "1 -" });
+  const emptied = { "pay/kustomization.yaml": "resources: []" };
+  assert.match(JSON.stringify(await fleet.plan(emptied)), /confirm-prune/);
+  await fleet.commit({ ...emptied, "cart/release.yaml": fluxChart("cart", "2") });
+  await fleet.expect({ cart: "2 -", pay: "1 -" }, 10);
+  await fleet.cli("sync", "c1", "--confirm-prune");
+  await fleet.expect({ pay: "- -" });
 });
 
 testFollowing("a renamed application is left to the other tool with its objects", SHOP, async (root) => {

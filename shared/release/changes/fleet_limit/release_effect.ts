@@ -63,7 +63,9 @@ export async function explainEmptied(
   if (live.spec.observeOnly || spec.observeOnly || !spec.allowEmpty || !spec.prune || isEmpty(ctx, live)) {
     return undefined;
   }
-  return await ctx.explainEmptyRender({ ...live, spec }) === NO_OBJECTS ? NO_OBJECTS : undefined;
+  const effect = await ctx.explainEmptyRender({ ...live, spec });
+  // A new version of a chart cannot be rendered yet, and must not wait just because the application may be empty.
+  return effect === NO_OBJECTS || !live.spec.allowEmpty ? effect : undefined;
 }
 
 /** Whether the apply changes which files a source provides. */
