@@ -18,6 +18,8 @@ const MAX_CAUSE_LENGTH = 160;
 
 export interface FollowedApplications {
   total: number;
+  /** The number of those that Convoy deploys. */
+  switched: number;
   /** The number of those that match Git and are healthy. */
   ready: number;
   /** The others, the most urgent first. */
@@ -28,11 +30,12 @@ export interface FollowedApplications {
 
 export async function readFollowedApplications(api: WarnedConnection, root: Release): Promise<FollowedApplications> {
   const query = { namespace: root.metadata.namespace!, labelSelector: `${OWNER_LABEL}=${root.metadata.uid}` };
-  const found: FollowedApplications = { total: 0, ready: 0, problems: [], withDifferences: [] };
+  const found: FollowedApplications = { total: 0, ready: 0, switched: 0, problems: [], withDifferences: [] };
   for await (const state of listStates(api, query, new Map())) {
     const { release, release: { metadata: { name }, spec } } = state;
     const { overall, cause } = summarizeRelease(state);
     found.total++;
+    if (!spec.observeOnly) found.switched++;
     const failure = cause && summarizeFailure(release, cause);
     if (failure) found.problems.push({ name, state: overall, cause: failure.summary, origin: failure.origin });
     else found.ready++;
@@ -44,7 +47,7 @@ export async function readFollowedApplications(api: WarnedConnection, root: Rele
 
 /** @param wide omits nothing */
 export function formatFollowedApplications(
-  { total, ready, problems, withDifferences }: FollowedApplications,
+  { total, ready, switched, problems, withDifferences }: FollowedApplications,
   wide: boolean,
 ): string {
   const counts = [...Map.groupBy(problems, ({ state }) => state)].map(([state, { length }]) =>
@@ -58,6 +61,7 @@ export function formatFollowedApplications(
   return [
     `Matching Git and healthy: ${ready} of ${formatCount(total, "application")}.` +
     (counts.length > 0 ? ` Others: ${counts.join(", ")}.` : ""),
+    switched > 0 && `Switched to Convoy: ${switched} of ${total}.`,
     rows.length > 0 && formatRows([["APPLICATION", "STATE", "CAUSE"], ...rows]),
     rows.length < problems.length && `and ${problems.length - rows.length} more; -o wide lists all`,
     withDifferences.length > 0 &&

@@ -191,6 +191,7 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
       ...(report.chart ? [["Chart:", report.chart]] : []),
       ...(report.images ? [["Images:", report.images]] : []),
       ...report.notes.map((note) => ["Note:", note]),
+      ...(convertedFrom?.blockers ?? []).map(({ message }) => ["Cannot switch:", message]),
       ...(convertedFrom?.differences ?? []).map((difference) => ["Difference:", difference]),
       ...report.warnings.map((warning) => ["Warning:", warning]),
       ...(report.unverified > 0 ? [["Unverified:", describeUnverified(report.unverified)]] : []),

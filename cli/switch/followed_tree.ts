@@ -6,7 +6,7 @@ import { formatTitle, type KubeClient, type KubeObject } from "../../shared/kube
 import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 import { listAll } from "../common/list_all.ts";
 import type { Located, Sites } from "./sites.ts";
-import { readMember, sortAfter, sortUnits, type Unit } from "./units.ts";
+import { type Member, readMember, sortAfter, sortUnits, type Unit } from "./units.ts";
 
 /** One object of the tool. It lacks a Deployer if it exists only in Git, and members if it has no Release. */
 export interface FollowedUnit extends Unit {
@@ -46,11 +46,8 @@ export async function readFollowedTree(hub: KubeClient, sites: Sites, root: Rele
     const isSet = setTitles.has(title);
     const own = members.get(title) ?? [];
     if (!located && own.length === 0 && !isSet) continue;
-    const children = located?.deployer.children;
-    const isParent = !isSet &&
-      (children !== undefined || ancestors.has(title) || (own.length === 0 && holdsOnlyToolObjects(located!)));
-    // Children that a Release renders instead, as those of another repository, do not belong to this root.
-    if (isParent && (own.length === 0 || ancestors.has(title))) children?.forEach((child) => titles.add(child));
+    const isParent = !isSet && (ancestors.has(title) || (located !== undefined && mayGetChildren(root, located, own)));
+    if (isParent) located?.deployer.children?.forEach((child) => titles.add(child));
     const deployers = located ? [{ ...located, members: own }] : [];
     tree[isParent ? "parents" : "applications"].push({ root, title, isParent, isSet, members: own, deployers });
   }
@@ -61,9 +58,16 @@ export function isChildOf({ title }: FollowedUnit, { deployers }: FollowedUnit):
   return deployers.some(({ deployer }) => deployer.children?.includes(title));
 }
 
-/** Such an object needs no Release. A commit can give it an application at any time. */
-function holdsOnlyToolObjects({ deployer: { objects } }: Located): boolean {
-  const isToolObject = ({ group, kind }: EntryKey): boolean =>
-    group.endsWith(".toolkit.fluxcd.io") || (group === "argoproj.io" && /^App(lication(Set)?|Project)$/.test(kind));
-  return objects.every(isToolObject);
+/** Whether a commit can give the root an application through this object, which has none in Git yet. */
+function mayGetChildren(root: Release, { deployer: { children, objects } }: Located, members: Member[]): boolean {
+  const isArgo = ({ group, kind }: EntryKey): boolean => group === "argoproj.io" && /^Application(Set)?$/.test(kind);
+  if (members.length === 0) {
+    return children !== undefined ||
+      objects.every((one) => isArgo(one) || one.kind === "AppProject" || one.group.endsWith(".toolkit.fluxcd.io"));
+  }
+  // The root does not convert the children of another repository, or those of a generator that it lacks.
+  const isForeign = ({ release: { spec }, objects }: Member): boolean =>
+    objects.some(isArgo) || (Boolean(children?.length) &&
+      (spec.convertedFrom!.error !== undefined || spec.source.git?.repository !== root.spec.source.git?.repository));
+  return children !== undefined && !members.some(isForeign);
 }

@@ -22,7 +22,7 @@ export function formatPlan({ action, groups, blockers, gitChanges }: Plan): stri
 /** Shows the steps of one task for each stage, and a text that several applications share only once. */
 export function formatRootPlan({ stages, notes, skipped, blockers, gitChanges }: RootPlan): string {
   const sections = stages.map(({ title, tasks }) => [
-    `${title}: ${formatTitles(tasks.map(({ title }) => title))}`,
+    `${title} (${tasks.length}): ${formatTitles(tasks.map(({ title }) => title))}`,
     ...tasks.length > 1 ? [`  The steps for ${tasks[0]!.title}. Those of the others are in -o yaml:`] : [],
     ...tasks[0]!.group.steps.map(({ description }, index) => `  ${index + 1}. ${description}`),
   ]);
@@ -53,11 +53,11 @@ function combine(items: { object: string; releases: string[]; texts: string[] }[
   });
 }
 
-/** Names each kind only once. */
+/** Names each kind and namespace only once. */
 function formatTitles(titles: string[], max = Infinity): string {
-  const kindOf = (title = ""): string => title.slice(0, title.indexOf(" ") + 1);
+  const prefixOf = (title = ""): string => title.slice(0, title.indexOf("/") + 1);
   const short = titles.toSorted().map((title, index, all) =>
-    kindOf(title) === kindOf(all[index - 1]) ? title.slice(kindOf(title).length) : title
+    prefixOf(title) === prefixOf(all[index - 1]) ? title.slice(prefixOf(title).length) : title
   );
   return formatNames(short, max);
 }

@@ -20,8 +20,7 @@ import {
   type UnitPlan,
 } from "./plan.ts";
 import { readRecord } from "./record.ts";
-import { isObserving, planHandBack, planTakeover } from "./takeover.ts";
-import { describeToolInstallation } from "./tool_controllers.ts";
+import { describeToolInstallation, isObserving, planHandBack, planTakeover } from "./takeover.ts";
 import { mustFollow } from "./units.ts";
 
 /** Its `gitChanges` hold back only the skipped applications. */
@@ -124,7 +123,14 @@ async function planFinish(context: Context): Promise<Partial<RootPlan>> {
   const { chosen, dropped } = await choose(live, (unit, all) => planStop(unit, [...parents, ...all]));
   const along = [...chosen.keys()].filter((unit) => awaitsTakeover(unit) || !isStopped(unit));
   const absent = [...context.parents, ...applications].filter((unit) => !exists(unit));
-  const idle = [...parents, ...absent].filter((unit) => unit.isSet || unit.members.some(describeToolInstallation));
+  const idle: FollowedUnit[] = [];
+  for (const unit of [...parents, ...absent]) {
+    const installs = await mapLimit(
+      unit.members,
+      ({ release }) => describeToolInstallation(planner.api.client, release),
+    );
+    if (unit.isSet || installs.some(Boolean)) idle.push(unit);
+  }
   const staying = [...dropped.keys()];
   const selected = [...parents, ...chosen.keys()];
   const stops: Planned = new Map();

@@ -15,6 +15,7 @@ import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { evaluateRolloutWait } from "../../shared/relations/mod.ts";
 import { previewHooks } from "../../shared/release/diff/mod.ts";
+import { isToolController } from "../../shared/release/gates/other_tool.ts";
 import { formatObjectRef, isObserved, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { sendAction } from "../commands/common/change.ts";
 import {
@@ -28,7 +29,6 @@ import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
-import { describeToolInstallation } from "./tool_controllers.ts";
 import type { RootOptions } from "./following_root.ts";
 import type { Member } from "./units.ts";
 import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
@@ -116,7 +116,7 @@ async function* findBlockers(api: ApiConnection, member: Member, options: Takeov
   const { release, inventory } = member;
   const { metadata: { namespace = "", name }, spec } = release;
   const title = `Release ${keyOf(release)}`;
-  const installation = describeToolInstallation(member);
+  const installation = await describeToolInstallation(api.client, release);
   if (installation) return yield `${title} cannot be switched: ${installation}.`;
   for (const { reason, message } of spec.convertedFrom?.blockers ?? []) {
     if (reason !== "Restricted" || !options.ignoreRestrictions) yield `${title} cannot be switched: ${message}.`;
@@ -149,6 +149,16 @@ async function* findBlockers(api: ApiConnection, member: Member, options: Takeov
       yield `${title} would wait for Release ${dependency.name}: ${cause}. Fix that, or change spec.dependsOn.`;
     }
   }
+}
+
+/** Returns why a converted Release must never deploy. The conversion cannot see into a chart from a registry. */
+export async function describeToolInstallation(hub: KubeClient, release: Release): Promise<string | undefined> {
+  const origin = release.spec.convertedFrom;
+  const renderRef = release.status?.next?.renderRef;
+  const blocker = origin?.blockers?.find(({ reason }) => reason === "InstallsTool");
+  if (blocker || !origin || !renderRef) return blocker?.message;
+  const found = (await readRender(hub, release, renderRef)).objects.find((one) => isToolController(one, origin.tool));
+  return found && `it has ${found.kind} ${found.metadata.name}, and Convoy never installs the tool that it replaces`;
 }
 
 function isProgressing({ status }: Release): boolean {

@@ -32,7 +32,7 @@ export function app(name: string, version: string, spec: object = {}): Files {
   return { [`root/${name}.yaml`]: JSON.stringify(manifest), [`${name}/${version}/map.yaml`]: versioned(name, version) };
 }
 
-/** The Application `root` applies the folder `root`. Each Application applies the JSON files of its folder. */
+/** The Application `root` applies the folder `root`. Each Application applies the Applications and ConfigMaps in its folder, from JSON. */
 export class SimulatedParents {
   /** Called before each round of the imitation during a command. */
   onTick: (() => Promise<void>) | undefined;
@@ -131,7 +131,7 @@ export class SimulatedParents {
   async reconcile(): Promise<void> {
     const names = new Set(["root"]);
     for (const name of names) {
-      await this.#sync(name);
+      await this.sync(name);
       for (const { metadata } of await this.#list()) names.add(metadata.name);
     }
     await this.listWriters();
@@ -145,13 +145,16 @@ export class SimulatedParents {
     return (await this.cluster.list<Application>(APPLICATIONS)).items;
   }
 
-  async #sync(name: string): Promise<void> {
+  /** @param isRunning whether the sync has started before automated sync was turned off */
+  async sync(name: string, isRunning = false): Promise<void> {
     const parent = await this.cluster.get<Application>(APPLICATIONS, { namespace: "argocd", name });
     if (parent.metadata.annotations?.[SKIP] || this.stuck.has(name)) return;
+    if (isRunning) parent.spec.syncPolicy = { automated: AUTOMATED };
     const resources: object[] = [];
     for (const [path, text] of Object.entries(this.files)) {
       if (!text || !path.startsWith(`${parent.spec.source!.path}/`)) continue;
       const desired: Application & ConfigMap = JSON.parse(text);
+      if (desired.kind !== APPLICATIONS.kind && desired.kind !== CONFIG_MAPS.kind) continue;
       const isSynced = await this.#apply(parent, desired);
       const { kind, metadata: { namespace, name } } = desired;
       const group = kind === APPLICATIONS.kind ? APPLICATIONS.group : undefined;

@@ -1,0 +1,133 @@
+/** `convoy switch` for a following root and its applications. */
+import assert from "node:assert/strict";
+import { versioned } from "../../harness/simulated_fleet.ts";
+import { argoObject, REPO_URL } from "../../support/import/argocd.ts";
+import { LOCAL } from "../../support/switch/argocd.ts";
+import { app, testParents } from "../../support/following/simulated_parents.ts";
+
+const FILES = { ...app("cart", "1"), ...app("pay", "1"), "root/settings.yaml": versioned("settings", "1") };
+const CONTROLLER = JSON.stringify({
+  apiVersion: "apps/v1",
+  kind: "StatefulSet",
+  metadata: { namespace: "default", name: "controller" },
+  spec: {
+    template: { spec: { containers: [{ name: "main", image: "argocd", args: ["argocd-application-controller"] }] } },
+  },
+});
+
+testParents("a root is switched, finished and returned", FILES, async (argo) => {
+  const { fleet } = argo;
+  assert.match(await argo.run("switch root --yes", 1), /keeps running until "convoy switch c1 --finish"/);
+  await argo.run("switch cart --yes");
+  assert.deepEqual(await argo.listWriters(), { root: "Argo CD", cart: "Convoy", pay: "Argo CD" });
+  assert.match(await argo.run("switch cart --finish --yes", 1), /must stay in Git/);
+  assert.match(
+    await argo.run("switch c1 --finish --yes", 1),
+    /still depend on their parents: Application argocd\/pay\./,
+  );
+
+  await argo.push({ ...app("cart", "2"), ...app("ship", "1") });
+  await argo.run("switch c1 --yes");
+  assert.deepEqual(await argo.listWriters(), { root: "Argo CD", cart: "Convoy", pay: "Convoy", ship: "Convoy" });
+
+  await argo.run("switch c1 --finish --yes");
+  assert.match(await argo.run("switch c1 --finish"), /No steps/);
+  await argo.push({ ...app("cart", "3"), ...app("mail", "1"), "root/settings.yaml": versioned("settings", "2") });
+  await fleet.expect({ cart: "3 -", mail: "1 -", settings: "2 -" });
+  assert.deepEqual(new Set(Object.values(await argo.listWriters())), new Set(["Convoy"]));
+  assert.match(await argo.run("switch cart --back --yes", 1), /Run "convoy switch c1 --back"/);
+
+  await argo.run("switch c1 --back --yes");
+  await fleet.expect({ cart: "3 -" });
+  await argo.push({ ...app("pay", "2"), ...app("mail", "2") });
+  await fleet.expect({ cart: "3 -", pay: "2 -", mail: "2 -" });
+  assert.deepEqual(new Set(Object.values(await argo.listWriters())), new Set(["Argo CD"]));
+});
+
+testParents("a root names what stays, and one failure holds back no other application", {
+  ...FILES,
+  ...app("ship", "1"),
+  ...app("mail", "1", { source: { repoURL: REPO_URL, path: "mail/1", plugin: { name: "tanka" } } }),
+  ...app("tool", "1"),
+  "tool/1/controller.yaml": CONTROLLER,
+}, async (argo) => {
+  argo.stuck.add("cart");
+  const output = await argo.run("switch c1 --yes --timeout 20", 1);
+  assert.match(
+    output,
+    /Skipped:.*mail\.c1 is not ready.*tool\.c1 cannot be switched: .*install.*Not switched: \S+ argocd\/cart\./s,
+  );
+  const staying = { mail: "Argo CD", tool: "Argo CD" };
+  assert.deepEqual(await argo.listWriters(), {
+    ...staying,
+    root: "Argo CD",
+    cart: "none",
+    pay: "Convoy",
+    ship: "Convoy",
+  });
+  assert.equal(argo.writes.filter((path) => path.endsWith("/releases/c1")).length, 1);
+  assert.match(await argo.run("status c1", 0), /Switched to Convoy: 2 of 6\./);
+
+  // A commit that arrives while neither tool deploys must not keep the switch from being completed.
+  argo.stuck.clear();
+  await argo.push(app("cart", "2"));
+  assert.match(await argo.run("switch c1 --yes"), /takeover by Release default\/cart.c1 changes the cluster/);
+  await argo.fleet.expect({ cart: "2 -" });
+
+  const finish = await argo.run("switch c1 --finish --yes");
+  assert.match(finish, /no longer get their specs from Git: Application argocd\/mail, Application argocd\/tool\./);
+  await argo.settle();
+  assert.deepEqual(await argo.listWriters(), {
+    ...staying,
+    root: "Convoy",
+    cart: "Convoy",
+    pay: "Convoy",
+    ship: "Convoy",
+  });
+});
+
+testParents("a parent's edit is asked for once, and a finish does without it", FILES, async (argo) => {
+  const output = await argo.run("switch c1 --yes", 1);
+  assert.equal(output.match(/RespectIgnoreDifferences/g)?.length, 1, output);
+  assert.deepEqual(argo.writes, []);
+  await argo.run("switch c1 --finish --yes");
+  assert.deepEqual(await argo.listWriters(), { root: "Convoy", cart: "Convoy", pay: "Convoy" });
+  await argo.push(app("cart", "2"));
+  await argo.run("switch c1 --back --yes");
+  await argo.settle();
+  assert.deepEqual(await argo.listWriters(), { root: "Argo CD", cart: "Argo CD", pay: "Argo CD" });
+  await argo.fleet.expect({ cart: "2 -" });
+}, {});
+
+testParents("an application that appears during a finish gets exactly one tool", FILES, async (argo) => {
+  await argo.run("switch c1 --yes");
+  // The parent's last sync creates `ship` after the plan was made.
+  const running = argo.fleet.begin("switch c1 --finish --yes");
+  await argo.fleet.platform.settle();
+  await argo.commit(app("ship", "1"));
+  await argo.sync("root", true);
+  await argo.commit(app("mail", "1"));
+  while (running.output === undefined) await argo.settle();
+  assert.match(running.output, /appeared or changed since the plan was made: Application argocd\/ship/);
+  assert.match(await argo.run("switch c1 --finish --yes"), /Convoy will deploy them: Application argocd\/mail\./);
+  await argo.push(app("ship", "2"));
+  await argo.fleet.expect({ ship: "2 -", mail: "1 -" });
+  assert.deepEqual(new Set(Object.values(await argo.listWriters())), new Set(["Convoy"]));
+});
+
+testParents("the limits of a project need consent", {
+  ...app("cart", "1", { project: "shop" }),
+  "root/project.yaml": JSON.stringify(
+    argoObject("AppProject", "shop", {
+      sourceRepos: [REPO_URL],
+      destinations: [{ server: LOCAL, namespace: "default" }],
+    }),
+  ),
+}, async (argo) => {
+  assert.match(await argo.run("status cart.c1"), /Cannot switch: .*--ignore-restrictions/);
+  assert.match(await argo.run("switch cart --yes", 1), /--ignore-restrictions/);
+  await argo.run("switch cart --yes --ignore-restrictions");
+  await argo.push(app("cart", "2", { project: "shop" }));
+  await argo.fleet.expect({ cart: "2 -" });
+  assert.equal((await argo.listWriters())["cart"], "Convoy");
+});
