@@ -94,7 +94,11 @@ function findProblem(
   const { flags } = summarizeRelease(state);
   if (flags.includes("Matching")) return undefined;
   if (flags.includes("Differing")) return { cause: "Differing", detail: "" };
-  const applied = state.conditions.Applied.current;
+  const { Applied: { current: applied }, InSync: { current: inSync } } = state.conditions;
+  // A switched Release has neither flag.
+  if (!release.spec.observeOnly && applied?.status === "True" && inSync && inSync.status !== "Unknown") {
+    return inSync.status === "True" ? undefined : { cause: "Differing", detail: "" };
+  }
   if (applied?.reason === "ClusterNotFound") {
     return { cause: "Cluster", detail: `convoy cluster add CONTEXT --name ${cluster.name}` };
   }
@@ -111,7 +115,6 @@ function findProblem(
     const { reason, message } = isFetch ? ready : applied!;
     return { cause: "Failure", detail: `${reason}: ${message}` };
   }
-  const inSync = state.conditions.InSync.current;
   const isUnknown = applied?.reason === "ObserveOnly" && inSync && !["Pending", "NotChecked"].includes(inSync.reason);
   return isUnknown
     ? { cause: "Failure", detail: `${inSync.reason}: ${inSync.message}` }

@@ -1,4 +1,5 @@
 /** Reads the cluster on which Argo CD or Flux runs. It sends only GET requests. @module */
+import { withoutStop } from "./without_stop.ts";
 import { type Cluster, CONFIG_MAPS, NAMESPACES, SECRETS } from "../../shared/api/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
@@ -79,7 +80,7 @@ export async function readToolObjects(client: KubeClient, tool: FollowedTool, cl
     const items = await Array.fromAsync(listAll(client, resource, kind.selector ?? {})).catch(record(kind.kind));
     const type = { apiVersion: apiVersionOf(resource), kind: resource.kind };
     for (const item of items ?? []) {
-      if (!item.metadata.deletionTimestamp) objects.push({ ...item, ...type } as unknown as JsonObject);
+      if (!item.metadata.deletionTimestamp) objects.push(withoutStop({ ...item, ...type } as unknown as JsonObject));
     }
   }
   const references = (tool.listReferences?.(objects) ?? []).filter(({ name }) => name);

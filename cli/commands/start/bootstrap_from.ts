@@ -147,7 +147,9 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   });
   const settings = entries.buildSettings(source.url, source.branch, source.isDefault);
   const root = buildRoot({ ...request, path }, namespace, source.name, settings, io);
-  const isChanged = !existing || !equalJson(existing.spec.render.convert, settings);
+  // The patch leaves the fields alone that `convoy switch` writes.
+  const stored = existing?.spec.render.convert;
+  const isChanged = !equalJson(stored, { ...stored, ...settings });
   if (reason && isChanged) root.metadata.annotations = { ...root.metadata.annotations, [CHANGE_REASON]: reason };
   // An existing root keeps the settings that a user has added.
   const { hub: _, ...refreshed } = root.spec;
