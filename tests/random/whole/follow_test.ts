@@ -14,3 +14,13 @@ for (const [tool, traits] of [["Argo CD", "followed"], ["Flux", "followed kustom
     assert.ok(result.counts["followed commits"]! >= 5);
   });
 }
+
+Deno.test("a root's applications are switched in both directions, between commits and restarts", async () => {
+  const result = await runScript(parseScript(`
+    app a followed; sleep 18; handover a cart; follow a edit; sleep 18; handover a cart back; follow a edit; sleep 18
+    follow a toggle; sleep 18; handover a root; follow a break; kill manager 5; follow a edit; sleep 18; follow a repair
+    sleep 18; handover a root back; sleep 8; handover a cart; follow a edit
+  `));
+  assertPassed(result);
+  assert.deepEqual([result.counts["followed switches"], result.counts["followed returns"]], [5, 4]);
+});
