@@ -4,7 +4,6 @@ import { getItems, getObject, getString } from "../../shared/base/json_fields/mo
 import { isControllerDeployment } from "../../shared/convert/flux/controllers.ts";
 import { deploys, FLUX_GROUPS, FLUX_KINDS, FLUX_NAMESPACE, isFluxObject } from "../../shared/convert/flux/objects.ts";
 import { getNamespacedName, getObjectKey } from "../../shared/convert/objects.ts";
-import { readSpecBeforeSwitch } from "../../shared/convert/flux/switch_edits.ts";
 import {
   type ClusterObjects,
   type Deployer,
@@ -45,7 +44,7 @@ function listVariableKeys(object: JsonObject): string[] {
 }
 
 function listSourceKeys(object: JsonObject): string[] {
-  const spec = readSpecBeforeSwitch(object);
+  const spec = getObject(object, "spec");
   const references = [
     getObject(spec, "sourceRef"),
     getObject(spec, "chartRef"),
@@ -128,7 +127,7 @@ function collect(
     reduceObject(object, fields, matchSubstituted(object));
   return [
     ...[...starts.map(({ object }) => object), ...sources].map((object) =>
-      reduce(object, { spec: readSpecBeforeSwitch(object) })
+      reduce(object, { spec: getObject(object, "spec") })
     ),
     ...objects.filter(isControllerDeployment).map((object) => {
       const containers = getItems(object, "spec", "template", "spec", "containers")

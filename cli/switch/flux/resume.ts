@@ -5,12 +5,21 @@
  */
 import { readReleaseState } from "../../../shared/api/state/mod.ts";
 import { formatNames, formatObjectRef } from "../../../shared/base/format/mod.ts";
+import type { JsonValue } from "../../../shared/base/json/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
 import { readRecord, SWITCH_RECORD } from "../record.ts";
 import { applyCurrent, FORCE_AT, inOrder, readFluxSource, requestReconcile } from "./request.ts";
-import { Connection, type FluxNode, isDeployer, isKustomization, isSwitched } from "./objects.ts";
+import {
+  Connection,
+  type FluxNode,
+  isDeployer,
+  isKustomization,
+  isSuspendedInGit,
+  isSwitched,
+  SWITCH_MANAGER,
+} from "./objects.ts";
 import { describeGeneratingTool } from "./generator.ts";
 import type { FluxGraph } from "./graph.ts";
 import { readFluxInventory } from "./inventory.ts";
@@ -134,6 +143,12 @@ function restore(flux: Connection, target: Connection, node: FluxNode, { root }:
     // The objects that Flux no longer lists keep their marker.
     await setKeepMarker(target, entries, undefined, signal);
     const metadata = { annotations: { ...annotations, [SWITCH_RECORD]: null, [FORCE_AT]: null, [PROBE]: null } };
+    if (root && isSuspendedInGit(live)) {
+      // A field with a second manager would stay when it is removed from Git.
+      const { resourceVersion, managedFields } = (await flux.get(node, signal)).metadata;
+      const others = managedFields!.filter(({ manager }) => manager !== SWITCH_MANAGER) as unknown as JsonValue;
+      await flux.patch(node, { metadata: { resourceVersion: resourceVersion!, managedFields: others } }, signal);
+    }
     const restored = { ...spec, ...attachSource(live), suspend: isSuspended || null };
     await flux.patch(node, { metadata, spec: restored }, signal, ADOPTED_MANAGER);
     return { done: true };

@@ -3,9 +3,8 @@
  * applied the same revision, which a suspended one never does. With another name there, Flux only checks that it is ready.
  * @module
  */
-import { type JsonObject, parseJsonObject } from "../../base/json/mod.ts";
-import { getObject, getString } from "../../base/json_fields/mod.ts";
-import { mergePatch } from "../../kube/patch/mod.ts";
+import type { JsonObject } from "../../base/json/mod.ts";
+import { getString } from "../../base/json_fields/mod.ts";
 
 const SUFFIX = ".switched";
 
@@ -23,13 +22,4 @@ export function detachSource(object: object): JsonObject {
 export function attachSource(object: object): JsonObject {
   const name = getString(object, "spec", "sourceRef", "name");
   return name.endsWith(SUFFIX) ? { sourceRef: { name: toAttachedName(name) } } : {};
-}
-
-/** Returns the spec without these edits, which a root must not convert. */
-export function readSpecBeforeSwitch(object: JsonObject): JsonObject {
-  const record = parseJsonObject(getString(object, "metadata", "annotations", "convoy.kumodo.io/switch"));
-  const spec = getObject(object, "spec");
-  return record
-    ? mergePatch(spec, { ...getObject(record, "restore", "spec"), ...attachSource(object) }) as JsonObject
-    : spec;
 }
