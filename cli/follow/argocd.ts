@@ -5,7 +5,6 @@ import { IN_CLUSTER } from "../../shared/convert/argocd/clusters.ts";
 import { getConfigurationType, GROUP, KINDS, PARAMETERS, SETTINGS } from "../../shared/convert/argocd/kinds.ts";
 import { CREDENTIAL_KEYS } from "../../shared/convert/argocd/repositories.ts";
 import { SECRET_TYPE_LABEL } from "../../shared/convert/argocd/secret_data.ts";
-import { withoutStop } from "../../shared/convert/argocd/stop_fields.ts";
 import { getNamespacedName, getObjectKey } from "../../shared/convert/objects.ts";
 import {
   type ClusterObjects,
@@ -96,9 +95,7 @@ function collect({ objects }: ClusterObjects, { deployers, entries }: Selection)
   );
   const isOwn = (object: JsonObject): boolean => homes.size === 0 || homes.has(getNamespacedName(object).namespace);
   return [
-    ...entries.map(({ object }) => withoutStop(object)).map((object) =>
-      reduceObject(object, { spec: getObject(object, "spec") })
-    ),
+    ...entries.map(({ object }) => reduceObject(object, { spec: getObject(object, "spec") })),
     ...projects.map(({ object }) => object).filter(isOwn).map((object) => {
       const { roles: _, ...spec } = getObject(object, "spec");
       return reduceObject(object, { spec });

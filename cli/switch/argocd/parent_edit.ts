@@ -2,6 +2,7 @@
 import {
   ANNOTATION_POINTERS,
   DESTINATION_EXPRESSION,
+  RESPECT,
   STOP_ANNOTATIONS,
   SYNC_POINTERS,
 } from "../../../shared/convert/argocd/stop_fields.ts";
@@ -15,8 +16,6 @@ import {
 } from "./application.ts";
 import { type Family, isSet, type Member } from "./family.ts";
 import { describeSource } from "./parents.ts";
-
-const RESPECT = "RespectIgnoreDifferences=true";
 
 /** What to append to a list in the parent's spec. */
 interface Addition {

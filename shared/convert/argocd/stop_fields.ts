@@ -1,14 +1,13 @@
 /** The fields of an Application that `convoy switch` changes, and that its parent therefore has to ignore. @module */
-import { isObject, type JsonObject, type JsonValue, parseJson } from "../../base/json/mod.ts";
-import { getItems, getObject, getString } from "../../base/json_fields/mod.ts";
-import { mergePatch } from "../../kube/patch/mod.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
+import { getObject } from "../../base/json_fields/mod.ts";
 import { STOPPED_DESTINATION } from "./destination.ts";
 import { GROUP } from "./kinds.ts";
 
 /** Makes the controller ignore the Application's events. Work that it has already queued still runs. */
 export const SKIP_RECONCILE = "argocd.argoproj.io/skip-reconcile";
-const RECORD = "convoy.kumodo.io/switch";
-export const STOP_ANNOTATIONS: readonly string[] = [SKIP_RECONCILE, RECORD];
+export const RESPECT = "RespectIgnoreDifferences=true";
+export const STOP_ANNOTATIONS: readonly string[] = [SKIP_RECONCILE, "convoy.kumodo.io/switch"];
 export const ANNOTATION_POINTERS: readonly string[] = STOP_ANNOTATIONS
   .map((key) => `/metadata/annotations/${key.replace("/", "~1")}`);
 export const SYNC_POINTERS: readonly string[] = ["/spec/syncPolicy/automated", "/metadata/finalizers"];
@@ -29,25 +28,6 @@ export function isStopGenerator(generator: unknown): boolean {
   return (generator as Partial<typeof STOP_GENERATOR> | null)?.plugin?.configMapRef?.name === STOPPED_DESTINATION;
 }
 
-/** Returns a live object as it was before a switch stopped it, so that a root does not convert the stop. */
-export function withoutStop(object: JsonObject): JsonObject {
-  const record = getString(object, "metadata", "annotations", RECORD);
-  if (!record) return object;
-  const { automated, finalizers, wasSkipped } = getObject(parseJson(record), "restore");
-  const annotations = { [RECORD]: null, ...!wasSkipped && { [SKIP_RECONCILE]: null } };
-  const added = Object.entries(getObject(object, "spec", "destination")).filter(([, value]) =>
-    value === STOPPED_DESTINATION
-  );
-  const spec = object.kind === "ApplicationSet"
-    ? { generators: getItems(object, "spec", "generators").filter((one) => !isStopGenerator(one)) }
-    : {
-      destination: Object.fromEntries(added.map(([key]) => [key, null])),
-      ...automated && { syncPolicy: { automated } },
-    };
-  const metadata = { annotations, ...Array.isArray(finalizers) && finalizers.length > 0 && { finalizers } };
-  return mergePatch(object, { metadata, spec } as JsonValue) as JsonObject;
-}
-
 /** Removes what a parent has only in order to ignore a stop, so that this edit changes no Release. */
 export function removeStopRules({ kind, spec }: JsonObject): void {
   if (!isObject(spec)) return;
@@ -66,4 +46,9 @@ export function removeStopRules({ kind, spec }: JsonObject): void {
   if (!Array.isArray(rules)) return;
   spec[key] = rules.filter(isNeeded);
   if (!rules.some(isNeeded)) delete spec[key];
+  // A difference names the position of another option.
+  const policy = getObject(spec, "syncPolicy");
+  if (!rules.every(isNeeded) && Array.isArray(policy.syncOptions)) {
+    policy.syncOptions = policy.syncOptions.filter((option) => option !== RESPECT);
+  }
 }

@@ -1,6 +1,7 @@
 /** What `convoy switch` says about a converted Application, and what it restores. */
 import assert from "node:assert/strict";
 import { argocd } from "../../../cli/follow/argocd.ts";
+import { withoutStop } from "../../../cli/follow/without_stop.ts";
 import { type Application, APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
 import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
@@ -51,7 +52,7 @@ testParents("the way back waits for the parent, and restores the settings in Git
 
 testParents("another bootstrap does not take a stop for the entry point's settings", app("cart", "1"), async (argo) => {
   const collect = async (): Promise<JsonObject[]> => {
-    const objects = [await argo.cluster.get(APPLICATIONS, KEY) as unknown as JsonObject];
+    const objects = [withoutStop(await argo.cluster.get(APPLICATIONS, KEY) as unknown as JsonObject)];
     const deployers = argocd.listDeployers(objects);
     return await argocd.collect({ objects } as never, { deployers, entries: deployers } as never);
   };
