@@ -238,6 +238,21 @@ const REJECTIONS: Record<
     cause: /Cannot apply ConfigMap kube-system\/other/,
     deployed: "1 -",
   },
+  OtherTool: {
+    prepare: [edit("web", { convertedFrom: { tool: "Flux", kind: "Kustomization", namespace: "flux", name: "web" } })],
+    object: manifest("Deployment", "other", {
+      apiVersion: "apps/v1",
+      spec: {
+        selector: { matchLabels: { app: "other" } },
+        template: {
+          metadata: { labels: { app: "other" } },
+          spec: { containers: [{ name: "manager", image: "ghcr.io/fluxcd/source-controller:v1.9.0" }] },
+        },
+      },
+    }),
+    cause: /Deployment other is a controller of Flux/,
+    deployed: "1 -",
+  },
 };
 
 for (const [gate, { prepare, object, cause, deployed }] of Object.entries(REJECTIONS)) {
