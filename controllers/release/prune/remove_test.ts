@@ -31,7 +31,7 @@ function emptyCluster(): RemoveContext {
   return {
     target: { resourceFor: () => Promise.resolve(resource), client: { get: missing } },
     release: { metadata: { name: "web", namespace: "default", uid: "u" }, spec: {} },
-    peers: { listAll: () => [] },
+    peers: { listAll: () => [], listObservers: () => [] },
     signal: new AbortController().signal,
   } as unknown as RemoveContext;
 }
