@@ -156,6 +156,7 @@ function parseMap(file: string, text: string, subject: string): JsonObject {
   } catch (error) {
     // The parser's message can quote the values.
     if (!(error instanceof YamlError)) throw error;
+    throw createFileError(file, `${subject} is not valid YAML${error.line > 0 ? ` in line ${error.line}` : ""}`);
   }
   throw createFileError(file, `${subject} is not a YAML map`);
 }

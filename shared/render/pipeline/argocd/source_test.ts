@@ -21,7 +21,8 @@ Deno.test("an override file that Convoy cannot reproduce fails the render, and n
     ["helm: {fileParameters: []}", /helm.fileParameters: Convoy does not read this field here/],
     ["helm: {valueFiles: [$values/a.yaml]}", /helm.valueFiles.0: must be a file of this repository/],
     ["helm: {parameters: [{name: a, value: $ARGOCD_APP_REVISION}]}", /does not set \$ARGOCD_APP_REVISION/],
-    ["helm: {values: 'password: \"hunter2'}", /helm.values is not a YAML map$/],
+    ["helm: {values: 'password: \"hunter2'}", /helm.values is not valid YAML( in line 1)?$/],
+    ["helm:\n\treleaseName: web", /it is not valid YAML in line 2$/],
     ["[]", /it is not a YAML map/],
   ];
   for (const [text, message] of cases) {
