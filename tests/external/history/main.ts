@@ -1,9 +1,11 @@
 /** Implements `deno task test:history`. @module */
 import { join, resolve } from "node:path";
 import { Option } from "commander";
+import { buildBundle } from "../../../scripts/build/bundle.ts";
 import { createCommand, integerAtLeast } from "../../../scripts/command.ts";
 import { runInNamespace } from "../switch/argocd/network_namespace.ts";
 import { replayFollowed } from "./followed/replay.ts";
+import { replaySwitched } from "./switched/replay.ts";
 import { replayGenerated } from "./generated/replay.ts";
 import { replayHistory } from "./replay.ts";
 
@@ -23,10 +25,15 @@ const command = createCommand("test:history", "Replay the commits of a repositor
   .option("--exclude <NAME...>", "Applications that --argocd leaves out")
   .option("--overlay <DIR>", "folder whose files are added to each commit of --root, such as a template for Releases")
   .option("--follow <FILE>", "Argo CD's first Application and its projects; Argo CD deploys, and Convoy observes")
+  .option(
+    "--switch <APPLICATION>",
+    "Application of --follow to switch for the commits to --path, its file with an image tag",
+  )
+  .option("--finish-before <REF>", "first commit that Convoy deploys alone, with --switch")
   .addOption(new Option("--isolated", "the process has its own network namespace").hideHelp())
   .parse(Deno.args, { from: "user" });
-const { ref, commits, path = [], replace = [], verbose, root, overlay, follow, isolated, ...generated } = command
-  .opts();
+const { ref, commits, path = [], replace = [], verbose, root, overlay, follow, isolated, ...rest } = command.opts();
+const { switch: application, finishBefore, ...generated } = rest;
 const resolvePath = (path: string): string => resolve(Deno.env.get("INIT_CWD") ?? ".", path);
 const folder = resolvePath(command.args[0]!);
 const paths = path.map((glob: string) => glob.replace(/^\.\/(?=.)|\/$/g, ""));
@@ -34,6 +41,9 @@ const replacements = replace.map((pair: string) =>
   /^([^=]+)=(.*)$/s.exec(pair)?.slice(1) ?? command.error(`error: --replace ${pair}: write it as FROM=TO`)
 );
 if (follow && root) command.error("error: --follow cannot be used with --root");
+if ((application || finishBefore) && !(application && finishBefore && follow && paths.length === 1)) {
+  command.error("error: --switch and --finish-before need each other, --follow and one --path");
+}
 const needsRoot = Object.keys({ ...overlay && { overlay }, ...generated }).find((name) =>
   !follow || !["overlay", "namespace"].includes(name)
 );
@@ -43,6 +53,8 @@ if (generated.exclude && !generated.argocd) command.error("error: --exclude need
 
 try {
   if (follow && !isolated) {
+    // The first build downloads esbuild, which the namespace would prevent.
+    if (application) await buildBundle();
     Deno.exit((await runInNamespace(["run", "-A", import.meta.filename!, ...Deno.args, "--isolated"], "inherit")).code);
   }
   Deno.exit(await (follow ? runFollowed() : root ? runGenerated() : runPlans()) ? 0 : 1);
@@ -54,7 +66,7 @@ try {
 /** Returns whether the replay has passed. */
 function runFollowed(): Promise<boolean> {
   const files = { objectsFile: resolvePath(follow), overlay: overlay && resolvePath(overlay) };
-  return replayFollowed({
+  const options = {
     folder,
     ref,
     commits,
@@ -64,7 +76,8 @@ function runFollowed(): Promise<boolean> {
     namespace: generated.namespace ?? "argocd",
     isVerbose: verbose,
     log: console.log,
-  });
+  };
+  return application ? replaySwitched({ ...options, application, finishBefore }) : replayFollowed(options);
 }
 
 /** Returns whether the replay has passed. */

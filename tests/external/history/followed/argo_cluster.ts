@@ -7,7 +7,7 @@ import { APPLICATIONS } from "../../../../cli/switch/argocd/application.ts";
 import { targetResource } from "../../../harness/system.ts";
 import { formatId, getId, type RecordedApplication } from "../../../support/comparison/cases.ts";
 import { create } from "../../../support/switch/argocd.ts";
-import { startArgoCd } from "../../switch/argocd/controllers.ts";
+import { type ArgoCd, startArgoCd } from "../../switch/argocd/controllers.ts";
 import { type Application, readResult, syncArgoCd } from "../../switch/argocd/sync.ts";
 import { applyObjects } from "../../switch/comparison/record.ts";
 import { Target } from "../generated/target.ts";
@@ -37,6 +37,7 @@ export interface ArgoResult extends RecordedApplication {
 export class ArgoCluster {
   private constructor(
     readonly target: Target,
+    readonly argoCd: ArgoCd,
     /** Convoy's kubeconfig. It allows everything. */
     readonly kubeconfig: string,
   ) {}
@@ -49,7 +50,8 @@ export class ArgoCluster {
   ): Promise<ArgoCluster> {
     const target = await Target.start(stack, AUDIT_RULES);
     const { client, plane } = target;
-    stack.use(await startArgoCd(client, plane.kubeconfig, join(plane.dir, "argocd"), { polls: false, namespace }));
+    const options = { polls: false, namespace };
+    const argoCd = stack.use(await startArgoCd(client, plane.kubeconfig, join(plane.dir, "argocd"), options));
     for (const type of types) await target.define(type);
     await create(client, ACCOUNTS, ACCOUNT);
     const roleRef = { apiGroup: RBAC, kind: "ClusterRole", name: "cluster-admin" };
@@ -62,7 +64,11 @@ export class ArgoCluster {
       path: `/api/v1/namespaces/${ACCOUNT.namespace}/serviceaccounts/${ACCOUNT.name}/token`,
       body: { spec: { expirationSeconds: 86_400 } },
     });
-    return new ArgoCluster(target, target.kubeconfig.replace(plane.token, getString(answer, "status", "token")));
+    return new ArgoCluster(
+      target,
+      argoCd,
+      target.kubeconfig.replace(plane.token, getString(answer, "status", "token")),
+    );
   }
 
   /** Applies the objects that come from outside the repository. */

@@ -22,11 +22,29 @@ export interface Step {
   sha: string;
   /** The files that have changed since the previous step. */
   paths: string[];
+  /** The commits that arrive with it, ending with its own. */
+  commits: (Commit & { sha: string })[];
 }
 
 const REMOTE_ADDRESS = /\brepoURL"?:? +["']?((?:https|oci):\/\/[^\s"']+)/g;
 const TYPE =
   /^apiVersion: *["']?([\w./-]+)["']?\nkind: *["']?(\w+)|^kind: *["']?(\w+)["']?\napiVersion: *["']?([\w./-]+)/gm;
+
+/** Returns the commit to start at, and then each commit that counts, with those that arrive with it. */
+export function readGroups({ folder, ref, commits: count, paths }: HistoryOptions): Commit[][] {
+  const counted = listHashes(folder, `--max-count=${count}`, ref, "--", ...paths);
+  if (counted.length === 0) throw new Error(`No commit up to ${ref} changes ${paths}. Check --path`);
+  const hashes = listHashes(folder, counted[0]!, "--");
+  const range = hashes.slice(0, hashes.indexOf(counted.at(-1)!) + 2).reverse();
+  const commits = readCommits(folder, counted[0]!, range.length - 1);
+  const ends = [...range.keys()].filter((index) => index === 0 || counted.includes(range[index]!));
+  return ends.map((end, position) => commits.slice((ends[position - 1] ?? -1) + 1, end + 1));
+}
+
+/** Returns first-parent commits, newest first. */
+export function listHashes(folder: string, ...args: string[]): string[] {
+  return runGit(folder, ["rev-list", "--first-parent", ...args]).toString().split("\n").filter(Boolean);
+}
 
 export class ServedHistory {
   private constructor(
@@ -37,28 +55,34 @@ export class ServedHistory {
     readonly steps: readonly Step[],
   ) {}
 
-  /** @param address how the repository's files refer to it. Every other `repoURL` gets an address that answers 404 */
-  static async start(stack: AsyncDisposableStack, options: HistoryOptions, address: string): Promise<ServedHistory> {
+  /**
+   * @param groups the commits of each step
+   * @param address how the repository's files refer to it. Every other `repoURL` gets an address that answers 404
+   */
+  static async start(
+    stack: AsyncDisposableStack,
+    groups: readonly Commit[][],
+    options: HistoryOptions,
+    address: string,
+  ): Promise<ServedHistory> {
     const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
     const server = stack.adopt(await startGitHttp(dir), (server) => server.close());
     const repository = await TestRepository.create(dir);
     const url = `${server.url}/${repository.name}`;
-    const list = (...args: string[]): string[] =>
-      runGit(options.folder, ["rev-list", "--first-parent", ...args]).toString().split("\n").filter(Boolean);
-    const counted = list(`--max-count=${options.commits}`, options.ref, "--", ...options.paths);
-    if (counted.length === 0) throw new Error(`No commit up to ${options.ref} changes ${options.paths}. Check --path`);
-    const hashes = list(counted[0]!, "--");
-    const range = hashes.slice(0, hashes.indexOf(counted.at(-1)!) + 2).reverse();
-    const original = readCommits(options.folder, counted[0]!, range.length - 1);
-    const commits = adaptCommits(original, { ...options, root: "." });
+    const commits = adaptCommits(groups.flat(), { ...options, root: "." });
     replaceAddresses(commits, address, url, `${server.url}/unavailable`);
     const served = writeCommits(repository.folder, commits);
-    const indexes = [...range.keys()].filter((index) => index === 0 || counted.includes(range[index]!));
-    const steps = indexes.map((index, position): Step => ({
-      title: commits[index]!.title,
-      sha: served[index]!,
-      paths: commits.slice((indexes[position - 1] ?? -1) + 1, index + 1).flatMap(({ changes }) => [...changes.keys()]),
-    }));
+    let end = 0;
+    const steps = groups.map(({ length }): Step => {
+      end += length;
+      const own = commits.slice(end - length, end);
+      return {
+        title: own.at(-1)!.title,
+        sha: served[end - 1]!,
+        paths: own.flatMap(({ changes }) => [...changes.keys()]),
+        commits: own.map((commit, index) => ({ ...commit, sha: served[end - length + index]! })),
+      };
+    });
     return new ServedHistory(repository, url, commits, steps);
   }
 

@@ -7,13 +7,14 @@ import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { type CommandResult, runConvoy } from "../../../harness/run_convoy.ts";
 import { NS, startSystem, type System } from "../../../harness/system.ts";
 import { eventually } from "../../../support/base/mod.ts";
+import type { Commit } from "../generated/commits.ts";
 import { formatList } from "../generated/answers.ts";
 import { getRenderRef, listDisagreements, readObservations, type State } from "./agreement.ts";
 import { ArgoCluster } from "./argo_cluster.ts";
-import { type HistoryOptions, ServedHistory, type Step } from "./history.ts";
+import { type HistoryOptions, readGroups, ServedHistory, type Step } from "./history.ts";
 
 /** The name of the Cluster and of its root. */
-const ROOT = "replay";
+export const ROOT = "replay";
 const SECONDS = { install: 180, commit: 120, command: 600 };
 
 export interface FollowedOptions extends HistoryOptions {
@@ -28,35 +29,55 @@ export interface FollowedOptions extends HistoryOptions {
 export interface FollowedSetup {
   history: ServedHistory;
   cluster: ArgoCluster;
-  system: System;
+  /** The Application that an administrator has applied. */
+  first: Unstructured;
 }
 
-/** Starts Argo CD and Convoy. Argo CD is told to deploy the first commit, and Convoy has only the Cluster. */
-export async function startFollowed(stack: AsyncDisposableStack, options: FollowedOptions): Promise<FollowedSetup> {
+/** Serves the commits and starts Argo CD, which is told to deploy the first one. */
+export async function startFollowed(
+  stack: AsyncDisposableStack,
+  groups: readonly Commit[][],
+  options: FollowedOptions,
+): Promise<FollowedSetup> {
   const text = await Deno.readTextFile(options.objectsFile);
   const parse = (text: string): Unstructured[] =>
     parseDocuments(text).flatMap(({ value }) => value ? [value as unknown as Unstructured] : []);
-  const first = parse(text).find(({ kind }) => kind === "Application");
-  const address = getString(first, "spec", "source", "repoURL");
+  const isApplication = ({ kind }: Unstructured): boolean => kind === "Application";
+  const address = getString(parse(text).find(isApplication), "spec", "source", "repoURL");
   if (!address) throw new Error(`${options.objectsFile} has no Application with spec.source.repoURL. Check --follow`);
   const { namespace } = options;
-  const history = await ServedHistory.start(stack, options, address);
+  const history = await ServedHistory.start(stack, groups, options, address);
   await history.moveBranch("main", history.steps[0]!);
   const cluster = await ArgoCluster.start(stack, namespace, history.listTypes());
   const objects = parse(text.replaceAll(address, history.url));
   await cluster.apply(objects.map((one) => ({ ...one, metadata: { namespace, ...one.metadata } })));
-  const namespaceLimits = [{ namespaces: [NS], sourceHosts: [new URL(history.url).host] }];
-  const system = stack.use(await startSystem({ clusters: [], flags: { workersPerCluster: "4" }, namespaceLimits }));
-  await system.addCluster(ROOT, cluster.kubeconfig);
-  return { history, cluster, system };
+  return { history, cluster, first: objects.find(isApplication)! };
+}
+
+/** Waits until Argo CD has deployed the first commit, and says what does not work there. */
+export async function awaitInstallation(
+  { cluster, history }: FollowedSetup,
+  log: (line: string) => void,
+): Promise<void> {
+  await cluster.sync([]);
+  const argo = await cluster.readResults();
+  const unavailable = [...argo].filter(([, one]) => one.remoteChart && !one.isRendered).map(([id]) => id);
+  log(`Argo CD has ${argo.size} Applications at ${history.steps[0]!.title}`);
+  log(`The charts of ${unavailable.length} are unavailable: ${unavailable.join(", ")}`);
+  for (const [id, { refusal }] of argo) {
+    if (refusal && !unavailable.includes(id)) log(`${id} is broken from the start: ${refusal}`);
+  }
 }
 
 /** Returns whether the replay has passed. */
 export async function replayFollowed(options: FollowedOptions): Promise<boolean> {
   await using stack = new AsyncDisposableStack();
-  const setup = await startFollowed(stack, options);
+  const setup = await startFollowed(stack, readGroups(options), options);
+  const namespaceLimits = [{ namespaces: [NS], sourceHosts: [new URL(setup.history.url).host] }];
+  const system = stack.use(await startSystem({ clusters: [], flags: { workersPerCluster: "4" }, namespaceLimits }));
+  await system.addCluster(ROOT, setup.cluster.kubeconfig);
   const [first, ...steps] = setup.history.steps;
-  const replay = new Replay(setup, options);
+  const replay = new Replay({ ...setup, system }, options);
   let state = await replay.install(first!);
   for (const step of steps) state = await replay.follow(step, state);
   return await replay.finish();
@@ -69,18 +90,11 @@ class Replay {
   #known: string[] = [];
   #source = "";
 
-  constructor(private readonly setup: FollowedSetup, private readonly options: FollowedOptions) {}
+  constructor(private readonly setup: FollowedSetup & { system: System }, private readonly options: FollowedOptions) {}
 
   async install(step: Step): Promise<State> {
-    const { cluster, history, system } = this.setup;
-    await cluster.sync([]);
-    const argo = await cluster.readResults();
-    const unavailable = [...argo].filter(([, one]) => one.remoteChart && !one.isRendered).map(([id]) => id);
-    this.#log(`Argo CD has ${argo.size} Applications at ${step.title}`);
-    this.#log(`The charts of ${unavailable.length} are unavailable: ${unavailable.join(", ")}`);
-    for (const [id, { refusal }] of argo) {
-      if (refusal && !unavailable.includes(id)) this.#log(`${id} is broken from the start: ${refusal}`);
-    }
+    const { history, system } = this.setup;
+    await awaitInstallation(this.setup, (line) => this.#log(line));
     await this.#require("bootstrap", "--from", "argocd", "--cluster", ROOT, "--git", history.url, "--branch", "main");
     this.#source = (await system.release(ROOT)).spec.source.git!.repository;
     // Polls would fetch a commit at a time that differs between runs.

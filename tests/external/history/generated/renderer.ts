@@ -34,8 +34,8 @@ export class Renderer {
     private readonly kubeVersion: string,
   ) {}
 
-  static async create(tree: WorkTree, kubeVersion: string): Promise<Renderer> {
-    const programs = { helm: await pinnedProgram("helm"), kustomize: await pinnedProgram("kustomize") };
+  static async create(tree: WorkTree, kubeVersion: string, helm?: string): Promise<Renderer> {
+    const programs = { helm: helm ?? await pinnedProgram("helm"), kustomize: await pinnedProgram("kustomize") };
     return new Renderer(tree, programs, kubeVersion);
   }
 

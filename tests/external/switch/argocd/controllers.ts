@@ -10,6 +10,11 @@ import { create, installKind } from "../../../support/switch/argocd.ts";
 
 const PROJECTS: Resource = { ...APPLICATIONS, plural: "appprojects", kind: "AppProject" };
 
+export interface ArgoCd extends AsyncDisposable {
+  /** By the name of the program. */
+  pids: ReadonlyMap<string, number>;
+}
+
 /**
  * The processes use their default ports, so the caller must have a network namespace of its own.
  * @param options.polls Whether Argo CD looks for new commits without being asked. By default it does.
@@ -19,7 +24,7 @@ export async function startArgoCd(
   kubeconfig: string,
   dir: string,
   { polls = true, namespace = "argocd" }: { polls?: boolean; namespace?: string } = {},
-): Promise<AsyncDisposable> {
+): Promise<ArgoCd> {
   await install(client, namespace);
   const bin = join(dir, "bin");
   const empty = join(dir, "empty");
@@ -40,9 +45,12 @@ export async function startArgoCd(
   ];
   const argocd = join(await condaBin("argocd"), "argocd");
   const stack = new AsyncDisposableStack();
+  const pids = new Map<string, number>();
   const start = (name: string, ...command: string[]): void => {
     const args = [...environment, `ARGOCD_BINARY_NAME=${name}`, ...command];
-    stack.adopt(startProgram({ dir, name, file: "env", args, detached: false }), async (child) => {
+    const child = startProgram({ dir, name, file: "env", args, detached: false });
+    pids.set(name, child.pid);
+    stack.defer(async () => {
       try {
         child.kill("SIGKILL");
       } catch { /* The process has already exited. */ }
@@ -68,7 +76,7 @@ export async function startArgoCd(
     "--metrics-addr=:9080",
     "--probe-addr=:9081",
   );
-  return stack;
+  return Object.assign(stack, { pids });
 }
 
 async function install(client: KubeClient, namespace: string): Promise<void> {

@@ -3,6 +3,7 @@ import {
   type Application as SwitchedApplication,
   APPLICATION_SETS,
   APPLICATIONS,
+  isSkipped,
   REFRESH,
 } from "../../../../cli/switch/argocd/application.ts";
 import { getField, getItems, getString } from "../../../../shared/base/json_fields/mod.ts";
@@ -17,7 +18,7 @@ const TIMEOUT = 900_000;
 
 /**
  * Refreshes the ApplicationSets and Applications until that changes nothing. A sync that has failed is terminated
- * instead of being retried for minutes, as with `argocd app terminate-op`.
+ * instead of being retried for minutes, as with `argocd app terminate-op`. A switched Application is left out.
  * @param isAffected selects the Applications to refresh, as a webhook would. Argo CD refreshes one whose spec changes
  */
 export async function syncArgoCd(
@@ -28,7 +29,7 @@ export async function syncArgoCd(
     ignoreNotFound(client.patch(resource, metadata, { type: "merge", body }));
   const read = async (): Promise<{ sets: KubeObject[]; applications: Application[] }> => ({
     sets: (await client.list(APPLICATION_SETS)).items,
-    applications: (await client.list<Application>(APPLICATIONS)).items,
+    applications: (await client.list<Application>(APPLICATIONS)).items.filter((one) => !isSkipped(one)),
   });
   const readIdle = async (): ReturnType<typeof read> => {
     const state = await read();
