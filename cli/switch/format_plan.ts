@@ -49,7 +49,8 @@ function combine(items: { object: string; releases: string[]; texts: string[] }[
   });
   return [...Map.groupBy(entries, ({ form }) => form).values()].map(([first, ...others]) => {
     const names = others.filter(({ text }) => text !== first!.text).map(({ object }) => object);
-    return first!.text + (names.length > 0 ? ` The same holds for ${formatTitles(names, maxNames)}.` : "");
+    if (names.length === 0) return first!.text;
+    return `${first!.text.replace(/\.$/, "")}. The same holds for ${formatTitles(names, maxNames)}.`;
   });
 }
 
