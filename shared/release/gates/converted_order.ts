@@ -25,7 +25,10 @@ type Context = Uses<"release" | "status" | "releases" | "peers" | "wallTime">;
  */
 export async function checkCommitOfSpec(ctx: Context): Promise<Blocked | undefined> {
   const { release, status, peers } = ctx;
-  const isNew = status.appliedGeneration !== release.metadata.generation && !release.spec.observeOnly;
+  // While a new chart is being fetched, the fallback records the generation too.
+  const isApplied = status.appliedGeneration === release.metadata.generation &&
+    findCondition(status.conditions, "Applied")?.status === "True";
+  const isNew = !isApplied && !release.spec.observeOnly;
   const { dependencies, suppliers } = isNew ? listEarlier(ctx) : NONE;
   if (dependencies.length + suppliers.length === 0) return undefined;
   const root = await peers.readRelease(getOwner(release)?.release);
@@ -36,13 +39,23 @@ export async function checkCommitOfSpec(ctx: Context): Promise<Blocked | undefin
     ),
   ];
   for (const other of unread) peers.waits.onAwaited(keyOf(other));
-  if (!unread[0]) return checkToolHasApplied(ctx);
+  const awaited = suppliers.filter((supplier) => dependencies.some((other) => keyOf(other) === keyOf(supplier)));
+  if (!unread[0]) return checkToolHasApplied(ctx) ?? checkSuppliers(awaited);
   const message = `Waiting for ${unread[0].metadata.name} to get the commit that changed this Release`;
   return new Blocked(
     "WaitingForDependency",
     message,
     isInRollout(unread[0]) && unread[0] !== root ? FAST_POLL_MS : BRIEF_POLL_MS,
   );
+}
+
+/** The gate of `dependsOn` waits for these too, but it could open between reading the old values and applying them. */
+function checkSuppliers(suppliers: readonly Release[]): Blocked | undefined {
+  const pending = suppliers.find((other) =>
+    isInRollout(other) || readReleaseState(other).conditions.Applied.current?.reason === "WaitingForDependency"
+  );
+  return pending &&
+    new Blocked("WaitingForDependency", `Waiting for ${pending.metadata.name} to apply the values`, FAST_POLL_MS);
 }
 
 /** Waits for the other tool to apply the recent changes of the applications that it still deploys. */
