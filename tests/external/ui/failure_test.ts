@@ -56,7 +56,8 @@ Deno.test("the Fleet page and the Release's page show a failure once", async (t)
     await page.getByRole("link", { name: "CronJob default/cart-No_name-b" }).waitFor();
     await page.getByText(/It has failed since \w{7} "Rename the jobs" by test/).waitFor();
     await checkAccessibility(page, "failure-release");
-    const text = await page.locator("main").innerText();
+    // The page shows Progressing while the objects are tried again, so the text must be read together with the failure.
+    const text = await page.locator("main", { hasText: "It has failed since" }).innerText();
     assert.equal(text.match(/must consist of/g)?.length, 1, text);
     assert.doesNotMatch(text, /cart-job-a|is not deployed|Update pay/);
     await page.goBack();
