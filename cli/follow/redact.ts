@@ -11,6 +11,12 @@ export const REDACTED_FIELDS = "convoy.kumodo.io/redacted";
 /** Shorter values occur by chance. */
 const MIN_SECRET_LENGTH = 4;
 const CREDENTIAL_NAME = /(passw(or)?d|token|(api|private|secret.?access).?key|client.?secret)$/i;
+/** These also name a Secret or one of its keys, so only a value that is no such name counts. */
+const AMBIGUOUS_NAME = /(secret|key|pass|passphrase|pwd|salt|auth|credentials?)$/i;
+const PLAIN_NAME = /^([a-z0-9][-a-z0-9./_]*|[A-Za-z][-A-Za-z./_]*|[A-Z][A-Z0-9_]*)$/;
+/** Their values are generated, but public. */
+const PUBLIC_NAME = /(tag|version|revision|commit|sha|sha256|digest|checksum|hash|image|id|public.?key|pub)$/i;
+const INLINE_VALUES = /\.(values|valuesObject|parameters|env|substitute)\b/;
 const REFERENCE = /\$[{(]|^\$[\w.:-]+$|\{\{|^<.*>$|^(true|false)$/;
 /** Annotations with a copy of the object, or with the state of a controller. */
 const TRANSIENT =
@@ -106,13 +112,25 @@ function redactScalar(value: JsonValue, position: Position): JsonValue {
     text = removeCredentials(text);
   }
   const documents = /:\s|^\s*\{/.test(text) ? tryParseDocuments(text) : undefined;
-  if (documents?.length && documents.every((document) => isObject(document) || Array.isArray(document))) {
+  const isDocument = documents?.length && documents.every((one) => isObject(one) || Array.isArray(one));
+  if (isDocument) {
     const redacted = documents.map((document) => redact(document, position));
     if (!equalJson(redacted, documents)) text = redacted.map((document) => toYaml(document)).join("---\n");
   }
-  const isCredential = (CREDENTIAL_NAME.test(name) && text !== "" && !REFERENCE.test(text)) ||
+  const isLiteral = text !== "" && !REFERENCE.test(text);
+  const isCredential = (isLiteral && CREDENTIAL_NAME.test(name)) ||
+    (isLiteral && !isDocument && INLINE_VALUES.test(path) && looksLikeCredential(text, name)) ||
     /-----BEGIN [A-Z ]*PRIVATE KEY/.test(text) || findCredential(text, "text") !== undefined || isSecret(text, path);
   if (!isCredential) return typeof value === "string" ? text : value;
   paths.push(path);
   return REDACTED;
+}
+
+function looksLikeCredential(text: string, name: string): boolean {
+  if (PUBLIC_NAME.test(name) || /^(arn:|-----BEGIN |ssh-)/.test(text)) return false;
+  if (AMBIGUOUS_NAME.test(name) && (!PLAIN_NAME.test(text) || /^[-0-9a-f]{16,}$/.test(text))) return true;
+  // A host name is public, but the path of a webhook is not.
+  const words = text.replace(/:\/\/[^/]*|sha256:\w+/g, "").match(/[A-Za-z0-9]{16,}/g) ?? [];
+  // Names in camel case have few digits, which stand together.
+  return words.some((word) => /^[0-9a-f]{32,}$/.test(word) || /^(?=.*[a-z])(?=.*[A-Z]).*\d[A-Za-z]+\d/.test(word));
 }

@@ -212,6 +212,38 @@ Deno.test("Argo CD's values and settings are kept, and its credentials are not",
   assert.deepEqual(find(argocd, objects).buildSettings(URL, "main", true).urls, [URL]);
 });
 
+Deno.test("an inline value that looks generated is not stored, whatever its name", () => {
+  const hidden = {
+    license: "eu01xxQ7vK2mZp9TbR4sLw8NdY3c",
+    slack: "https://hooks.example.com/services/T0A1B2C3D/B9Z8Y7X6W/q7Vk2mZp9TbR4sLw8NdY3cXa",
+    dsn: "9f86d081884c7d659a2feaa0c55ad015",
+    cookieSecret: "q7Vk+2mZ/p9TbR4s==",
+    dbPass: "correct horse",
+    signingKey: "Tr0ub4dor&3",
+    salt: "3f2b8c1e-7d4a-4b9e-a1c6-5e8f0d2b7a94",
+  };
+  const kept = {
+    existingSecret: "db-credentials",
+    secretKey: "tls.key",
+    key: "node-role.kubernetes.io/control-plane",
+    passwordKey: "DB_PASSWORD",
+    tag: "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b",
+    image: "web@sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
+    role: "arn:aws:iam::123456789012:role/AWSLoadBalancerControllerIAMRole2024",
+    zone: "Z04567893OWQ7K2MZP9TB",
+    subnet: "subnet-0a1b2c3d4e5f67890",
+    host: "https://A1B2C3D4E5F60718293A4B5C6D7E8F90.gr7.eu-west-1.eks.amazonaws.com",
+    tenant: "3f2b8c1e-7d4a-4b9e-a1c6-5e8f0d2b7a94",
+    caBundle: "-----BEGIN CERTIFICATE-----\nMIIBq7Vk2mZp9TbR4sLw8NdY3cXa\n-----END CERTIFICATE-----",
+    sshPublicKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIq7Vk2mZp9TbR4sLw8NdY3cXa",
+  };
+  const [root] = collect(argocd, [app("root", { helm: { valuesObject: { hidden, kept } } })]);
+  assert.deepEqual(getField(root, "spec", "source", "helm", "valuesObject"), {
+    hidden: Object.fromEntries(Object.keys(hidden).map((name) => [name, "<redacted>"])),
+    kept,
+  });
+});
+
 Deno.test("Flux's variables and flags are kept, and the values of its Secrets are not", () => {
   const substituteFrom = [["Secret", "vars"], ["ConfigMap", "by-hand"], ["ConfigMap", "in-git"]].map((
     [kind, name],

@@ -9,7 +9,7 @@ import { getObjectKey, type InputObject } from "../objects.ts";
 
 const LACKS_CREDENTIAL =
   `it has ${REDACTED} in place of a credential of the entry point, which the root does not store: ` +
-  "move that value to a Secret, and run convoy bootstrap again";
+  "move that value to a Secret, or to Git if it is no credential, and run convoy bootstrap again";
 
 export interface Outcome {
   from: InputObject;
