@@ -82,8 +82,10 @@ export async function recordAttempts(
       attempts.push(extendAttempt({ results: ["Invalid"], first: first ? [first] : all, last: [] }, all));
     }
   } else if (observed !== undefined) {
-    if (isNewlyObserved) attempts.push({ results: ["Observed"], first: all, last: [] });
-    else attempts[attempts.length - 1] = extendAttempt(last!, extension);
+    if (isNewlyObserved) {
+      recordRejection(attempts, release, observed);
+      attempts.push({ results: ["Observed"], first: all, last: [] });
+    } else attempts[attempts.length - 1] = extendAttempt(last!, extension);
   } else if (attempted && entry && outcome.sourceRender?.renderRef === entry.renderRef) {
     const isSame = last !== undefined && findAttemptEntry(history, last)?.renderRef === entry.renderRef;
     if (isSame) attempts[attempts.length - 1] = withProgress(extendAttempt(last, extension), { ...release, status });
@@ -99,6 +101,17 @@ export async function recordAttempts(
   const related = [ctx.peers.sets?.findSet(release) ?? [], release, managers].flat();
   const hasGrown = attempts.length > known.length;
   return formatCommitLog(hasGrown ? await trimAttempts(ctx, related, attempts) : attempts);
+}
+
+/** Keeps the blame for a rejected manifest, because the drift loop clears `status.rejection` once it is corrected. */
+function recordRejection(attempts: Attempt[], { status }: Release, observed: string): void {
+  const { rejection, next } = status ?? {};
+  if (!rejection || rejection.renderRef !== next?.renderRef || rejection.renderRef === observed) return;
+  const first = toLoggedCommits([rejection.changedBy?.revision]);
+  const index = attempts.findLastIndex(({ results }) => results[0] === "Observed");
+  if (first.length === 0 || index < 0) return;
+  const { first: started, last } = attempts[index]!;
+  attempts[index] = { results: ["Observed", "Rejected"], first, last: last.length > 0 ? last : started };
 }
 
 /** Returns why the files that the Release has read yield no Render that it may apply. An outage is no such cause. */

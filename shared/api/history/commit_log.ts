@@ -15,6 +15,8 @@ const LETTERS = {
   Invalid: "I",
   /** The commits were rendered, and another tool deploys them. */
   Observed: "O",
+  /** Follows Observed if the cluster rejected a manifest of the first commit. It is added with the next attempt. */
+  Rejected: "X",
   /** No attempt, but the arrival of values that another Release has applied with these commits. */
   Supplied: "V",
   /** The step has not started the revision. */
@@ -26,7 +28,7 @@ const RESULTS = new Map(Object.entries(LETTERS).map(([result, letter]) => [lette
 const HASH_LENGTH = 10;
 
 export interface Attempt {
-  /** One for each step of a set, or the only one of a Release. */
+  /** One for each step of a set, or that of a Release. */
   results: AttemptResult[];
   /** The commits with which it started, one for each branch. */
   first: string[];

@@ -29,6 +29,7 @@ import { digestFollowedRef } from "../../hub/source_use/mod.ts";
 import type { Branch } from "../../hub/unaffected/mod.ts";
 import { keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { parseEntryId } from "../../status/inventory/mod.ts";
+import { findLastAge, findNewestAge, listLoggedAttempts } from "../attempts.ts";
 import { judgesCommits } from "../branch_inputs.ts";
 import { readCommit } from "../commit.ts";
 import { bypassesSteps } from "../family.ts";
@@ -153,6 +154,24 @@ function listRemoved({ changes, age }: CommitScope, root: Release): CommitApplic
   });
 }
 
+/** Describes a commit whose Render a later one has replaced. The current comparison says nothing about it. */
+function explainReplaced(
+  { changes, age }: CommitScope,
+  release: Release,
+): Pick<CommitApplication, "state" | "message"> | undefined {
+  const { branch } = changes!;
+  const observed = listLoggedAttempts(release).filter(({ results }) => results[0] === "Observed");
+  if (observed.some(({ results, first }) => results[1] === "Rejected" && findNewestAge(branch, first) === age)) {
+    return {
+      state: "Failed",
+      message: "The cluster rejected a manifest of this commit, which a later one has corrected",
+    };
+  }
+  if (observed.filter((one) => findLastAge(branch, one) <= age!).length < 2) return undefined;
+  const tool = TOOL_NAMES[release.spec.convertedFrom!.tool];
+  return { state: "Observed", message: `It was left to ${tool}. A later commit has changed the application again` };
+}
+
 /** The commit's result covers only the render, but the report also says that the other tool cannot deploy it. */
 function explainRejection(
   scope: CommitScope,
@@ -180,9 +199,11 @@ function describeApplication(
   const common = { kind, namespace, name, state, clusters, undo: findUndo(application, clusters, scope.now) } as const;
   if (state === "Deployed" || state === "Unchanged") return { ...common, message: "" };
   if (state === "Observed") {
-    const rejection = explainRejection(scope, application as Release);
-    // The message has the problem.
-    if (rejection) return { ...common, ...rejection, clusters: clusters.map(({ problem: _, ...place }) => place) };
+    const current = explainRejection(scope, application as Release);
+    const replaced = row.state === "Unrelated" ? undefined : explainReplaced(scope, application as Release);
+    const cause = current?.state === "Failed" ? current : replaced ?? current;
+    // The message has the problem, or it is that of a later commit.
+    if (cause) return { ...common, ...cause, clusters: clusters.map(({ problem: _, ...place }) => place) };
     const observation = explainHolds(readReleaseState(application as Release)).find(({ hold }) => hold === "Observed");
     const message = shortenCause(row.message) || observation?.message;
     return { ...common, undo: undefined, message: message ?? `It is converted, and ${row.deployedBy} deploys it` };

@@ -99,6 +99,10 @@ testObserved("an application whose manifest the cluster rejects is failing", {},
   await deploy(fleet, "web", "2");
   await shop.push({ "web/service.yaml": objects[0] });
   assert.match(await shop.run("status web"), /^State: +Ready/m);
+  assert.match(await shop.run(`status --revision ${port}`), /^web.prod: Failed\n.*\n +The cluster rejected .*later/m);
+  const replaced = await shop.run(`status --revision ${later}`);
+  assert.match(replaced, /^web.prod: Observed\n.*\n +.*A later commit has changed/m);
+  await shop.expectStatus(port, "success");
   const [added] = await shop.push({ "web/other.yaml": service("other", 98981) });
   assert.match(await shop.run(`status --revision ${added}`), /^web.prod: Failed\n.*\n.*default\/other: .*98981/m);
 });
