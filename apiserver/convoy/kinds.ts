@@ -9,6 +9,7 @@ import {
   BUCKETED,
   clusterSpec,
   clusterStatus,
+  formatOrigin,
   gitRepositorySpec,
   grantSpec,
   GROUP,
@@ -35,7 +36,6 @@ import {
 } from "../../shared/api/mod.ts";
 import {
   findMainCondition,
-  formatOrigin,
   formatState,
   formatVersionChange,
   listConditions,

@@ -1,6 +1,5 @@
 /** Finds converted Releases by the name of their Argo CD or Flux object. @module */
-import { type Release, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
-import { formatOrigin } from "../../shared/api/state/mod.ts";
+import { formatOrigin, type Release, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { hasReason, ignoreForbidden, type KubeClient, type Resource } from "../../shared/kube/client/mod.ts";
 import { listAll } from "./list_all.ts";

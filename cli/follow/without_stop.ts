@@ -1,4 +1,5 @@
 /** Undoes the edits of `convoy switch` in a copy of the other tool's object, so that no root converts them. @module */
+import { SWITCH_RECORD } from "../../shared/api/mod.ts";
 import { cloneJson, type JsonObject, parseJsonObject } from "../../shared/base/json/mod.ts";
 import { asStrings, getItems, getObject, getString } from "../../shared/base/json_fields/mod.ts";
 import { readArgoDestination } from "../../shared/convert/argocd/destination.ts";
@@ -6,13 +7,11 @@ import { isStopGenerator, SKIP_RECONCILE } from "../../shared/convert/argocd/sto
 import { attachSource } from "../../shared/convert/flux/switch_edits.ts";
 import { mergePatch } from "../../shared/kube/patch/mod.ts";
 
-const RECORD = "convoy.kumodo.io/switch";
-
 export function withoutStop(live: JsonObject): JsonObject {
-  const record = parseJsonObject(getString(live, "metadata", "annotations", RECORD));
+  const record = parseJsonObject(getString(live, "metadata", "annotations", SWITCH_RECORD));
   if (!record) return live;
   const restored = mergePatch(cloneJson(live), createUndoPatch(live, getObject(record, "restore")));
-  return mergePatch(restored, { metadata: { annotations: { [RECORD]: null } } }) as JsonObject;
+  return mergePatch(restored, { metadata: { annotations: { [SWITCH_RECORD]: null } } }) as JsonObject;
 }
 
 function createUndoPatch(live: JsonObject, restore: JsonObject): JsonObject {

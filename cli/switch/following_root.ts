@@ -1,6 +1,14 @@
 /** Records switches in the root that converts the Releases, so that no commit can make or undo them. @module */
 import { CHANGE_REASON } from "../../shared/api/history/mod.ts";
-import { activeRender, type ConvertSettings, formatOrigin, type Release, RELEASES } from "../../shared/api/mod.ts";
+import {
+  activeRender,
+  type ConvertSettings,
+  findSwitchTime,
+  formatOrigin,
+  isSwitchWanted,
+  type Release,
+  RELEASES,
+} from "../../shared/api/mod.ts";
 import { activePin } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { getField } from "../../shared/base/json_fields/mod.ts";
@@ -27,9 +35,8 @@ export async function findFollowingRoot(hub: KubeClient, release: Release): Prom
 }
 
 /** Whether `switched` has an entry for the Release that still counts. */
-export function isListed({ switched = [] }: ConvertSettings, { spec: { convertedFrom } }: Release): boolean {
-  const key = formatOrigin(convertedFrom!);
-  return switched.some(({ object, time }) => object === key && time !== convertedFrom!.lapsedSwitch);
+export function isListed(settings: ConvertSettings, { spec: { convertedFrom } }: Release): boolean {
+  return findSwitchTime(settings, formatOrigin(convertedFrom!), convertedFrom!.lapsedSwitch) !== undefined;
 }
 
 /** Writes the `spec.render.convert` of one root. Concurrent steps share their writes, because each one causes a render. */
@@ -52,9 +59,7 @@ export class RootWriter {
     const { root } = this;
     const object = formatOrigin(release.spec.convertedFrom!);
     const settings = root.spec.render.convert!;
-    const isRecorded = settings.finished
-      ? (settings.finished.except?.includes(object) ?? false) !== isSwitched
-      : isListed(settings, release) === isSwitched;
+    const isRecorded = isSwitchWanted(settings, object, release.spec.convertedFrom!.lapsedSwitch) === isSwitched;
     if (isRecorded && await this.#hasSettled(root, release, isSwitched)) return {};
     if (settings.finished && !isRecorded && !isSwitched) {
       const command = `convoy switch ${root.metadata.name} --back`;

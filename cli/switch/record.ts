@@ -1,8 +1,9 @@
 /** The state of a switch, which is kept on the other tool's object so that any run can continue or undo it. @module */
+import { SWITCH_RECORD } from "../../shared/api/mod.ts";
 import { keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { SwitchContext } from "./adapter.ts";
 
-export const SWITCH_RECORD = "convoy.kumodo.io/switch";
+export { SWITCH_RECORD };
 
 export interface SwitchRecord<T> {
   /** The Releases that replace the object, as `NAMESPACE/NAME`. */

@@ -1,6 +1,6 @@
 /** Asks whether the other tool has deployed the revision from which a converted Release's objects differ. @module */
 import { parseCommit, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { isManualManager, parseOrigin } from "../../shared/api/state/mod.ts";
+import { DEPLOYER_GROUPS, isManualManager, parseOrigin } from "../../shared/api/state/mod.ts";
 import { asStrings, getField, getString } from "../../shared/base/json_fields/mod.ts";
 import { getLive } from "../../shared/cluster/apply/mod.ts";
 import { getOwner, type Target } from "../../shared/cluster/target/mod.ts";
@@ -8,12 +8,6 @@ import { parseReleaseKey } from "../../shared/hub/mod.ts";
 import { DiscoveryError, type KubeClient, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { EntryDrift } from "./condition.ts";
-
-const GROUPS: ReadonlyMap<string, string> = new Map([
-  ["Application", "argoproj.io"],
-  ["Kustomization", "kustomize.toolkit.fluxcd.io"],
-  ["HelmRelease", "helm.toolkit.fluxcd.io"],
-]);
 
 /** An ApplicationSet reports no revision, and polls Git every three minutes. */
 const GENERATOR_LAG_MS = 300_000;
@@ -39,7 +33,7 @@ export async function isSyncedByTool(
   if (!convertedFrom || !next || !rootKey) return false;
   const isSynced = async (origin: ReturnType<typeof parseOrigin>, ...revisions: string[]): Promise<boolean> => {
     if (origin?.kind === "ApplicationSet") return now > Date.parse(next.time) + GENERATOR_LAG_MS;
-    const group = GROUPS.get(origin?.kind ?? "");
+    const group = DEPLOYER_GROUPS.get(origin?.kind ?? "");
     const resource = group && await target.resourceFor({ group, kind: origin!.kind });
     const live = resource && await getLive(target, resource, origin!, signal);
     return !!live && revisions.every((revision) => reportsSynced(live, revision));

@@ -40,3 +40,6 @@ export const OWNER_LABEL = "convoy.kumodo.io/release-uid";
 export const OWNER_ANNOTATION = "convoy.kumodo.io/release";
 /** Annotation of a converted object: JSON that maps each Secret that it needs on the hub to the other tool's Secret. */
 export const SECRETS_FROM = "convoy.kumodo.io/secrets-from";
+
+/** This annotation of an Argo CD or Flux object says that `convoy switch` has stopped it, and how to undo that. */
+export const SWITCH_RECORD = "convoy.kumodo.io/switch";

@@ -7,7 +7,9 @@ export {
   CONVERTED_LIMITS,
   type ConvertedFrom,
   type ConvertSettings,
+  findSwitchTime,
   formatOrigin,
+  isSwitchWanted,
   type SwitchBlocker,
 } from "./kinds/release_conversion.ts";
 export { type HealthState, type ReleaseStatus, releaseStatus, type ReleaseVersion } from "./kinds/release_status.ts";

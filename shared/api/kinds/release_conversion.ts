@@ -117,7 +117,23 @@ export type ConvertSettings = z.output<typeof convert>;
 export type ConvertedFrom = z.output<typeof convertedFrom>;
 export type SwitchBlocker = NonNullable<ConvertedFrom["blockers"]>[number];
 
-/** Returns `KIND NAMESPACE/NAME`. */
+/** Returns a text such as `HelmRelease media/sonarr`, which is also the form of `convertedFrom.parents`. */
 export function formatOrigin({ kind, namespace, name }: Pick<ConvertedFrom, "kind" | "namespace" | "name">): string {
   return `${kind} ${namespace}/${name}`;
+}
+
+const switchTimes = new WeakMap<ConvertSettings, Map<string, string>>();
+
+/** Returns the time of the object's entry in `switched`, unless that is the time of a switch that has lapsed. */
+export function findSwitchTime(settings: ConvertSettings, key: string, lapsedSwitch?: string): string | undefined {
+  const time = switchTimes
+    .getOrInsertComputed(settings, () => new Map(settings.switched?.map(({ object, time }) => [object, time])))
+    .get(key);
+  return time === lapsedSwitch ? undefined : time;
+}
+
+/** Whether the root's spec wants Convoy to deploy the object. A commit can only hold it. */
+export function isSwitchWanted(settings: ConvertSettings, key: string, lapsedSwitch?: string): boolean {
+  const { finished } = settings;
+  return finished ? !finished.except?.includes(key) : findSwitchTime(settings, key, lapsedSwitch) !== undefined;
 }

@@ -1,5 +1,5 @@
 /** Presents where a converted Release comes from, and its last change. @module */
-import type { ConvertedFrom } from "../kinds/release_conversion.ts";
+import { type ConvertedFrom, formatOrigin } from "../kinds/release_conversion.ts";
 import type { Release } from "../kinds/types.ts";
 
 export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo CD", Flux: "Flux" };
@@ -7,10 +7,12 @@ export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo
 /** The reason of `InSync` while the cluster rejects a manifest that the other tool deploys. */
 export const MANIFEST_REJECTED = "ManifestRejected";
 
-/** Returns a text such as `HelmRelease media/sonarr`, which is also the form of `convertedFrom.parents`. */
-export function formatOrigin({ kind, namespace, name }: ConvertedFrom): string {
-  return `${kind} ${namespace}/${name}`;
-}
+/** The API groups of the tools' objects that deploy, by kind. */
+export const DEPLOYER_GROUPS: ReadonlyMap<string, string> = new Map([
+  ["Application", "argoproj.io"],
+  ["Kustomization", "kustomize.toolkit.fluxcd.io"],
+  ["HelmRelease", "helm.toolkit.fluxcd.io"],
+]);
 
 /** Reverses {@link formatOrigin}. */
 export function parseOrigin(text: string): Pick<ConvertedFrom, "kind" | "namespace" | "name"> | undefined {

@@ -1,4 +1,5 @@
 /** The fields of an Application that `convoy switch` changes, and that its parent therefore has to ignore. @module */
+import { SWITCH_RECORD } from "../../api/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
 import { getObject } from "../../base/json_fields/mod.ts";
 import { STOPPED_DESTINATION } from "./destination.ts";
@@ -7,7 +8,7 @@ import { GROUP } from "./kinds.ts";
 /** Makes the controller ignore the Application's events. Work that it has already queued still runs. */
 export const SKIP_RECONCILE = "argocd.argoproj.io/skip-reconcile";
 export const RESPECT = "RespectIgnoreDifferences=true";
-export const STOP_ANNOTATIONS: readonly string[] = [SKIP_RECONCILE, "convoy.kumodo.io/switch"];
+export const STOP_ANNOTATIONS: readonly string[] = [SKIP_RECONCILE, SWITCH_RECORD];
 export const ANNOTATION_POINTERS: readonly string[] = STOP_ANNOTATIONS
   .map((key) => `/metadata/annotations/${key.replace("/", "~1")}`);
 export const SYNC_POINTERS: readonly string[] = ["/spec/syncPolicy/automated", "/metadata/finalizers"];

@@ -1,5 +1,5 @@
 /** Keeps an earlier Render of a following root, as after a rollback, from undoing or repeating a switch. @module */
-import { formatOrigin, type Release } from "../../../api/mod.ts";
+import { formatOrigin, isSwitchWanted, type Release } from "../../../api/mod.ts";
 import { cloneJson } from "../../../base/json/mod.ts";
 import { getField } from "../../../base/json_fields/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
@@ -10,11 +10,7 @@ export function withCurrentSwitch(object: Unstructured, { render }: Release["spe
     (kind === "ReleaseSet" ? getField(spec, "template", "spec") : spec) as Partial<Release["spec"]> | undefined;
   const { convertedFrom: origin, observeOnly } = (render?.convert && readSpec(object)) ?? {};
   if (!origin) return object;
-  const { finished, switched = [] } = render.convert!;
-  const key = formatOrigin(origin);
-  const isWanted = finished
-    ? !finished.except?.includes(key)
-    : switched.some((entry) => entry.object === key && entry.time !== origin.lapsedSwitch);
+  const isWanted = isSwitchWanted(render.convert!, formatOrigin(origin), origin.lapsedSwitch);
   if (isWanted !== observeOnly || (isWanted && (origin.blockers || origin.error))) return object;
   const copy = cloneJson(object);
   readSpec(copy)!.observeOnly = !isWanted;
