@@ -1,7 +1,8 @@
 /** Lets every command take the name of a ReleaseSet, or of an Argo CD or Flux object, where no Release has it. @module */
 import type { Command } from "commander";
-import { RELEASE_SETS } from "../../shared/api/mod.ts";
+import { formatOrigin, RELEASE_SETS } from "../../shared/api/mod.ts";
 import { readReleaseState, summarizeRelease } from "../../shared/api/state/mod.ts";
+import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { type ConnectOptions, SetNameError, withConnection } from "./connect.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { findKnownName, KnownNameError } from "./known_name.ts";
@@ -57,8 +58,11 @@ export async function replaceKnownName(
   const index = findArgument(command, args, (text) => text === known.text || text.endsWith(`/${known.text}`));
   const names = known.matches.map(({ metadata }) => metadata.name);
   const showsAll = command.name() === "status" && !["json", "yaml"].includes(options.output ?? "");
-  if (index < 0 || (names.length > 1 && !showsAll)) return known;
-  if (!showsAll) printError(`note: using the Release ${names[0]}`);
+  // The Releases of one object, such as an Application with two sources, are switched together.
+  const objects = known.matches.map((one) => `${getOwner(one)?.release} ${formatOrigin(one.spec.convertedFrom!)}`);
+  const count = command.name() === "switch" ? new Set(objects).size : names.length;
+  if (index < 0 || (count > 1 && !showsAll)) return known;
+  if (!showsAll) printError(`note: using the Release${names.length > 1 ? "s" : ""} ${names.join(", ")}`);
   const prefix = args[index]!.slice(0, -known.text.length);
   return args.toSpliced(index, 1, ...names.map((name) => prefix + name));
 }

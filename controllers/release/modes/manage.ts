@@ -9,6 +9,7 @@ import { selectRender } from "../desired/select_render.ts";
 import { findRolloutOrigin } from "../status/rollout_origin.ts";
 import type { Mode } from "./mode.ts";
 import { checkOrderIsPossible } from "../../../shared/release/gates/predecessors.ts";
+import { checkToolIsStopped } from "../../../shared/release/gates/stopped_tool.ts";
 import { awaitSource, checkRollout, needsFullApply } from "../restore/restore.ts";
 import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
 import { storeReviewedRender } from "../next_render.ts";
@@ -52,7 +53,7 @@ export const manageMode: Mode<Subject> = {
       objects: subject.objects,
       target: subject.cluster.target,
     });
-    const hold = invalid ?? await findFirstHold(ctx, ROLLOUT_GATES, subject);
+    const hold = invalid ?? await findFirstHold(ctx, ROLLOUT_GATES, subject) ?? await checkToolIsStopped(ctx);
     if (hold) return hold;
     if (subject.isProvisional && await ctx.renderer.loader.hasNewCapabilities(ctx.release, subject.cluster.target)) {
       throw new NotReadyError("The cluster's capabilities have changed since the chart was rendered", 0);

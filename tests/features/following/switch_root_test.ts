@@ -1,11 +1,15 @@
 /** `convoy switch` for a following root and its applications. */
 import assert from "node:assert/strict";
+import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
+import { RELEASES } from "../../../shared/api/mod.ts";
 import { versioned } from "../../harness/simulated_fleet.ts";
 import { argoObject, REPO_URL } from "../../support/import/argocd.ts";
 import { LOCAL } from "../../support/switch/argocd.ts";
+import type { Files } from "../../support/following/root.ts";
 import { app, testParents } from "../../support/following/simulated_parents.ts";
+import { deploy } from "./observed_children.ts";
 
-const FILES = { ...app("cart", "1"), ...app("pay", "1"), "root/settings.yaml": versioned("settings", "1") };
+const FILES: Files = { ...app("cart", "1"), ...app("pay", "1"), "root/settings.yaml": versioned("settings", "1") };
 const CONTROLLER = JSON.stringify({
   apiVersion: "apps/v1",
   kind: "StatefulSet",
@@ -130,4 +134,54 @@ testParents("the limits of a project need consent", {
   await argo.push(app("cart", "2", { project: "shop" }));
   await argo.fleet.expect({ cart: "2 -" });
   assert.equal((await argo.listWriters())["cart"], "Convoy");
+});
+
+testParents("an Application that its parent creates again holds its Release", FILES, async (argo) => {
+  const { fleet, cluster } = argo;
+  await argo.run("switch c1 --yes");
+  await cluster.delete(APPLICATIONS, { namespace: "argocd", name: "cart" });
+  await argo.sync("root");
+  await argo.commit({ ...app("cart", "2"), ...app("pay", "2") });
+  await fleet.expect({ cart: "1 -", pay: "2 -" }, 40);
+  assert.match(
+    await fleet.output("status cart"),
+    /Cause: +Argo CD deploys Application argocd\/cart again.*"convoy switch cart.c1"/,
+  );
+
+  argo.mayOverlap = true;
+  await argo.run("switch cart --yes");
+  argo.mayOverlap = false;
+  await argo.push(app("cart", "3"));
+  await fleet.expect({ cart: "3 -" });
+  assert.equal((await argo.listWriters())["cart"], "Convoy");
+});
+
+testParents("a Release that returns to Git waits to see whether its object is still stopped", FILES, async (argo) => {
+  const { fleet, cluster } = argo;
+  await argo.run("switch c1 --yes");
+  await cluster.delete(APPLICATIONS, { namespace: "argocd", name: "cart" });
+  const body = { metadata: { annotations: { "convoy.kumodo.io/deletion-policy": "Orphan" } } };
+  await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "cart.c1" }, { type: "merge", body });
+  await fleet.convoy.client.delete(RELEASES, { namespace: "default", name: "cart.c1" });
+  await argo.commit(app("cart", "2"));
+  await fleet.expect({ cart: "1 -" }, 40);
+  assert.match(await fleet.describe(RELEASES, "cart.c1", "Applied"), /is not on the cluster/);
+});
+
+testParents("an Application with two sources is switched by its name", {
+  ...FILES,
+  "root/cart.yaml": JSON.stringify({
+    ...JSON.parse(FILES["root/cart.yaml"]!),
+    spec: {
+      ...JSON.parse(FILES["root/cart.yaml"]!).spec,
+      sources: ["cart/1", "cart/extra"].map((path) => ({ repoURL: REPO_URL, path })),
+    },
+  }),
+  "cart/extra/map.yaml": versioned("extra", "1"),
+}, async (argo) => {
+  await deploy(argo.fleet, "extra", "1");
+  await argo.settle();
+  await argo.run("switch cart --yes");
+  const specs = await argo.root.listSpecs();
+  assert.deepEqual([specs["cart.c1"]!.observeOnly, specs["cart.source-2.c1"]!.observeOnly], [false, false]);
 });

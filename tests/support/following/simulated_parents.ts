@@ -38,6 +38,8 @@ export class SimulatedParents {
   onTick: (() => Promise<void>) | undefined;
   /** The Applications that the imitation never refreshes. */
   readonly stuck = new Set<string>();
+  /** Lets the specs of both tools say that they deploy an application. */
+  mayOverlap = false;
   /** The paths that the last command has written to. */
   writes: string[] = [];
   root!: FollowingRoot;
@@ -117,7 +119,7 @@ export class SimulatedParents {
     }
     for (const { convertedFrom, observeOnly } of Object.values(await this.root?.listSpecs() ?? {})) {
       const { name } = convertedFrom!;
-      assert.ok(observeOnly || writers[name] !== "Argo CD", `both tools deploy ${name}`);
+      assert.ok(observeOnly || this.mayOverlap || writers[name] !== "Argo CD", `both tools deploy ${name}`);
       writers[name] = observeOnly ? writers[name] ?? "none" : "Convoy";
     }
     return writers;
