@@ -117,6 +117,9 @@ function recordSource(
   const { attempted, attemptedGenerators, notes, sourceRender, checkpoint } = outcome;
   if ("next" in outcome) status.next = outcome.next;
   if (sourceRender) status.sourceRender = hasChildren(release, inventory) ? sourceRender : undefined;
+  if (sourceRender && release.spec.convertedFrom && !status.observedSince) {
+    status.admittedGeneration = release.metadata.generation;
+  }
   const warnings = withFailedPolls(notes ?? status.warnings, outcome.failedPolls);
   if (status.warnings || warnings.length > 0) {
     status.warnings = warnings.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));

@@ -197,6 +197,9 @@ export const releaseStatus = z.object({
   clusterIdentity: z.string().optional().describe("Identifies the target cluster that the objects were applied to."),
   appliedOverrides: z.string().optional().describe("Digest of the mutations and the suspension that were applied."),
   appliedGeneration: int(0).optional().describe("Generation that was fully applied. Omitted during an apply."),
+  admittedGeneration: int(0).optional().describe(
+    "For a converted Release, the last generation whose own Render no hold has kept back.",
+  ),
   appliedSettings: z.string().optional().describe("Digest of the spec fields whose change reapplies all objects."),
   applyingGeneration: int(0).optional().describe("During an apply, the generation that the counts in waves refer to."),
   interruptedBy: z.enum(["Suspend", "Retirement", "Remediation"]).optional().describe(

@@ -26,9 +26,12 @@ export function findMilestone(release: Release, other: Release, until: string | 
   return isHeldForHealth ? undefined : "Applied";
 }
 
-/** A commit to the Application's own files needs no sync of its parent. */
-function hasNewSpec({ metadata, status }: Release): boolean {
-  return status?.appliedGeneration !== metadata.generation;
+/**
+ * Whether a converted Release has yet to start the rollout of its spec. A commit to its own files needs no sync of its parent.
+ * `appliedGeneration` does not tell, because a Release that is held maintains its active Render under the new spec.
+ */
+export function hasNewSpec({ metadata, status }: Release): boolean {
+  return status?.admittedGeneration !== metadata.generation;
 }
 
 /** Whether the health of `other` reaches the Release's own parent. That of an ApplicationSet ignores its Applications. */

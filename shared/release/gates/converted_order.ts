@@ -2,6 +2,7 @@
 import { listValueReferences, type Release } from "../../api/mod.ts";
 import {
   findMilestone,
+  hasNewSpec,
   isDeployedByTool,
   isSyncedByReport,
   readReleaseState,
@@ -24,11 +25,8 @@ type Context = Uses<"release" | "status" | "releases" | "peers" | "wallTime">;
  * shows whether their status describes the commit of that spec.
  */
 export async function checkCommitOfSpec(ctx: Context): Promise<Blocked | undefined> {
-  const { release, status, peers } = ctx;
-  // While a new chart is being fetched, the fallback records the generation too.
-  const isApplied = status.appliedGeneration === release.metadata.generation &&
-    findCondition(status.conditions, "Applied")?.status === "True";
-  const isNew = !isApplied && !release.spec.observeOnly;
+  const { release, peers } = ctx;
+  const isNew = hasNewSpec(release) && !release.spec.observeOnly;
   const { dependencies, suppliers } = isNew ? listEarlier(ctx) : NONE;
   if (dependencies.length + suppliers.length === 0) return undefined;
   const root = await peers.readRelease(getOwner(release)?.release);

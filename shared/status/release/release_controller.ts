@@ -54,6 +54,7 @@ const OWNED_FIELDS = [
   "clusterIdentity",
   "appliedOverrides",
   "appliedGeneration",
+  "admittedGeneration",
   "appliedSettings",
   "applyingGeneration",
   "interruptedBy",

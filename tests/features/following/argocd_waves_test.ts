@@ -1,10 +1,9 @@
 /** Sync waves keep their order after a switch, and hold back only what they hold back in Argo CD. */
 import assert from "node:assert/strict";
 import { RELEASES } from "../../../shared/api/mod.ts";
-import { RESTART_MODE } from "../../harness/restarts.ts";
 import { deployment } from "../../harness/manifests.ts";
 import { versioned } from "../../harness/simulated_fleet.ts";
-import { type Files, type Followed, skipFollowing, testFollowing } from "../../support/following/root.ts";
+import { type Files, type Followed, testFollowing } from "../../support/following/root.ts";
 import { application, documents, REPO_URL } from "../../support/import/argocd.ts";
 import { AUTOMATED, LOCAL } from "../../support/switch/argocd.ts";
 
@@ -40,8 +39,7 @@ testFollowing("without a health check, no broken or observing wave holds a later
   await fleet.expect({ db: "2 -", web: "3 -" });
 });
 
-// Known fault: with restarts of the controller, the later Application is not held.
-(RESTART_MODE ? skipFollowing : testFollowing)(
+testFollowing(
   "with a health check, an unhealthy wave holds only a change of a later Application's spec",
   repository(SETTINGS),
   async (root) => {

@@ -1,12 +1,11 @@
 /** What a root deploys, keeps and refuses once the applications of a Flux repository are switched. */
 import assert from "node:assert/strict";
 import { NAMESPACES, RELEASES } from "../../../shared/api/mod.ts";
-import { RESTART_MODE } from "../../harness/restarts.ts";
 import { versioned } from "../../harness/simulated_fleet.ts";
 import { CONFIG_MAPS } from "../../harness/system.ts";
 import { follow } from "../../support/following/conversion.ts";
 import { FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
-import { type Files, skipFollowing, testFollowing } from "../../support/following/root.ts";
+import { type Files, testFollowing } from "../../support/following/root.ts";
 import { documents } from "../../support/import/argocd.ts";
 import {
   CHARTS,
@@ -172,31 +171,26 @@ const inShop = (name: string): Files => ({
   [`${name}/release.yaml`]: fluxChart(name, "1", { targetNamespace: "shop", releaseName: name }),
 });
 
-// Known fault: with restarts of the controller, the confirmed removal does not happen.
-(RESTART_MODE === "before" ? skipFollowing : testFollowing)(
-  "a Namespace in several Kustomizations stays while one has it",
-  FLUX_REPOSITORY,
-  async (root) => {
-    const { fleet } = root;
-    const { client } = fleet.platform.clusters["c1"]!;
-    const list = async (): Promise<string> =>
-      (await client.list(CONFIG_MAPS, { namespace: "shop" })).items.map(({ metadata }) => metadata.name).sort().join();
-    await root.patchConvert({ finished: {} });
-    await root.push({ ...inShop("alerts"), ...inShop("logs"), ...inShop("metrics") });
-    await fleet.until(list, /^alerts,logs,metrics$/);
-    const { uid } = (await client.get(NAMESPACES, { name: "shop" })).metadata;
+testFollowing("a Namespace in several Kustomizations stays while one has it", FLUX_REPOSITORY, async (root) => {
+  const { fleet } = root;
+  const { client } = fleet.platform.clusters["c1"]!;
+  const list = async (): Promise<string> =>
+    (await client.list(CONFIG_MAPS, { namespace: "shop" })).items.map(({ metadata }) => metadata.name).sort().join();
+  await root.patchConvert({ finished: {} });
+  await root.push({ ...inShop("alerts"), ...inShop("logs"), ...inShop("metrics") });
+  await fleet.until(list, /^alerts,logs,metrics$/);
+  const { uid } = (await client.get(NAMESPACES, { name: "shop" })).metadata;
 
-    await root.push({ "alerts/namespace.yaml": undefined });
-    await root.push(Object.fromEntries(Object.keys(inShop("logs")).map((path) => [path, undefined])));
-    await fleet.run(60);
-    await fleet.output("sync c1 --confirm-prune");
-    await fleet.until(list, /^alerts,metrics$/);
-    await fleet.run(60);
-    const { metadata } = await client.get(NAMESPACES, { name: "shop" });
-    assert.deepEqual([metadata.uid, metadata.deletionTimestamp], [uid, undefined]);
-    assert.match(await fleet.describe(RELEASES, "metrics.c1", "Applied"), /^Applied/);
-  },
-);
+  await root.push({ "alerts/namespace.yaml": undefined });
+  await root.push(Object.fromEntries(Object.keys(inShop("logs")).map((path) => [path, undefined])));
+  await fleet.run(60);
+  await fleet.output("sync c1 --confirm-prune");
+  await fleet.until(list, /^alerts,metrics$/);
+  await fleet.run(60);
+  const { metadata } = await client.get(NAMESPACES, { name: "shop" });
+  assert.deepEqual([metadata.uid, metadata.deletionTimestamp], [uid, undefined]);
+  assert.match(await fleet.describe(RELEASES, "metrics.c1", "Applied"), /^Applied/);
+});
 
 testFollowing("a Kustomization that is added suspended deploys nothing", FLUX_REPOSITORY, async (root) => {
   await root.patchConvert({ finished: {} });

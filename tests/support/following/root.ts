@@ -75,6 +75,3 @@ export function testFollowing(name: string, followed: Followed, run: (root: Foll
     true,
   );
 }
-
-/** Like {@link testFollowing}, but reports the test as skipped. */
-export const skipFollowing: typeof testFollowing = (name) => Deno.test.ignore(name, () => {});
