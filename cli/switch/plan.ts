@@ -1,6 +1,7 @@
 /** Combines the parts of Convoy and of the other tool into the plan of a switch. It changes nothing. @module */
 import type { Release } from "../../shared/api/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
+import { getField } from "../../shared/base/json_fields/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { entryId, formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
@@ -10,7 +11,7 @@ import { findFollowingRoot, type RootOptions, RootWriter } from "./following_roo
 import { planObserveOnly } from "./observe_only.ts";
 import { readRecord } from "./record.ts";
 import type { Sites } from "./sites.ts";
-import { hasTakenOver, isObserving, planHandBack, planTakeover, type TakeoverOptions } from "./takeover.ts";
+import { hasTakenOver, isDormant, isObserving, planHandBack, planTakeover, type TakeoverOptions } from "./takeover.ts";
 import { findUnits, type Member, sortUnits, type Unit } from "./units.ts";
 
 export type Action = "Switch" | "Back" | "Finish";
@@ -76,8 +77,10 @@ export class Planner {
     return this.#writers.getOrInsertComputed(keyOf(root), () => new RootWriter(this.api, root, this.options));
   }
 
-  getTakeoverOptions({ deployers }: Unit): TakeoverOptions {
-    return { ...this.options, isResumed: deployers.some(({ deployer }) => readRecord(deployer.object)) };
+  getTakeoverOptions({ deployers, root }: Unit): TakeoverOptions {
+    const objects = deployers.map(({ deployer }) => deployer.object);
+    const isSuspended = root !== undefined && objects.some((object) => getField(object, "spec", "suspend"));
+    return { ...this.options, isResumed: objects.some((object) => readRecord(object)), isSuspended };
   }
 
   async #planChange({ root }: Unit, release: Release, observeOnly: boolean): Promise<Part> {
@@ -210,7 +213,7 @@ function planUnmatched(release: Release, action: Action): UnitPlan {
 function listUnfinished({ deployers }: Unit): string[] {
   return deployers
     .filter(({ deployer, members }) =>
-      readRecord(deployer.object) && members.some(({ release }) => isObserving(release))
+      readRecord(deployer.object) && members.some(({ release }) => isObserving(release) && !isDormant(release))
     )
     .map(({ deployer: { title } }) =>
       `An earlier run for ${title} is unfinished, so neither tool may be updating its objects.`

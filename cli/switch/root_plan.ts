@@ -20,7 +20,7 @@ import {
   type UnitPlan,
 } from "./plan.ts";
 import { readRecord } from "./record.ts";
-import { describeToolInstallation, isObserving, planHandBack, planTakeover } from "./takeover.ts";
+import { describeToolInstallation, isDormant, isObserving, planHandBack, planTakeover } from "./takeover.ts";
 import { mustFollow } from "./units.ts";
 
 /** Its `gitChanges` hold back only the skipped applications. */
@@ -331,7 +331,7 @@ function isObserved({ members }: FollowedUnit): boolean {
 }
 
 function awaitsTakeover({ members }: FollowedUnit): boolean {
-  return members.some(({ release }) => isObserving(release));
+  return members.some(({ release }) => isObserving(release) && !isDormant(release));
 }
 
 function hasSwitched({ members }: FollowedUnit): boolean {

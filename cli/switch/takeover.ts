@@ -39,6 +39,8 @@ const READY_REASONS = ["ObserveOnly", "WaitingForSync", "WaitingForDependency"];
 export interface TakeoverOptions extends RootOptions {
   /** Whether an earlier run has compared the Release, and begun to stop the other tool. */
   isResumed: boolean;
+  /** Whether the object of a following root is suspended, so that a paused Release loses no update by replacing it. */
+  isSuspended: boolean;
 }
 
 /**
@@ -53,13 +55,16 @@ export async function planTakeover(
 ): Promise<Part> {
   const { release } = member;
   const { reason } = options;
-  if (hasTakenOver(release)) return change;
+  if (hasTakenOver(release) || isDormant(release)) return change;
   const rollout = awaitRollout(api, release, reason);
   if (!isObserving(release)) return { ...change, steps: [...change.steps ?? [], rollout] };
   const blockers = await Array.fromAsync(findBlockers(api, member, options));
+  const checked = { ...change, blockers: blockers.length > 0 ? blockers : change.blockers ?? [] };
+  if (release.spec.suspend && options.isSuspended) {
+    return { ...checked, notes: [`Release ${keyOf(release)} is suspended, and takes over when a commit resumes it.`] };
+  }
   return {
-    ...change,
-    blockers: blockers.length > 0 ? blockers : change.blockers ?? [],
+    ...checked,
     notes: [...change.notes ?? [], ...await Array.fromAsync(listEffects(api.client, member, api.clock.now()))],
     checks: [compareAgain(api, release, options)],
     steps: change.gitChanges ? [] : [...change.steps ?? [], rollout],
@@ -107,6 +112,11 @@ export function hasTakenOver(release: Release): boolean {
   return !isObserving(release) && release.status?.history?.at(-1)?.result === "Succeeded";
 }
 
+/** Whether a converted Release is switched, but has been suspended since before its takeover. */
+export function isDormant({ spec, status }: Release): boolean {
+  return spec.convertedFrom !== undefined && spec.suspend && !spec.observeOnly && status?.observedSince !== undefined;
+}
+
 /** Whether the takeover has not started. */
 export function isObserving({ spec, status }: Release): boolean {
   return spec.observeOnly === true || status?.observedSince !== undefined;
@@ -124,6 +134,7 @@ async function* findBlockers(api: ApiConnection, member: Member, options: Takeov
   const cluster = await api.client.get<Cluster>(CLUSTERS, getClusterRef(release));
   const freeze = readFreeze(cluster, api.clock.now());
   if (freeze) yield `${describeFreeze(cluster.metadata.name, freeze)}. Switch when the freeze has ended.`;
+  if (spec.suspend && options.isSuspended) return;
   if (spec.suspend) return yield `${title} is paused. Run "convoy unpause ${name}".`;
   if ((spec.desiredState ?? "Running") !== "Running") {
     return yield `${title} would stop its workloads. Set its spec.desiredState to Running.`;

@@ -161,11 +161,14 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
     "db/all.yaml": config("db", "1"),
     ...application("web", { healthChecks }),
     ...application("cart", { wait: true, dependsOn: [{ name: "db" }] }),
+    ...application("wiki"),
+    "apps/docs.yaml": documents(kustomization("docs")),
+    "docs/all.yaml": config("docs", "1"),
   });
   await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: FLUX } });
   await client.create(FLUX_REPOSITORIES, source("1s"));
   await client.create(KUSTOMIZATIONS, entry);
-  await expect({ web: "1", db: "1", cart: "1" });
+  await expect({ web: "1", db: "1", cart: "1", wiki: "1", docs: "1" });
   await Promise.all([POLICIES, AUTOMATIONS].map(reportReady));
   await system.addCluster("prod", real.kubeconfigText);
   await convoy(`bootstrap --from flux --cluster prod --git ${url}`);
@@ -213,10 +216,15 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
     await settle();
   });
 
-  await step("the root is switched and finished without restarting a Pod", async () => {
+  const suspendIdle = (spec: object): Files =>
+    Object.fromEntries(["wiki", "docs"].map((name) => [`apps/${name}.yaml`, documents(kustomization(name, spec))]));
+
+  await step("the root is switched and finished without restarting a Pod, although Git suspends some", async () => {
+    await push(suspendIdle({ suspend: true }));
+    await settle();
     const pods = await listPods();
     assert.match(await convoySwitch("prod --finish", 1), /can be switched/);
-    await convoySwitch("prod");
+    assert.match(await convoySwitch("prod"), /docs.prod is suspended/);
     await convoySwitch("prod --finish");
     await settle();
     assert.deepEqual(await listPods(), pods);
@@ -232,6 +240,9 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
       ...application("ship"),
       ...without(application("mail")),
       ...policy("2.x"),
+      ...suspendIdle({}),
+      "docs/all.yaml": config("docs", "2"),
+      "wiki/settings.yaml": config("wiki-settings", "2"),
       "cluster/sync.yaml": documents(source("2s"), entry),
     });
     await convoy("sync prod");
@@ -240,6 +251,7 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
       return code === 0 || !await ignoreNotFound(get(CONFIG_MAPS, "mail", "shop"));
     });
     await expect({ web: "5", ship: "1", "ship-settings": "1", mail: undefined, "mail-settings": undefined, cart: "1" });
+    await expect({ docs: "2", "wiki-settings": "2" });
     await until(
       "the policy",
       async () => getField(await get(POLICIES, "app"), "spec", "policy", "semver", "range") === "2.x",
@@ -255,8 +267,14 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
     const pods = await listPods();
     await convoySwitch("prod --back");
     assert.deepEqual(await listPods(), pods);
-    await push({ ...chart("web", "6"), ...chart("ship", "2"), "db/all.yaml": config("db", "6") });
-    await expect({ web: "6", ship: "2", db: "6", mail: undefined });
+    await push({
+      ...chart("web", "6"),
+      ...chart("ship", "2"),
+      ...chart("wiki", "2"),
+      "db/all.yaml": config("db", "6"),
+      "docs/all.yaml": config("docs", "3"),
+    });
+    await expect({ web: "6", ship: "2", wiki: "2", db: "6", docs: "3", mail: undefined });
     assert.ok((await listReleases()).every(({ spec }) => spec.observeOnly || !spec.convertedFrom));
   });
 
@@ -271,6 +289,20 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
     await expect({ db: "6" });
     await push({ "apps/db.yaml": documents(kustomization("db")) });
     await expect({ db: "7" });
+  });
+
+  await step("a Release stops applying when someone resumes its Kustomization", async () => {
+    await settle();
+    await convoySwitch("docs.prod");
+    const body = { spec: { suspend: false } };
+    await client.patch(KUSTOMIZATIONS, { namespace: FLUX, name: "docs" }, { type: "merge", body });
+    await repository.commit({ "docs/all.yaml": config("docs", "4") });
+    await convoy("sync prod");
+    await until("a held Release", async () => hasCondition(await system.release("docs.prod"), "Applied", "False"));
+    await expect({ docs: "3" });
+    await convoySwitch("docs.prod");
+    await expect({ docs: "4" });
+    await push({ "docs/all.yaml": config("docs", "5") });
   });
 
   await step("removing a switched application's folder while its parent runs spares its neighbors", async () => {
