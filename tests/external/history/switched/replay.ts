@@ -158,10 +158,12 @@ class Replay {
       await this.getConvoy().push(step);
       // A refused application is retried for minutes, as in Argo CD. The next commits arrive meanwhile.
       const seconds = changed.some((name) => this.#problems.has(name)) ? SECONDS.refused : SECONDS.commit;
-      const failures: string[] = [];
-      for (const { sha } of step.commits) {
-        const { code, err } = await this.#run("wait", ROOT, "--revision", sha, `--timeout=${seconds}`);
-        if (code !== 0) failures.push(err.split("\n").at(-1)!);
+      const removed = changed.filter((name) => !this.#fleet.has(name));
+      let failures = await this.#waitForCommits(step, seconds);
+      if (removed.length > 0 && failures.some((one) => one.includes("--confirm-prune"))) {
+        this.#log(`Confirming the removal of ${formatList(removed)}`);
+        await this.#require("sync", ROOT, "--confirm-prune", "--wait", `--timeout=${seconds}`);
+        failures = await this.#waitForCommits(step, seconds);
       }
       const deploying = await this.#listDeploying();
       const own = changed.filter((name) => deploying.includes(name));
@@ -189,6 +191,16 @@ class Replay {
         `hooks, and has ${memory.toFixed(0)} MiB. The API server refuses ${formatList([...this.#problems.keys()])}.`,
     );
     this.#log(`Convoy made ${this.#mistakes} mistakes.`);
+  }
+
+  /** Returns the errors. */
+  async #waitForCommits({ commits }: Step, seconds: number): Promise<string[]> {
+    const failures: string[] = [];
+    for (const { sha } of commits) {
+      const { code, err } = await this.#run("wait", ROOT, "--revision", sha, `--timeout=${seconds}`);
+      if (code !== 0) failures.push(err.split("\n").at(-1)!);
+    }
+    return failures;
   }
 
   /** The last step only restores the tag. */
