@@ -177,14 +177,14 @@ testFollowing("a Namespace in several Kustomizations stays while one has it", FL
   const list = async (): Promise<string> =>
     (await client.list(CONFIG_MAPS, { namespace: "shop" })).items.map(({ metadata }) => metadata.name).sort().join();
   await root.patchConvert({ finished: {} });
+  const body = { spec: { hub: { maxDelete: 2 } } };
+  await fleet.convoy.client.patch(RELEASES, { namespace: "default", name: "c1" }, { type: "merge", body });
   await root.push({ ...inShop("alerts"), ...inShop("logs"), ...inShop("metrics") });
   await fleet.until(list, /^alerts,logs,metrics$/);
   const { uid } = (await client.get(NAMESPACES, { name: "shop" })).metadata;
 
   await root.push({ "alerts/namespace.yaml": undefined });
   await root.push(Object.fromEntries(Object.keys(inShop("logs")).map((path) => [path, undefined])));
-  await fleet.run(60);
-  await fleet.output("sync c1 --confirm-prune");
   await fleet.until(list, /^alerts,metrics$/);
   await fleet.run(60);
   const { metadata } = await client.get(NAMESPACES, { name: "shop" });
