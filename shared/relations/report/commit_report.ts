@@ -143,10 +143,10 @@ async function listApplications(scopes: ReadonlyMap<CommitScope, Application[]>)
   return [...removed, ...groups.map(([owner, own]) => describeApplication(own[0]!.scope, owner, own))];
 }
 
-/** Lists the applications that the commit has removed from a following root. */
+/** Lists the applications that the commit has removed from a root that only observes. Another root reports its own prune. */
 function listRemoved({ changes, age }: CommitScope, root: Release): CommitApplication[] {
   const { convert } = root.spec.render;
-  if (!convert) return [];
+  if (!convert || convert.finished || convert.switched?.length) return [];
   const message = `The commit removes it. Whether its objects are deleted is up to ${TOOL_NAMES[convert.tool]}`;
   return changes!.getLog(root).listRemoved(age!).filter(isChildId).map((id) => {
     const { namespace = "", name } = parseEntryId(id);

@@ -2,7 +2,7 @@
 import { type ConvertedFrom, formatOrigin, type Release, RELEASES } from "../../api/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, keyOf } from "../../kube/client/mod.ts";
-import { entryId, type ManagedEntry } from "../../status/inventory/mod.ts";
+import { entryId, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { isOrphaned } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import { readPeersOf } from "../peers/stored_peers.ts";
@@ -25,13 +25,14 @@ export function isKeptByTool({ spec }: Pick<Release, "spec">, remaining: readonl
 
 /** Returns the removals that delete nothing on a cluster, and those that wait for a manifest that was rejected. */
 export async function decideConvertedChildren(
-  ctx: Uses<"release" | "peers" | "client" | "objects">,
+  ctx: Uses<"release" | "peers" | "client" | "objects" | "inventory">,
   stale: readonly ManagedEntry[],
 ): Promise<ChangeSet> {
   const { release: root, client, objects } = ctx;
   const changes: ChangeSet = new Map();
   if (!root.spec.render.convert) return changes;
   const remaining = objects.filter(({ kind }) => kind === "Release") as unknown as Release[];
+  const listed = new Set(managedEntries(ctx.inventory()).map(entryId));
   for (const entry of stale.filter(({ kind }) => kind === "Release")) {
     const release = await ifReadable(client.get<Release>(RELEASES, entry));
     if (!release || getOwner(release)?.release !== keyOf(root)) continue;
@@ -43,6 +44,11 @@ export async function decideConvertedChildren(
     for (const successor of remaining.filter((one) => isSameApplication(one, release))) {
       const live = await ifReadable(client.get<Release>(RELEASES, { ...entry, name: successor.metadata.name }));
       if (live && getOwner(live)?.release === keyOf(root)) continue;
+      // The inventory lists a Release before it is applied, so this is a plan. It shows the child's deletions separately.
+      if (!live && !listed.has(entryId({ ...entry, name: successor.metadata.name }))) {
+        changes.getOrInsert(entry, { action: "Delete", keepsObjects: true });
+        continue;
+      }
       const message = `waits until Release ${successor.metadata.name} is applied, which may take over its objects`;
       changes.set(entry, { action: "Wait", reason: "Claimed", message });
     }

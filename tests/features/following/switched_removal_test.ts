@@ -1,6 +1,7 @@
 /** What removals, renames and moves do to applications that are switched. */
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, RELEASES } from "../../../shared/api/mod.ts";
+import { formatPlanText } from "../../../shared/api/plan/mod.ts";
 import { versioned } from "../../harness/simulated_fleet.ts";
 import { argoApp, argoFolders, FINALIZED } from "../../support/following/folders.ts";
 import { FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
@@ -25,7 +26,7 @@ testFollowing("only a removal that uninstalls waits for a confirmation", SHOP, a
   const { fleet } = root;
   await root.push(argoApp("pay", "pay", {}));
   await root.recordSwitched(CART, PAY);
-  await fleet.commit({
+  const removal = await fleet.commit({
     "root/cart.yaml": undefined,
     "root/pay.yaml": undefined,
     "root/ship.yaml": undefined,
@@ -35,6 +36,9 @@ testFollowing("only a removal that uninstalls waits for a confirmation", SHOP, a
   await fleet.until(() => listNames(root), /^cart.c1 mail.c1$/);
   await fleet.until(() => fleet.describe(RELEASES, "c1", "Applied"), /^PruneBlocked: .* 1 object in the hub.*cart.c1/);
   await fleet.expect({ cart: "1 -", pay: "1 -" }, 10);
+  const report = await fleet.output(`status --revision ${removal}`);
+  assert.match(report, /--confirm-prune/);
+  assert.doesNotMatch(report, /up to Argo CD/);
   await fleet.cli("sync", "c1", "--confirm-prune");
   await fleet.expect({ cart: "- -", pay: "1 -" });
 });
@@ -91,22 +95,32 @@ testFollowing("a renamed application is left to the other tool with its objects"
   await root.recordSwitched(CART);
   const uid = await readUid(root, "cart");
   const rename = { "root/cart.yaml": undefined, ...argoApp("basket", "cart") };
-  assert.doesNotMatch(JSON.stringify(await fleet.plan(rename)), /"Delete"|confirm-prune/);
+  assert.doesNotMatch(formatPlanText(await fleet.plan(rename)), /are deleted|confirm-prune|waits/);
   await fleet.commit(rename);
   await fleet.until(() => listNames(root), /^basket.c1 pay.c1 ship.c1$/);
   assert.equal(await readUid(root, "cart"), uid);
 });
 
-testFollowing("a rename after the finish hands the objects over", SHOP, async (root) => {
-  const { fleet } = root;
-  await root.patchConvert({ finished: {} });
-  const uid = await readUid(root, "cart");
-  await fleet.commit({ "root/cart.yaml": undefined, ...argoApp("basket", "cart") });
-  await fleet.until(() => listNames(root), /^basket.c1 pay.c1 ship.c1$/);
-  await root.push({ "cart/app.yaml": versioned("cart", "2") });
-  await fleet.expect({ cart: "2 -" });
-  assert.equal(await readUid(root, "cart"), uid);
-});
+for (const metadata of [FINALIZED, {}]) {
+  const title = `a rename after the finish hands the objects over, ${
+    metadata === FINALIZED ? "with" : "without"
+  } a finalizer`;
+  testFollowing(title, { ...SHOP, files: { ...SHOP.files, ...argoApp("cart", "cart", metadata) } }, async (root) => {
+    const { fleet } = root;
+    await root.patchConvert({ finished: {} });
+    const uid = await readUid(root, "cart");
+    const rename = { "root/cart.yaml": undefined, ...argoApp("basket", "cart", metadata) };
+    assert.doesNotMatch(
+      formatPlanText(await fleet.plan(rename)),
+      /Rejected|belongs to|waits|are deleted|confirm-prune/,
+    );
+    await fleet.commit(rename);
+    await fleet.until(() => listNames(root), /^basket.c1 pay.c1 ship.c1$/);
+    await root.push({ "cart/app.yaml": versioned("cart", "2") });
+    await fleet.expect({ cart: "2 -" });
+    assert.equal(await readUid(root, "cart"), uid);
+  });
+}
 
 testFollowing("an object that moves stays, and one that is removed goes", SHOP, async (root) => {
   const { fleet } = root;
