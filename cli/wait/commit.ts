@@ -36,6 +36,7 @@ import {
   type StandInAnswer,
   type StandInQuery,
 } from "../../shared/relations/mod.ts";
+import { rejectKnownName } from "../common/known_name.ts";
 import { poll, type PollOptions } from "./poll.ts";
 
 /** A wait uses at most a fifth of the API server's time, however large the fleet is. */
@@ -95,7 +96,10 @@ export async function awaitCreation<T extends Application>(
 ): Promise<T> {
   const { revision = "" } = options;
   if (!isHash(revision)) return await client.get<T>(resource, key);
-  return await ignoreNotFound(client.get<T>(resource, key)) ?? await poll<T>(async (signal) => {
+  const existing = await ignoreNotFound(client.get<T>(resource, key));
+  if (existing) return existing;
+  if (resource === RELEASES) await rejectKnownName({ client, namespace: key.namespace! }, key.name);
+  return await poll<T>(async (signal) => {
     const query = { fieldSelector: "spec.hub.scope!=", signal };
     const list = await ignoreForbidden(client.list<Release>(RELEASES, query)) ??
       await ignoreForbidden(client.list<Release>(RELEASES, { ...query, namespace: key.namespace! }));

@@ -146,3 +146,12 @@ Deno.test("the controllers of Argo CD and Flux are told from their namesakes", (
     );
   }
 });
+
+testFollowing("a wait knows an application by its name while its root is behind", SHOP, async (root) => {
+  const { fleet } = root;
+  await root.recordSwitched(CART);
+  await fleet.applyRelease("mail.c1", "c2", { source: { git: { repository: "apps", path: "ship" } } });
+  const commit = await fleet.commit({ ...argoApp("mail", "pay"), ...content("cart", "2") });
+  await fleet.expect({ cart: "2 -" });
+  assert.match(await fleet.output(`wait cart --revision ${commit} --timeout 1`), /"cart.c1" rolled out/);
+});
