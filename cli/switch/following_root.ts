@@ -9,29 +9,19 @@ import {
   type Release,
   RELEASES,
 } from "../../shared/api/mod.ts";
-import { activePin } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { getField } from "../../shared/base/json_fields/mod.ts";
 import { rfc3339, Semaphore } from "../../shared/base/runtime/mod.ts";
-import { getOwner } from "../../shared/cluster/target/mod.ts";
-import { parseReleaseKey } from "../../shared/hub/mod.ts";
-import { ignoreNotFound, keyOf, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
+import { keyOf, StatusError } from "../../shared/kube/client/mod.ts";
 import type { Progress } from "../../shared/relations/mod.ts";
 import { readRender } from "../commands/common/preview/compare.ts";
 import type { ApiConnection } from "../common/connect.ts";
+import { isHeld } from "../wait/conversion.ts";
 import type { Part, Step } from "./adapter.ts";
 
 export interface RootOptions {
   reason?: string | undefined;
   ignoreRestrictions?: boolean | undefined;
-}
-
-/** Returns the root whose conversion the Release is. */
-export async function findFollowingRoot(hub: KubeClient, release: Release): Promise<Release | undefined> {
-  const owner = release.spec.convertedFrom && getOwner(release);
-  const key = owner && parseReleaseKey(owner.release);
-  const root = key && await ignoreNotFound(hub.get<Release>(RELEASES, key));
-  return root?.spec.render.convert ? root : undefined;
 }
 
 /** Whether `switched` has an entry for the Release that still counts. */
@@ -156,7 +146,7 @@ export class RootWriter {
   async #findBlockers(): Promise<string[]> {
     const { root } = this;
     const title = `Release ${keyOf(root)}`;
-    if (root.spec.suspend || activePin(root) || root.spec.syncPolicy === "Manual") {
+    if (isHeld(root)) {
       return [`${title} is paused, pinned or synced manually, so it would not update its Releases.`];
     }
     try {

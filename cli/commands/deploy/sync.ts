@@ -20,6 +20,7 @@ import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../../set/selection.ts";
 import { resolveRenderCommit } from "../../wait/commit.ts";
+import { RootFetcher } from "./root_sync.ts";
 import { MemberFetcher, syncRepositories, syncSets } from "./set_sync.ts";
 import { formatTargetTitle, runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../../common/targets.ts";
@@ -100,10 +101,18 @@ export function addSync(program: Command, io: CommandIo): void {
       const fetchesNewest = options.fetch && options.revision === undefined && !prunes;
       await withConnection(options, io.clock, (api) => {
         const members = new MemberFetcher(api.client);
+        const context = { clock: api.clock, startedAt: api.clock.monotonic(), report: io.printError };
+        const roots = new RootFetcher(api, options.wait ? toWaitOptions(options, context, io) : undefined);
         return runTargetAction<Release>(api, selection, {
           format,
           io,
           async request(target) {
+            const prefix = isSingleName(selection) ? "" : `${formatTargetTitle(target, selection)}: `;
+            if (fetchesNewest && !options.dryRun && !await roots.fetchFor(target)) {
+              io.printError(
+                `warning: ${prefix}the repository of its root is not fetched, so its spec may be out of date`,
+              );
+            }
             const revision = await selectRevision(api.client, target, options);
             revisions.set(keyOf({ metadata: target }), revision);
             const body = prunes
@@ -122,7 +131,6 @@ export function addSync(program: Command, io: CommandIo): void {
               options,
               io.printError,
             );
-            const prefix = isSingleName(selection) ? "" : `${formatTargetTitle(target, selection)}: `;
             for (const warning of warningsFor(requested, revision)) io.printError(`warning: ${prefix}${warning}`);
             if (options.dryRun && format === "name") await printRequestPreview(api, requested, io);
             if (options.dryRun && pendingFetchRequest(requested)) {

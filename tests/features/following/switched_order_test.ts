@@ -1,6 +1,6 @@
 /** A chart from a registry is not upgraded ahead of the rest of its commit. */
 import assert from "node:assert/strict";
-import { CONFIG_MAPS, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { CONFIG_MAPS, GIT_REPOSITORIES, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { FLUX_REPOSITORY } from "../../support/following/repositories.ts";
 import { type Files, FollowingRoot } from "../../support/following/root.ts";
@@ -119,4 +119,14 @@ testOrder("a folder waits for the other tool too", async (root, fleet) => {
   await fleet.expect({ api: "2 -" });
   await root.push(content("api", "3"));
   assert.equal(await fleet.read("api"), "3 -");
+});
+
+testOrder("the sync of a chart waits for the version that Git has now", async (root, fleet) => {
+  await root.patchConvert({ finished: {} });
+  await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "1h" } });
+  await fleet.run(10);
+  await fleet.commit({ ...chart(2), ...values(2) });
+  const sync = fleet.begin("sync cart.default.c1 --wait");
+  await fleet.until(() => Promise.resolve(sync.output ?? ""), /revision: 2\.0\.0/);
+  await fleet.expect({ cart: "2 set -" });
 });
