@@ -15,6 +15,7 @@ import {
   type SelectOptions,
 } from "../common/targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
+import { catchUp } from "./catch_up.ts";
 import { formatPlan, formatRootPlan, toReport } from "./format_plan.ts";
 import { type Action, createSwitchPlan, type Plan, Planner } from "./plan.ts";
 import { createRootPlan, type RootPlan } from "./root_plan.ts";
@@ -85,6 +86,9 @@ async function runSwitch(args: string[], options: Options, io: CommandIo): Promi
   await withConnection(options, io.clock, async (api) => {
     using sites = new Sites(api, options);
     const plans: (Plan | RootPlan)[] = [];
+    if (!options.dryRun && action !== "Back") {
+      await catchUp(api, await readReleases(api, selection), { timeoutMs, report: io.printError });
+    }
     try {
       while (true) {
         const plan = await createPlan(new Planner(api, sites, options), await readReleases(api, selection), action);

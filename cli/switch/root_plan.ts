@@ -7,6 +7,7 @@ import { keyOf } from "../../shared/kube/client/mod.ts";
 import { entryId } from "../../shared/status/inventory/mod.ts";
 import { formatError } from "../common/format_error.ts";
 import type { Step } from "./adapter.ts";
+import { isBeingDeployed } from "./catch_up.ts";
 import { type FollowedTree, type FollowedUnit, isChildOf, readFollowedTree } from "./followed_tree.ts";
 import { isListed, type RootWriter } from "./following_root.ts";
 import {
@@ -121,6 +122,18 @@ async function planFinish(context: Context): Promise<Partial<RootPlan>> {
     };
   }
   const { chosen, dropped } = await choose(live, (unit, all) => planStop(unit, [...parents, ...all]));
+  const busy = [...dropped.keys()].filter(({ members }) =>
+    members.some(({ release }) => isBeingDeployed(release, planner.api.clock.now()))
+  );
+  if (busy.length > 0 && !hasBegunFinish(context)) {
+    return {
+      blockers: [
+        `${tool} has yet to deploy a recent commit to these applications: ${
+          formatNames(busy.map(({ title }) => title), 10)
+        }. When it has, run "convoy switch ${root.metadata.name}", and finish again.`,
+      ],
+    };
+  }
   const along = [...chosen.keys()].filter((unit) => awaitsTakeover(unit) || !isStopped(unit));
   const absent = [...context.parents, ...applications].filter((unit) => !exists(unit));
   const idle: FollowedUnit[] = [];

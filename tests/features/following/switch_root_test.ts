@@ -1,7 +1,7 @@
 /** `convoy switch` for a following root and its applications. */
 import assert from "node:assert/strict";
 import { APPLICATIONS } from "../../../cli/switch/argocd/application.ts";
-import { RELEASES } from "../../../shared/api/mod.ts";
+import { GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { versioned } from "../../harness/simulated_fleet.ts";
 import { argoObject, REPO_URL } from "../../support/import/argocd.ts";
 import { LOCAL } from "../../support/switch/argocd.ts";
@@ -184,4 +184,21 @@ testParents("an Application with two sources is switched by its name", {
   await argo.run("switch cart --yes");
   const specs = await argo.root.listSpecs();
   assert.deepEqual([specs["cart.c1"]!.observeOnly, specs["cart.source-2.c1"]!.observeOnly], [false, false]);
+});
+
+testParents("an application with recent commits is neither skipped nor left behind", FILES, async (argo) => {
+  const { fleet } = argo;
+  await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "1h" } });
+  await fleet.run(10);
+  // Argo CD is ahead of Convoy for `cart`, and behind it for `pay`.
+  argo.stuck.add("pay");
+  await argo.push({ ...app("cart", "2"), ...app("pay", "2") });
+  await argo.run("switch c1 --yes");
+  assert.deepEqual(await argo.listWriters(), { root: "Argo CD", cart: "Convoy", pay: "Argo CD" });
+  assert.match(await argo.run("switch c1 --finish --yes", 1), /yet to deploy a recent commit .*argocd\/pay/);
+  await fleet.run(600);
+  assert.match(
+    await argo.run("switch c1 --finish --yes"),
+    /no longer get their specs from Git: Application argocd\/pay/,
+  );
 });
