@@ -130,7 +130,7 @@ export const REVIEWS: Record<string, Action> = {
       const command = awaitsSync ? "sync" : paused !== undefined ? "unpause" : pin && "unpin";
       // A dry run does not show what the Release's set does afterwards.
       const words = dry && command && !release.app.has("set")
-        ? [command, "--dry-run"]
+        ? [command, "--dry-run", ...awaitsSync && renderRef ? ["--revision", renderRef] : []]
         : ["diff", ...awaitsSync ? [] : ["--from", "live", "--revision", "next"]];
       const preview = await runPreview(world, release, words);
       if (awaitsSync) await sync(world, release, ["pending"]);
