@@ -1,10 +1,11 @@
 /** Brings the newest commit to the Releases of a following root, whose specs come from that commit. @module */
 import { GIT_REPOSITORIES, type GitRepository, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { activePin, readReleaseState } from "../../shared/api/state/mod.ts";
-import { getOwner } from "../../shared/cluster/target/mod.ts";
+import { activePin, describeConversionError, readReleaseState, withholdsSpec } from "../../shared/api/state/mod.ts";
+import { getOwner, OWNER_LABEL } from "../../shared/cluster/target/mod.ts";
 import { parseReleaseKey } from "../../shared/hub/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { isApplyingChildren } from "../../shared/release/common/mod.ts";
+import { listAll } from "../common/list_all.ts";
 import { waitForFetch } from "./fetch.ts";
 import { poll, rereadRelease, type WaitOptions } from "./poll.ts";
 
@@ -44,4 +45,18 @@ export async function waitForConversion(
       ? { done: true }
       : { pending: `Release ${root.metadata.name} has not converted the newest commit yet` };
   }, { ...options, timeoutMessage: `Release "${root.metadata.name}" did not convert the newest commit` });
+}
+
+/** Returns the Release that reports why a parent of this switched one cannot be built. This one then has an earlier spec. */
+export async function findBrokenParent(client: KubeClient, release: Release): Promise<Release | undefined> {
+  const owner = release.spec.convertedFrom?.parents && !release.spec.observeOnly && getOwner(release);
+  if (!owner) return undefined;
+  const query = { namespace: release.metadata.namespace!, labelSelector: `${OWNER_LABEL}=${owner.uid}` };
+  for await (const other of listAll<Release>(client, RELEASES, query)) {
+    if (withholdsSpec(other, release)) return other;
+  }
+}
+
+export function describeBrokenParent({ metadata }: Release, parent: Release): string {
+  return `Release "${metadata.name}" has the spec of an earlier commit: ${describeConversionError(parent)}`;
 }

@@ -87,9 +87,7 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
       result = { state: "Waiting", message: `${title} has just changed` };
     }
     const isParent = !isSet(application) && application.spec.hub !== undefined;
-    const tool = isSet(application)
-      ? undefined
-      : (isDeployedByTool(application) ? application.spec.convertedFrom : application.spec.render.convert)?.tool;
+    const tool = isSet(application) ? undefined : findDeployingTool(application);
     rows.push({
       ...result,
       ...tool && { deployedBy: TOOL_NAMES[tool] },
@@ -102,6 +100,13 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
   }
   if (describeParents(view) !== family.parents) return undefined;
   return [...rows, ...listRemoved(scope, family, only)];
+}
+
+/** A following root counts as its tool's until the finish. */
+function findDeployingTool(release: Release): keyof typeof TOOL_NAMES | undefined {
+  const { convertedFrom, render: { convert } } = release.spec;
+  if (isDeployedByTool(release)) return convertedFrom!.tool;
+  return convert?.finished ? undefined : convert?.tool;
 }
 
 function readResult(

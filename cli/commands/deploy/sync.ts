@@ -24,6 +24,7 @@ import { RootFetcher } from "./root_sync.ts";
 import { MemberFetcher, syncRepositories, syncSets } from "./set_sync.ts";
 import { formatTargetTitle, runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { describeBrokenParent, findBrokenParent } from "../../wait/conversion.ts";
 import { isMovingName } from "../../wait/revision.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
 import { readSources } from "../../wait/sources.ts";
@@ -31,7 +32,7 @@ import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from 
 import { addOverrideOption } from "../common/freeze.ts";
 import { printRequestPreview } from "../common/preview/preview_request.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "../common/shared.ts";
-import { keyOf, type KubeClient, type ObjectKey } from "../../../shared/kube/client/mod.ts";
+import { ignoreForbidden, keyOf, type KubeClient, type ObjectKey } from "../../../shared/kube/client/mod.ts";
 
 interface SyncOptions extends ChangeOptions, SelectOptions, StepOptions {
   output: string;
@@ -161,6 +162,13 @@ export function addSync(program: Command, io: CommandIo): void {
             const removal = options.confirmPrune && findRemovingCommit(requested);
             // The other children of a parent have no part in the result.
             if (removal) return await waitForRollout(api.client, requested, { ...polling, revision: removal });
+            const parent = fetchesNewest && await ignoreForbidden(findBrokenParent(api.client, requested));
+            if (parent) {
+              const command = `convoy wait ${requested.metadata.name} --revision COMMIT`;
+              throw new Error(
+                `${describeBrokenParent(requested, parent)}. For a commit to its own files, run "${command}"`,
+              );
+            }
             return await waitForRollout(api.client, await members.wait(requested, polling), {
               ...polling,
               revision: revisions.get(keyOf(requested)),

@@ -1,10 +1,12 @@
 import type { Command } from "commander";
-import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
-import { hasReason, keyOf } from "../../../shared/kube/client/mod.ts";
+import { isHash, MIN_HASH_LENGTH, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { hasReason, ignoreForbidden, keyOf } from "../../../shared/kube/client/mod.ts";
 import { TOOL_NAMES } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { describeCurrentProblem } from "../../../shared/relations/mod.ts";
-import { type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { fetchCommitReport } from "../../explain/commits.ts";
+import { describeBrokenParent, findBrokenParent } from "../../wait/conversion.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { requestSetSync } from "../../set/client.ts";
@@ -85,6 +87,7 @@ export function addWait(program: Command, io: CommandIo): void {
                 onProgress: (message) => context.report(`waiting: ${message}`),
                 onEarlierResult: (carriedBy) => earlier.set(keyOf(release), carriedBy),
               });
+              await checkParent(api, done, revision, context.report);
               // After the other commands, InSync may still describe the drift that they have just corrected.
               const drift = describeCurrentProblem(done, "InSync");
               if (drift) context.report(`warning: ${drift}`);
@@ -99,7 +102,7 @@ export function addWait(program: Command, io: CommandIo): void {
               const isOther = isBehind || (earlier.has(keyOf(release)) && !spec.hub);
               const rolledOut = carriedBy ?? ((isOther && revision) || status!.source?.revision);
               const { convert } = spec.render;
-              const result = convert
+              const result = convert && !convert.finished
                 ? `converted; ${TOOL_NAMES[convert.tool]} deploys the applications that it observes`
                 : `rolled out${suffix}`;
               return [`${title} ${result}`, `revision: ${rolledOut}`, ...lines].join("\n");
@@ -146,4 +149,19 @@ function waitForSets(
       };
     },
   );
+}
+
+/** @throws Error if the commit changes a parent that cannot be built, and so may not have reached the switched Release */
+async function checkParent(
+  api: ApiConnection,
+  release: Release,
+  revision: string | undefined,
+  report: (text: string) => void,
+): Promise<void> {
+  const parent = await ignoreForbidden(findBrokenParent(api.client, release));
+  if (!parent) return;
+  const answer = revision && isHash(revision) ? await fetchCommitReport(api, revision) : undefined;
+  const message = describeBrokenParent(release, parent);
+  if (answer?.applications.some((metadata) => keyOf({ metadata }) === keyOf(parent))) throw new Error(message);
+  report(`warning: ${message}`);
 }

@@ -1,6 +1,7 @@
 /** Presents where a converted Release comes from, and its last change. @module */
 import { type ConvertedFrom, formatOrigin } from "../kinds/release_conversion.ts";
 import type { Release } from "../kinds/types.ts";
+import { OWNER_LABEL } from "../metadata_keys.ts";
 
 export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo CD", Flux: "Flux" };
 
@@ -52,4 +53,12 @@ export function readLastChange({ status }: Release): LastChange | undefined {
   return isRequest || !commit
     ? { time: last.startedAt, author: isRequest ? last.by : undefined, subject: last.trigger }
     : { time: last.startedAt, revision, ...commit };
+}
+
+/** Whether one Release reports that a parent cannot be built, so that the other, which Convoy deploys, keeps an old spec. */
+export function withholdsSpec(failing: Release, switched: Release): boolean {
+  const { convertedFrom } = failing.spec;
+  return convertedFrom?.error !== undefined && !switched.spec.observeOnly &&
+    failing.metadata.labels?.[OWNER_LABEL] === switched.metadata.labels?.[OWNER_LABEL] &&
+    switched.spec.convertedFrom?.parents?.includes(formatOrigin(convertedFrom)) === true;
 }

@@ -206,7 +206,12 @@ function describeApplication(
     if (cause) return { ...common, ...cause, clusters: clusters.map(({ problem: _, ...place }) => place) };
     const observation = explainHolds(readReleaseState(application as Release)).find(({ hold }) => hold === "Observed");
     const message = shortenCause(row.message) || observation?.message;
-    return { ...common, undo: undefined, message: message ?? `It is converted, and ${row.deployedBy} deploys it` };
+    const subject = row.isParent ? "the applications that are not switched" : "it";
+    return {
+      ...common,
+      undo: undefined,
+      message: message ?? `It is converted, and ${row.deployedBy} deploys ${subject}`,
+    };
   }
   // The application's own state is that of a later commit by now.
   if (row.state === "Superseded" || row.isFinal || (row.isParent && row.state === "Failed")) {

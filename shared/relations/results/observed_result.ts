@@ -5,7 +5,7 @@
  */
 import type { Attempt } from "../../api/history/mod.ts";
 import type { Release } from "../../api/mod.ts";
-import { describeConversionError, parseAwaitedParent, readReleaseState } from "../../api/state/mod.ts";
+import { describeConversionError, parseAwaitedParent, readReleaseState, withholdsSpec } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { getSourceObject } from "../../hub/source_use/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
@@ -26,6 +26,11 @@ export function readObservedResult(scope: CommitScope, release: Release): Commit
     }
     if (attempts.some(({ results }) => results[0] === "Observed")) return SUCCEEDED;
   }
+  // No other tool deploys the commit to the switched applications below it.
+  const error = describeConversionError(release);
+  if (error !== undefined && [...scope.view.releases.list()].some((other) => withholdsSpec(release, other))) {
+    return { state: "Failed", message: `${title} cannot pass the revision on: ${error}`, cause: error };
+  }
   const { reason = "Progressing", message = "its spec is not reconciled yet" } =
     readReleaseState(release).conditions.Applied.current ?? {};
   const behind = scope.listInputs(release).filter(({ kind, selected }) =>
@@ -38,7 +43,7 @@ export function readObservedResult(scope: CommitScope, release: Release): Commit
     : (reason === "Progressing" && !getSourceObject(scope.view, release)?.spec.suspend) ||
       isWorking(scope.view.releases.get(parseAwaitedParent(message) ?? ""), "Applied");
   if (isMoving) return { state: "Waiting", message: `${title} has not rendered the revision yet` };
-  return { state: "Unrelated", message: `${title} is not rendered: ${describeConversionError(release) ?? message}` };
+  return { state: "Unrelated", message: `${title} is not rendered: ${error ?? message}` };
 }
 
 function isWorking(

@@ -155,3 +155,34 @@ testFollowing("a wait knows an application by its name while its root is behind"
   await fleet.expect({ cart: "2 -" });
   assert.match(await fleet.output(`wait cart --revision ${commit} --timeout 1`), /"cart.c1" rolled out/);
 });
+
+testFollowing(
+  "no wait passes for an edit that a broken parent keeps from a switched application",
+  SHOP,
+  async (root) => {
+    const { fleet } = root;
+    const shop = await switchAndReport(root);
+    const run = async (line: string): Promise<string> => {
+      const command = fleet.begin(line);
+      await fleet.until(() => Promise.resolve(String(command.code)), /\d/);
+      return `${command.code} ${command.output}`;
+    };
+    const [broken] = await shop.push({
+      "root/ship.yaml": `${SHOP.files["root/ship.yaml"]}\n---\napiVersion: v1\nkind: [\nmetadata: {}`,
+    });
+    const [edit] = await shop.push({ ...argoApp("cart", "cart-2"), "cart-2/app.yaml": versioned("cart", "2") });
+    const [other] = await shop.push(content("pay", "2"));
+    await fleet.expect({ cart: "1 -", pay: "2 -" });
+    for (const commit of [broken, edit]) {
+      await shop.expectStatus(commit, "failure");
+      assert.match(await run(`wait cart --revision ${commit}`), /^1 [^]*Cannot convert Application argocd.root/);
+    }
+    assert.match(await run("sync cart --wait"), /^1 [^]*Cannot convert Application argocd.root/);
+    await shop.expectStatus(other, "success");
+    assert.match(await run(`wait pay --revision ${other}`), /^0 /);
+
+    await shop.push({ "root/ship.yaml": undefined });
+    await fleet.expect({ cart: "2 -" });
+    for (const line of [`wait cart --revision ${edit}`, "sync cart --wait"]) assert.match(await run(line), /^0 /);
+  },
+);

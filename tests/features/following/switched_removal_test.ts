@@ -119,6 +119,10 @@ for (const metadata of [FINALIZED, {}]) {
     await root.push({ "cart/app.yaml": versioned("cart", "2") });
     await fleet.expect({ cart: "2 -" });
     assert.equal(await readUid(root, "cart"), uid);
+    const removal = await root.push({ "root/basket.yaml": undefined });
+    await fleet.output("sync c1 --confirm-prune");
+    await fleet.until(() => listNames(root), /^pay.c1 ship.c1$/);
+    await fleet.until(() => fleet.output(`status --revision ${removal}`), /^c1: Deployed/m);
   });
 }
 
