@@ -3,7 +3,7 @@ import type { Release } from "../../shared/api/mod.ts";
 import { TOOL_NAMES } from "../../shared/api/state/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { mapLimit } from "../../shared/base/runtime/mod.ts";
-import { keyOf } from "../../shared/kube/client/mod.ts";
+import { keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { entryId } from "../../shared/status/inventory/mod.ts";
 import { formatError } from "../common/format_error.ts";
 import type { Step } from "./adapter.ts";
@@ -94,7 +94,7 @@ async function planApplications(context: Context): Promise<Partial<RootPlan>> {
   return { stages: [stage], ...report(dropped), notes: listSwitched(chosen.size - due.size) };
 }
 
-async function planReturn({ planner, applications, writer, tool }: Context): Promise<Partial<RootPlan>> {
+async function planReturn({ planner, root, applications, parents, writer, tool }: Context): Promise<Partial<RootPlan>> {
   const touched = await mapLimit(applications, async (unit) => {
     const entries = await merge(unit.members, ({ release }) => writer.planEntry(release, false));
     return isStopped(unit) || entries.steps.length > 0 || !isObserved(unit) ? [unit] : [];
@@ -102,7 +102,14 @@ async function planReturn({ planner, applications, writer, tool }: Context): Pro
   const units = touched.flat().reverse();
   const { chosen, dropped } = await choose(units, (unit, all) => planner.plan(unit, "Back", all));
   const stage = createStage(`Return to ${tool}`, "returned", chosen, (one, other) => mustFollow(other, one));
-  return { stages: [stage], ...report(dropped) };
+  // Flux does not prune a stopped object, and would not resume it if it returned to Git.
+  const known = new Set([...applications, ...parents].map(({ title }) => title));
+  const left = (await planner.sites.readTool(root)).map(({ deployer }) => deployer)
+    .filter(({ title, object }) => !known.has(title) && isRecordedFor(root, object)).map(({ title }) => title);
+  const note = `These have left Git, and stay stopped. Delete them, or Convoy may deploy them if they return: ${
+    left.join(", ")
+  }.`;
+  return { stages: [stage], ...report(dropped), notes: left.length > 0 ? [note] : [] };
 }
 
 async function planFinish(context: Context): Promise<Partial<RootPlan>> {
@@ -334,6 +341,12 @@ function exists({ deployers }: FollowedUnit): boolean {
 /** Whether a switch has begun to stop the tool's object. */
 function isStopped({ deployers }: FollowedUnit): boolean {
   return deployers.some(({ deployer }) => readRecord(deployer.object));
+}
+
+/** Whether the object was stopped for Releases of this root, whose names end with that of the root. */
+function isRecordedFor({ metadata: { namespace, name } }: Release, object: KubeObject): boolean {
+  return readRecord(object)?.releases.some((key) => key.startsWith(`${namespace}/`) && key.endsWith(`.${name}`)) ??
+    false;
 }
 
 /** Whether no Release of the unit deploys. */

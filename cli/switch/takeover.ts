@@ -29,6 +29,7 @@ import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
+import { isBeingDeployed } from "./catch_up.ts";
 import type { RootOptions } from "./following_root.ts";
 import type { Member } from "./units.ts";
 import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
@@ -258,7 +259,10 @@ async function findDifference(api: ApiConnection, release: Release, mayDiffer = 
   }
   if (mayDiffer) return undefined;
   const hint = `See "convoy diff ${name}".`;
-  if (inSync.status === "False") return `${title} differs from its cluster: ${inSync.message}. ${hint}`;
+  if (inSync.status === "False") {
+    const advice = isBeingDeployed(release, api.clock.now()) ? "Try again when its recent commit is deployed." : hint;
+    return `${title} differs from its cluster: ${inSync.message}. ${advice}`;
+  }
   const options = { isInventoryOnly: true, format: "text" } as const;
   const hub = await compareThroughHub(api.client, releasePath(namespace, name), { from: "live", to, ...options });
   const result = hub.result?.unknown === 0 ? hub.result : await tryOnCluster(api, release, async (cluster, signal) => {
