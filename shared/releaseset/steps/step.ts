@@ -196,11 +196,13 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
   if (!running || record.status.trigger === "Rollback" || !mayUpdate(context)) return true;
   const { revision, passedSteps, discarded } = record.revision!;
   if (passedSteps === index) return running.isStuck === true;
-  const hasFailedLater = input.progress.steps.some((later) =>
+  // A step can keep a newer revision from its pin, and then never takes this one.
+  const isStoppedLater = input.progress.steps.some((later) =>
     (later.revision === revision && later.state === "Failed") || later.failedRevision === revision ||
-    later.trigger === "Pin" || isDiscardedFromStep(later, record.revision)
+    later.trigger === "Pin" || isDiscardedFromStep(later, record.revision) ||
+    (later.step > index + 1 && record.isNewer(later.revision, revision))
   );
-  if (hasFailedLater || discarded) return true;
+  if (isStoppedLater || discarded) return true;
   // The step keeps its revision for the later steps that soak it on these clusters. An approval may never come, so one
   // that selects all clusters soaks the revision on those of the approved step instead.
   const { state, ownClusters = 0 } = input.progress.steps[passedSteps] ?? {};

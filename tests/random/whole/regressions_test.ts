@@ -190,6 +190,8 @@ const SCRIPTS = {
     "app a reloads; sleep 18; plan a:lib; sleep 18; plan a:extra; sleep 18",
   "the digest of a configuration survives a restore":
     "app a reloads; sleep 18; backup; restore; sleep 40; commit a:extra; sleep 18",
+  "a queue does not wait for the soak of a step that has kept a newer revision from its pin":
+    "app a queue; commit a:own:c1; pinstep a 2 0; narrow a",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
