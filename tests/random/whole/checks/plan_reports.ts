@@ -108,10 +108,12 @@ function isExcused(world: World, run: PlanRun, { subject, object }: NotChecked):
   const base = Object.entries(renderDraft(app, undefined, release?.cluster) ?? {}).filter(([name]) =>
     name !== "migrate"
   );
-  const hidesLiveValues = running.some(({ objects, isDrifted }) =>
-    isDrifted ||
-    app.has("secret") && (app.currentSettings.isRemoved || base.some(([name, fields]) => objects[name] !== fields))
-  );
+  // Nor with what runs under a Release that only observes, where it differs from the base.
+  const hidesLiveValues = running.some(({ objects, isDrifted }) => {
+    const lags = base.some(([name, fields]) => objects[name] !== fields);
+    return isDrifted || (lags && world.readRelease(subject!)?.spec.observeOnly === true) ||
+      app.has("secret") && (app.currentSettings.isRemoved || lags);
+  });
   // A keep marker has left the object behind, so another client may have changed it.
   const adopts = app.has("keep") && object?.name === `${app.name}-extra` && base.every(([name]) => name !== "extra");
   // So has a deleted Release that its set has yet to recreate.
