@@ -2,7 +2,7 @@
 import { kindDefinitions } from "../../apiserver/convoy/mod.ts";
 import { API_VERSION } from "../../shared/api/mod.ts";
 import type { OpenApiSchema } from "../../shared/kube/ssa/mod.ts";
-import { code, codeBlock, table } from "./markdown.ts";
+import { code, codeBlock, escapeText } from "./markdown.ts";
 
 const STANDARD_FIELDS = ["apiVersion", "kind", "metadata"];
 
@@ -21,25 +21,40 @@ export function apiReference(): string[] {
     ...kinds.flatMap(({ kind, plural, shortNames = [], versions: [version] }) => [
       `## ${kind}`,
       `${version!.schema.description} Resource names: ${[plural, ...shortNames].map(code).join(", ")}.`,
-      table(["Field", "Type", "Default", "Description"], describeFields(version!.schema, "")),
+      ...describeGroup(kind, version!.schema, ""),
     ]),
   ];
 }
 
-function describeFields(parent: OpenApiSchema, prefix: string): string[][] {
-  return Object.entries(parent.properties ?? {}).flatMap(([name, field]) => {
+/** Returns a list of the object's fields, and then a section for each field that has fields of its own. */
+function describeGroup(kind: string, parent: OpenApiSchema, prefix: string): string[] {
+  const items: string[] = [];
+  const sections: string[] = [];
+  for (const [name, field] of Object.entries(parent.properties ?? {})) {
     const path = prefix + name;
-    if (STANDARD_FIELDS.includes(path)) return [];
+    if (STANDARD_FIELDS.includes(path)) continue;
+    const members: OpenApiSchema = path === RELEASE_TEMPLATE ? {} : field.items ?? field;
+    const title = `${kind} ${path}`;
+    const hasFields = Object.keys(members.properties ?? {}).length > 0;
+    const label = hasFields
+      ? `[${code(name)}](#${title.toLowerCase().replaceAll(".", "").replace(" ", "-")})`
+      : code(name);
     const hasDefault = field.default !== undefined && field.type !== "object";
     const initial = hasDefault
-      ? code(JSON.stringify(field.default))
+      ? `; default ${code(JSON.stringify(field.default))}`
       : parent.required?.includes(name)
-      ? "required"
+      ? "; required"
       : "";
-    const row = [code(path), describeType(field), initial, field.description ?? ""];
-    if (path === RELEASE_TEMPLATE) return [row];
-    return [row, ...describeFields(field.items ?? field, field.items ? `${path}[].` : `${path}.`)];
-  });
+    const description = escapeText(field.description ?? "").replaceAll("\n", " ");
+    items.push(`- **${label}** (${describeType(field)}${initial})${description && `: ${description}`}`);
+    if (!hasFields) continue;
+    // The site's outline shows the first two levels.
+    sections.push(
+      `${path.split(".").length > 2 ? "####" : "###"} ${title}`,
+      ...describeGroup(kind, members, `${path}.`),
+    );
+  }
+  return [items.join("\n"), ...sections];
 }
 
 function describeType(field: OpenApiSchema): string {
