@@ -1,12 +1,14 @@
 /** Answers a developer's questions in a company where several applications are broken or waiting. */
 import assert from "node:assert/strict";
 import { API_VERSION, RELEASE_SETS } from "../../../shared/api/mod.ts";
+import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { NS, startSystem } from "../../harness/system.ts";
+import { NS, startSystem, targetResource } from "../../harness/system.ts";
 import { checkAccessibility, startBrowser } from "../../support/ui/browser.ts";
 import { adminKubeconfig, openSection } from "../../support/ui/pages.ts";
 
+const RBAC = "rbac.authorization.k8s.io";
 const NAMES = ["cart", "search", "pay", "invoices", "mail", "ads", "auth", "blog", "docs"];
 const image = (name: string, tag: string) => ({
   [`${name}/app.yaml`]: deployment(name, { image: `${name}:${tag}`, namespace: NS }),
@@ -127,5 +129,20 @@ Deno.test("a developer finds a commit, what it waits for, who broke another appl
     await dialog.getByText("Undoes 2 commits").waitFor();
     await dialog.getByText("cart:1.0").waitFor();
     await checkAccessibility(page, "commit-rollback");
+  });
+
+  await t.step("a link to another team's namespace shows the reader's own applications", async () => {
+    const metadata = { name: "ann", namespace: NS };
+    await system.apply(targetResource(RBAC, "v1", "rolebindings", "RoleBinding"), {
+      apiVersion: `${RBAC}/v1`,
+      kind: "RoleBinding",
+      metadata,
+      roleRef: { apiGroup: RBAC, kind: "ClusterRole", name: "view" },
+      subjects: [{ apiGroup: RBAC, kind: "User", name: "ann" }],
+    });
+    const kubeconfig = parseYaml(await adminKubeconfig(system)).value as { users: { user: object }[] };
+    Object.assign(kubeconfig.users[0]!.user, { as: "ann" });
+    const linked = await browser.open(JSON.stringify(kubeconfig), `/ui/commits/${own}?namespace=platform`);
+    await linked.getByRole("region", { name: "default/cart" }).waitFor();
   });
 });

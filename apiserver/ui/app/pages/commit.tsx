@@ -17,8 +17,9 @@ import {
 import { type Loaded, useGet } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
 import { Await, Badge, Empty, PageHeader, type Tone } from "../components/mod.ts";
-import { useNamespace } from "../namespace.ts";
+import { defaultNamespace, useNamespace } from "../namespace.ts";
 import { objectHref } from "../router.ts";
+import { useStore } from "../store.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
 import { formatCount } from "./common/format.ts";
 import { Time } from "../components/time.tsx";
@@ -81,7 +82,14 @@ export function CommitPage({ sha }: { sha: string }): JSX.Element {
 function useReport(revision: string): Loaded<CommitAnswer> {
   const [round, setRound] = useState(0);
   const startedAt = useMemo(() => performance.now(), [round]);
-  const list = useGet<{ items: Release[] }>(`${apiPath(RELEASES, useNamespace())}?limit=1`, round);
+  const useFirst = (namespace: string | undefined): Loaded<{ items: Release[] }> =>
+    useGet(namespace === undefined ? undefined : `${apiPath(RELEASES, namespace)}?limit=1`, round);
+  const linked = useFirst(useNamespace());
+  // A commit status links to the namespace of its Notification, which need not be the reader's.
+  const isElsewhere = linked.error?.code === 403 || linked.data?.items.length === 0;
+  const ownNamespace = useStore(defaultNamespace);
+  const own = useFirst(isElsewhere ? ownNamespace : undefined);
+  const list = isElsewhere ? own : linked;
   const { namespace, name } = list.data?.items[0]?.metadata ?? {};
   const loaded = useGet<CommitAnswer>(
     name && `${apiPath(RELEASES, namespace, name, "source")}?${new URLSearchParams({ part: "report", revision })}`,
