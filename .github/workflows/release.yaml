@@ -89,7 +89,9 @@ jobs:
           docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
           digest=$(docker buildx imagetools inspect "$image" --format '{{json .Manifest}}' | jq -er .digest)
           printf 'name=%s\ndigest=%s\n' "${image%:*}" "$digest" >> "$GITHUB_OUTPUT"
+      # A private repository has attestations only with GitHub Enterprise Cloud.
       - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+        continue-on-error: ${{ github.event.repository.private }}
         with:
           subject-name: ${{ steps.push.outputs.name }}
           subject-digest: ${{ steps.push.outputs.digest }}
@@ -109,7 +111,9 @@ jobs:
           pattern: release-*
           merge-multiple: true
       - run: sha256sum convoy* install.yaml > checksums.txt
+      # A private repository has attestations only with GitHub Enterprise Cloud.
       - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+        continue-on-error: ${{ github.event.repository.private }}
         with:
           subject-path: "*"
       - name: Create the release
