@@ -27,7 +27,7 @@ spec:
           labelSelector: { matchLabels: { app: etcd } }
       containers:
         - name: etcd
-          image: quay.io/coreos/etcd:v3.6.8
+          image: quay.io/coreos/etcd:v3.6.14
           command:
             - etcd
             - --name=$(NAME)
