@@ -1,11 +1,12 @@
 /** `deno task test:kind`: runs the suites that need a cluster on kind. @module */
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { Option } from "commander";
 import { findProgram, kubernetesProgram, run } from "../tests/support/node/run.ts";
 import { hasMicromamba } from "../tests/support/programs/conda.ts";
 import { createCommand } from "./command.ts";
-import { ROOT } from "./repository.ts";
+import { findFiles, ROOT } from "./repository.ts";
+import { findServiceSuite, usesSuppliedCluster } from "./test_suites.ts";
 
 interface Options {
   cluster?: string;
@@ -18,6 +19,7 @@ interface Options {
 export interface Suite {
   /** Finds or installs the suite's programs. */
   prepare(): Promise<void>;
+  /** It is followed by the files. */
   command: string[];
 }
 
@@ -27,7 +29,9 @@ const ADD_ONS: { namespace: string; name: string }[] = [
   { namespace: "local-path-storage", name: "local-path-provisioner" },
 ];
 
-const task = (name: string): string[] => [Deno.execPath(), "task", "--config", join(ROOT, "deno.json"), name];
+const task = (
+  name: string,
+): string[] => [Deno.execPath(), "task", "--quiet", "--config", join(ROOT, "deno.json"), name];
 
 /** The imports are dynamic, so that a missing kind is reported before the suites' modules are loaded. */
 const SUITES: Record<string, Suite> = {
@@ -46,9 +50,9 @@ const SUITES: Record<string, Suite> = {
 
 /** Runs the task and returns its exit code. It changes this process's environment and working directory. */
 export async function main(args: string[], suites: Record<string, Suite> = SUITES): Promise<number> {
-  const options = createCommand(
+  const program = createCommand(
     "test:kind",
-    "Create a one-node kind cluster, run test:kube and test:e2e on it, and delete it. Your kubeconfig is not used. " +
+    "Create a one-node kind cluster, run the tests that use a cluster on it, and delete it. Your kubeconfig is not used. " +
       "CONVOY_IMAGE_ARCHIVE names an archive of Convoy's image to test instead of building one.",
   )
     .addOption(
@@ -61,13 +65,15 @@ export async function main(args: string[], suites: Record<string, Suite> = SUITE
     .option("--config <FILE>", "configuration for `kind create cluster`")
     .option("--logs <DIR>", "directory that receives the cluster's logs at the end")
     .addOption(new Option("--suite <NAME>", "only suite to run").choices(Object.keys(suites)))
-    .parse(args, { from: "user" }).opts<Options>();
-  const selected = options.suite ? { [options.suite]: suites[options.suite]! } : suites;
+    .argument("[FILES...]", "test files or folders, relative to the root of the repository (default: all)")
+    .parse(args, { from: "user" });
+  const options = program.opts<Options>();
   // Relative paths start where the user ran the task.
   Deno.chdir(Deno.env.get("INIT_CWD") ?? ".");
   const archive = Deno.env.get("CONVOY_IMAGE_ARCHIVE");
   if (archive) Deno.env.set("CONVOY_IMAGE_ARCHIVE", resolve(archive));
   try {
+    const selected = selectFiles(options.suite ? { [options.suite]: suites[options.suite]! } : suites, program.args);
     await checkRequirements(options);
     for (const suite of Object.values(selected)) await suite.prepare();
     return await runOnCluster(options, selected);
@@ -75,6 +81,26 @@ export async function main(args: string[], suites: Record<string, Suite> = SUITE
     console.error(`Cannot test on kind: ${(error as Error).message}`);
     return 1;
   }
+}
+
+/** Returns the suites that have any of the named files, with these in their commands. */
+function selectFiles(suites: Record<string, Suite>, named: readonly string[]): Record<string, Suite> {
+  const usable = findFiles(/_test\.ts$/).filter((file) => {
+    const suite = findServiceSuite(file) ?? "";
+    return suite in suites && (suite !== "kube" || usesSuppliedCluster(file));
+  });
+  const files = named.length === 0 ? usable : named.flatMap((argument) => {
+    const path = relative(ROOT, resolve(ROOT, argument));
+    const found = usable.filter((file) => file === path || file.startsWith(`${path}/`));
+    if (found.length === 0) throw new Error(`${argument} has no test of these suites that uses the cluster`);
+    return found;
+  });
+  return Object.fromEntries(
+    Object.entries(suites).flatMap(([name, suite]) => {
+      const own = files.filter((file) => findServiceSuite(file) === name);
+      return own.length > 0 ? [[name, { ...suite, command: [...suite.command, ...own] }]] : [];
+    }),
+  );
 }
 
 async function checkRequirements({ cluster, config }: Options): Promise<void> {

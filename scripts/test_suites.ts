@@ -61,6 +61,13 @@ export function isSimulated(file: string): boolean {
     /\b(testFleet|testIncident|testCommitCases|SimulatedSet|Incident)\b/.test(source);
 }
 
+/** Whether a file of `test:kube` has a test that runs on a supplied cluster, instead of its own control plane or none. */
+export function usesSuppliedCluster(file: string): boolean {
+  const source = readSource(file);
+  return /\b(realCluster|PodCluster\.start)\(/.test(source) &&
+    /\bDeno\.test\((?!\s*(ownControlPlane|simulatedPods)\b)/.test(source);
+}
+
 const RESTART_MODE = Deno.env.get("CONVOY_RESTART") ?? "";
 
 export const SUITES: Record<string, Suite> = {

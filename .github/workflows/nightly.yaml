@@ -18,6 +18,7 @@ jobs:
           - deno task test:whole
           - deno task test:faults --storage both
           - CONVOY_KUBERNETES=newest deno task test:kube:long
+          - CONVOY_LONG=1 deno task test:clients tests/external/clients/fuzz_test.ts
           - CONVOY_KUBERNETES=newest deno task test:differential
           - >-
               helm pull oci://ghcr.io/stefanprodan/charts/podinfo --version 6.9.2 --untar --untardir /tmp/charts &&

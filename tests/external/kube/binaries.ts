@@ -83,13 +83,14 @@ export async function goProgram(name: Program): Promise<string> {
   console.error(`building ${name} (once; minutes when Go's build cache is cold) …`);
   const partial = `${path}.${Deno.pid}`;
   const flags = [...isQuick ? QUICK_FLAGS : [], "-ldflags", `-s -w ${FLAGS[name] ?? ""}`];
-  const { code, stderr } = await new Deno.Command("go", {
+  const command = new Deno.Command("go", {
     args: ["build", ...flags, "-o", partial, PACKAGES[name] ?? "."],
     cwd: source,
     // The compiler runs faster with less garbage collection.
     env: { GOGC: "300" },
     stderr: "piped",
-  }).output().catch((error) => {
+  });
+  const { code, stderr } = await Promise.try(() => command.output()).catch((error) => {
     throw new Error(`Cannot build ${name}: the program "go" (1.26 or newer) cannot be started: ${error.message}`);
   });
   if (code !== 0) throw new Error(`Cannot build ${name}: ${new TextDecoder().decode(stderr).slice(-4000)}`);

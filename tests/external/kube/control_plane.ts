@@ -60,8 +60,16 @@ export interface ControlPlaneOptions {
 const STATE_FILE = "cluster.json";
 const START_TIMEOUT_MS = 180_000;
 
+/** Is set in the tests of a suite that runs on a supplied cluster, where Go and the control plane's programs may be missing. */
+export const SUPPLIED_CLUSTER = "CONVOY_SUPPLIED_CLUSTER";
+
 /** Starts a control plane and waits for /readyz and, with controllers, a Ready node. Takes 3 to 15 s once built. */
 export async function startControlPlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
+  if (Deno.env.get(SUPPLIED_CLUSTER)) {
+    throw new Error(
+      "Cannot start a control plane next to a supplied cluster: define the test with ownControlPlane.test",
+    );
+  }
   const { dir: requestedDir, detached = false, controllers = true, serviceAccounts = controllers, fsync = false } =
     options;
   const dir = requestedDir ?? await Deno.makeTempDir({ prefix: "convoy-kube-" });

@@ -6,6 +6,7 @@ import { cp } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { findFiles, ROOT } from "../../../scripts/repository.ts";
+import { quote } from "../../guides/harness/shell.ts";
 import { withTempDir } from "../../support/apiserver/server.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { codeBlocks, readPage } from "../../support/docs/markdown.ts";
@@ -17,7 +18,9 @@ Deno.test("the getting-started guide works as written and prints the documented 
     await using cluster = await realCluster();
     for (const file of findFiles(/./)) await cp(join(ROOT, file), join(cwd, file));
     // The suite's image replaces nginx, so that a real kubelet needs no registry.
-    const page = readPage("docs/tutorial/first-release.md").replaceAll("nginx:", "img:");
+    const page = readPage("docs/tutorial/first-release.md").replaceAll("nginx:", "img:")
+      // Without a network, npx would wait for its registry in each command. `test:machine` runs it.
+      .replace(/npx -y deno@[\d.]+/g, quote(Deno.execPath()));
     const [firstTerminal, ...secondTerminal] = codeBlocks(page, "sh");
     const env = {
       ...process.env,

@@ -5,6 +5,7 @@ import { configMap, deployment } from "../../harness/manifests.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
 import { type Commit, REGULAR_FILE, writeCommits } from "../history/generated/commits.ts";
 import { replayGenerated } from "../history/generated/replay.ts";
+import { ownControlPlane } from "./suite.ts";
 
 const APPLICATIONS = `{{ range $name := list "web" "config" "excluded" }}
 apiVersion: argoproj.io/v1alpha1
@@ -29,7 +30,7 @@ function toMerge(files: Record<string, string>, minute: number): Commit {
   return { title: "", minute, isMerge: true, header, changes: new Map(changes) };
 }
 
-Deno.test("a root that generates Applications is replayed, and only the rejected commit fails", async () => {
+ownControlPlane.test("a root that generates Applications is replayed, and only the rejected commit fails", async () => {
   await using stack = new AsyncDisposableStack();
   const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
   const { folder } = await TestRepository.create(dir);

@@ -4,8 +4,9 @@ import { configMap, deployment } from "../../harness/manifests.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
 import { listMistakes } from "../history/compare.ts";
 import { replayHistory } from "../history/replay.ts";
+import { ownControlPlane } from "./suite.ts";
 
-Deno.test("plans and commit statuses match the cluster, and the replay notices if they do not", async () => {
+ownControlPlane.test("plans and commit statuses match the cluster, and the replay notices if they do not", async () => {
   await using stack = new AsyncDisposableStack();
   const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
   const repository = await TestRepository.create(dir);

@@ -64,8 +64,14 @@ async function runTask(args: string[], env: Record<string, string> = {}, program
   assert.equal(await Deno.readTextFile(join(dir, "own")), "");
   assert.deepEqual([...Deno.readDirSync(dir)].filter(({ name }) => name.startsWith("convoy-kind-")), []);
   const log = await Deno.readTextFile(join(dir, "calls"));
-  const calls = log.replaceAll(/convoy-\w{8}/.exec(log)?.[0] ?? "NEW", "NEW").split("\n").filter(Boolean);
-  return { code, calls, output: await new Blob([stdout, stderr]).text() };
+  const calls = log.replaceAll(/convoy-\w{8}/.exec(log)?.[0] ?? "NEW", "NEW").split("\n").filter(Boolean)
+    .map((call) => call.replace(/ tests\/.*/, ""));
+  return {
+    code,
+    calls,
+    files: log.match(/(?<=tests\/external\/)\S+/g) ?? [] as string[],
+    output: await new Blob([stdout, stderr]).text(),
+  };
 }
 
 Deno.test("test:kind creates a cluster with kind's options, runs both suites, exports the logs and deletes it", async () => {
@@ -74,6 +80,24 @@ Deno.test("test:kind creates a cluster with kind's options, runs both suites, ex
   const create = CREATE.replace("--name", "--image node:1 --config file --name");
   assert.deepEqual([code, calls], [0, [...PREPARE, create, ...TEST, "export logs out --name NEW", DELETE]], output);
   assert.match(output, /archive=\/.*\/file/);
+});
+
+Deno.test("test:kind runs only the files that use the cluster, or the named ones", async () => {
+  const { files } = await runTask([]);
+  const runs = (name: string): boolean => files.includes(`${name}_test.ts`);
+  assert.deepEqual(["kube/prune", "kube/pod_evidence", "e2e/chart"].map(runs), [true, true, true]);
+  assert.deepEqual(["history", "render", "shared_repository"].map((name) => runs(`kube/${name}`)), [
+    false,
+    false,
+    false,
+  ]);
+
+  const named = await runTask(["tests/external/kube/prune_test.ts", "tests/external/kube/drift"]);
+  assert.deepEqual(named.files, ["kube/prune_test.ts", "kube/drift/drift_test.ts"]);
+  assert.deepEqual(named.calls.filter((call) => /e2e/.test(call)), []);
+  const unused = await runTask(["tests/external/kube/history_test.ts"]);
+  assert.deepEqual([unused.code, unused.calls], [1, []]);
+  assert.match(unused.output, /history_test.ts has no test .* that uses the cluster/);
 });
 
 Deno.test("test:kind keeps an existing cluster", async () => {

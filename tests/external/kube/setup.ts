@@ -1,6 +1,7 @@
 /** The test runner's hooks for the kube suite. @module */
 import { podClusterSkipReason } from "../../support/node/pod_cluster.ts";
 import { installPrograms } from "../../support/programs/install.ts";
+import { SUPPLIED_CLUSTER } from "./control_plane.ts";
 import { IS_CLUSTER_SUPPLIED, provideCluster, WORKER_KUBECONFIG } from "./suite.ts";
 
 export async function prepare(files: readonly string[]): Promise<void> {
@@ -12,6 +13,6 @@ export async function prepare(files: readonly string[]): Promise<void> {
 /** Provides the cluster that `realCluster()` returns in the worker's files. */
 export async function startWorker(): Promise<{ env: Record<string, string> } & AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
-  const env = { [WORKER_KUBECONFIG]: await provideCluster(stack) };
+  const env = { [WORKER_KUBECONFIG]: await provideCluster(stack), [SUPPLIED_CLUSTER]: IS_CLUSTER_SUPPLIED ? "1" : "" };
   return Object.assign(stack.move(), { env });
 }

@@ -44,7 +44,7 @@ export interface FuzzTarget {
 export async function startFuzzTarget(plant?: string): Promise<FuzzTarget> {
   const dir = await Deno.makeTempDir({ prefix: "convoy-fuzz-" });
   const [port, inspect] = [await freePort(), await freePort()];
-  const program = plant ? [join(ROOT, "tests/external/kube/fuzz/planted.ts"), plant, dir, String(port)] : [
+  const program = plant ? [join(ROOT, "tests/external/clients/fuzz/planted.ts"), plant, dir, String(port)] : [
     join(ROOT, "mod.ts"),
     "run",
     "--role=apiserver",

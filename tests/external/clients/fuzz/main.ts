@@ -18,7 +18,7 @@ const { count, seed, from, faults: maxFaults, plant } = createCommand(
   "",
   "Start an API server and send it malformed requests.",
 )
-  .name("deno run -A tests/external/kube/fuzz/main.ts")
+  .name("deno run -A tests/external/clients/fuzz/main.ts")
   .option("--count <n>", "total number of exchanges", integerAtLeast(1), 3000)
   .option("--seed <n>", "random seed that determines the exchanges", integerAtLeast(0), 1)
   .option("--from <n>", "number of the first exchange", integerAtLeast(0), 0)

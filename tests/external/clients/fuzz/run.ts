@@ -150,7 +150,7 @@ export async function fuzz(options: FuzzOptions): Promise<Findings> {
 }
 
 function replayCommand(seed: number, from: number, count = 1): string {
-  return `deno run -A tests/external/kube/fuzz/main.ts --seed ${seed} --from ${from} --count ${count}`;
+  return `deno run -A tests/external/clients/fuzz/main.ts --seed ${seed} --from ${from} --count ${count}`;
 }
 
 /** Lists the exchanges in flight, any of which may have caused a fault. */
