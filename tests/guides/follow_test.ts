@@ -5,7 +5,7 @@ import { parseYaml } from "../../shared/base/yaml/mod.ts";
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { configMap, deployment } from "../harness/manifests.ts";
 import { DEPLOYMENTS, NS, targetResource } from "../harness/system.ts";
-import { codeBlocks, readPage } from "../support/docs/markdown.ts";
+import { codeBlocks, readSection } from "../support/docs/markdown.ts";
 import { create, installKind, LOCAL } from "../support/switch/argocd.ts";
 import { type Guide, startGuide, startGuideFromText } from "./harness/guide.ts";
 
@@ -76,13 +76,14 @@ Deno.test("guide: follow an Argo CD repository", async () => {
 
 for (const tool of ["argocd", "flux"]) {
   Deno.test(`README: from a clone and a kubeconfig to a plan in four commands, with ${tool}`, async () => {
-    const section = readPage("README.md").split(/^## /m).find((text) => text.startsWith("Get plans"))!;
+    const section = readSection("README.md", "Get plans");
     assert.equal(codeBlocks(section, "sh").join("").trim().split("\n").length, 4);
     await using guide = await startGuideFromText("README.md", section, { clusters: [], unregistered: ["prod"] });
     await install(guide, tool, ["prod"]);
     delete guide.env["CONVOY_KUBECONFIG"];
     await Deno.writeTextFile(guide.env["KUBECONFIG"]!, guide.cluster("prod").kubeconfig());
     guide.replace("--role=all", "--role=all --listen=127.0.0.1:0 --metrics-listen=none --allow-file-repositories");
+    guide.replace("kind-kind", "prod");
     guide.replace("--from argocd", `--from ${tool}`);
     guide.background("convoy run");
     guide.before("convoy plan", () => guide.sh("sed -i s/web:1.4/web:1.5/ web/deployment.yaml"));

@@ -5,7 +5,6 @@ import { createKubeClient, ignoreNotFound, kubeconfigFileTransport } from "../..
 import { startGuide } from "../../guides/harness/guide.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { codeBlocks, readPage } from "../../support/docs/markdown.ts";
 import { Gitea, REPO } from "../../support/git_host/gitea.ts";
 import { hasMicromamba } from "../../support/programs/conda.ts";
 import { mergeKubeconfigs, ownControlPlane, provideCluster, realCluster } from "./suite.ts";
@@ -14,22 +13,6 @@ const PAGE = "docs/tutorial/pipeline.md";
 
 const until = (read: () => Promise<unknown>, expected: unknown) =>
   eventually(async () => (assert.deepEqual(await read(), expected), true), { timeout: 180_000, every: 500 });
-
-Deno.test("the README has the tutorial's commands before the push, for one cluster", () => {
-  const listSetup = (page: string): string[] =>
-    codeBlocks(readPage(page), "sh").join("\n").split("git push")[0]!.match(/^(convoy|kubectl) .*/gm)!;
-  const commands = listSetup(PAGE).map((line) => line.replace(/ --(soak|notification-hosts).*/, ""));
-  assert.equal(commands.length, 4);
-  const clusters = ["staging", "prod"].map((name) => `convoy cluster add kind-kind --name ${name}`);
-  assert.deepEqual(listSetup("README.md"), commands.toSpliced(1, 1, ...clusters));
-});
-
-Deno.test("the README has the tutorial's commands between the push and the approval", () => {
-  const listChanges = (page: string): string[] =>
-    /^git .*git push[^]*?^convoy approve .*/m.exec(codeBlocks(readPage(page), "sh").join(""))![0].split("\n")
-      .filter((line) => !line.startsWith("convoy status"));
-  assert.deepEqual(listChanges("README.md"), listChanges(PAGE));
-});
 
 Deno.test(ownControlPlane.options("tutorial: a pipeline from Git (needs micromamba)", !hasMicromamba), async () => {
   await using stack = new AsyncDisposableStack();

@@ -36,3 +36,10 @@ export function yamlExamples(markdown: string): string[] {
   const shell = codeBlocks(markdown, "sh").join("\n");
   return [...codeBlocks(markdown, "yaml"), ...shell.match(/(?<=<<'?EOF'?\n)apiVersion:.*?(?=^EOF$)/gms) ?? []];
 }
+
+/** Returns the section of a page whose heading of the second level starts with the text. */
+export function readSection(page: string, title: string): string {
+  const section = readPage(page).split(/^## /m).find((text) => text.startsWith(title));
+  if (!section) throw new Error(`${page} has no section "${title}"`);
+  return section;
+}
