@@ -20,16 +20,25 @@ const dir = join(ROOT, "dist/site-source");
 const output = join(ROOT, "dist/site");
 const FILES = {
   docs: "docs",
-  "README.md": "index.md",
   "CONTRIBUTING.md": "CONTRIBUTING.md",
   "SECURITY.md": "SECURITY.md",
   "scripts/site/package.json": "package.json",
   "scripts/site/package-lock.json": "package-lock.json",
   "scripts/site/config.js": ".vitepress/config.js",
+  "scripts/site/theme.js": ".vitepress/theme/index.js",
+  "scripts/site/theme.css": ".vitepress/theme/theme.css",
 };
+
+/** The reader has the site open, and may have no clone. */
+function toHomePage(readme: string): string {
+  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name } = Deno.env.toObject();
+  return readme.replace(/ To search it, run\s+`[^`]+ task site`\./, "")
+    .replace("a clone of Convoy's repository", (text) => name ? `[${text}](${server}/${name})` : text);
+}
 
 for (const folder of [dir, output]) await rm(folder, { recursive: true, force: true });
 for (const [from, to] of Object.entries(FILES)) await cp(join(ROOT, from), join(dir, to), { recursive: true });
+await Deno.writeTextFile(join(dir, "index.md"), toHomePage(await Deno.readTextFile(join(ROOT, "README.md"))));
 await run(["npm", "ci", "--prefer-offline", "--ignore-scripts", "--no-audit"], dir);
 await run([...convoyCommand(), "api", "schemas", "--output-dir", join(dir, "public/schemas")], ROOT);
 await run(["npx", "vitepress", "build", "--base", base, "--outDir", output], dir);

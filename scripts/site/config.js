@@ -33,16 +33,17 @@ function rewriteLinks({ tokens, env }) {
 export default {
   title: "Convoy",
   description: "A release controller for many Kubernetes clusters",
-  head: [[
-    "style",
-    {},
-    ":root { --vp-code-color: var(--vp-c-text-1) !important } ::-webkit-search-cancel-button { display: none }",
-  ]],
+  vite: { build: { chunkSizeWarningLimit: 4000 } },
   markdown: {
     attrs: { disable: true },
     anchor: { slugify: (title) => title.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-") },
     config(markdown) {
       markdown.core.ruler.push("convoy", rewriteLinks);
+      const { fence } = markdown.renderer.rules;
+      markdown.renderer.rules.fence = (tokens, i, ...rest) =>
+        tokens[i].info === "mermaid"
+          ? `<Diagram source="${encodeURIComponent(tokens[i].content)}" />`
+          : fence(tokens, i, ...rest);
       // Vue would evaluate the expressions that the manual describes.
       markdown.renderer.rules.text = (tokens, i) =>
         markdown.utils.escapeHtml(tokens[i].content).replaceAll("{{", "{<!---->{");
@@ -65,7 +66,8 @@ export default {
             tokenize: (text) =>
               text.replace(/\b(in(?=-cluster)|read(?=.only)|auto(?=.sync)|multi(?=.tenan)|add(?=-on))[ -]/gi, "$1")
                 .replace(/\b(?:log|sign)(?:s|g?ed|g?ing)?(?: me)?[ -]out\b/gi, "logout")
-                .split(/[\s\p{P}]+/u),
+                // The path of a field counts as one word too.
+                .split(/[\s\p{P}]+/u).concat(text.match(/\b(?:spec|status)(?:\.\w+)+/g) ?? []),
             processTerm: (term) => {
               const stopWords = /^(an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|or|the|there|to|what|why|with)$/;
               const synonyms = [
@@ -93,13 +95,11 @@ export default {
           searchOptions: {
             prefix: (term) => term.length > 3,
             fuzzy: (term) => term.length > 5 && 1,
-            boostDocument: (id) =>
-              /\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id)
+            boostDocument: (id, term) =>
+              /\/(development|upgrading)\/|\/api\.html|CONTRIBUTING/.test(id) && !term.includes(".")
                 ? 0.3
                 : /\/migration\/|\/(switch|reasons|cli)\b/.test(id)
                 ? 0.6
-                : id.includes("/faq.")
-                ? 2
                 : 1,
             boost: { title: 3, text: 2, titles: 0.5 },
           },

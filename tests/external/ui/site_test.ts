@@ -1,11 +1,21 @@
 import assert from "node:assert/strict";
 import { run } from "../../../scripts/build/run.ts";
-import { ROOT } from "../../../scripts/repository.ts";
+import { findFiles, ROOT } from "../../../scripts/repository.ts";
+import { codeBlocks, readPage } from "../../support/docs/markdown.ts";
 import { startBrowser } from "../../support/ui/browser.ts";
 
 const TYPES: Record<string, string> = { html: "text/html", js: "text/javascript", css: "text/css" };
 
-Deno.test("the site finds a section, shows expressions as text, has the schemas and needs no other host", async () => {
+/** Questions from public issue trackers, with the page that answers each. */
+const QUESTIONS = {
+  "how do I move an object between Releases": "pruning",
+  "How do I enlarge a StatefulSet's volume?": "enlarge-a-volume",
+  "How do I test a feature branch on staging?": "test-a-branch",
+  "How does a private submodule authenticate?": "sources",
+  "how do I disable helm hooks": "hooks",
+};
+
+Deno.test("the built site works without another host", async (t) => {
   await run([Deno.execPath(), "task", "site", "--build", "--base", "/site/"], ROOT);
   await using server = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen() {} },
@@ -18,11 +28,55 @@ Deno.test("the site finds a section, shows expressions as text, has the schemas 
   const base = `http://127.0.0.1:${server.addr.port}/site`;
   await using browser = await startBrowser();
   const page = await browser.newPage();
-  await page.goto(`${base}/docs/reference/set-templates.html`, { waitUntil: "networkidle" });
-  assert.match(await page.getByRole("main").innerText(), /\$\{\{ cluster\.name \}\}/);
-  await page.getByRole("button", { name: "Search" }).click();
-  await page.getByRole("searchbox").fill("how do I move an object between Releases");
-  await page.locator('a.result[href$="#moving-objects-between-releases"]').click();
-  await page.getByRole("heading", { name: "Moving objects between Releases" }).waitFor();
-  assert.match(await (await fetch(`${base}/schemas/all.json`)).text(), /ReleaseSet/);
+  const open = async (file: string): Promise<void> => {
+    await page.goto(`${base}/${file.replace(/\.md$/, ".html")}`, { waitUntil: "networkidle" });
+  };
+  const countOverflows = (selector: string): Promise<number> =>
+    page.evaluate(
+      `[...document.querySelectorAll("${selector}")].filter((one) => one.scrollWidth > one.clientWidth).length`,
+    );
+
+  await t.step("it shows expressions as text, has the schemas, and says where its commands run", async () => {
+    await open("docs/reference/set-templates.md");
+    assert.match(await page.getByRole("main").innerText(), /\$\{\{ cluster\.name \}\}/);
+    assert.match(await (await fetch(`${base}/schemas/all.json`)).text(), /ReleaseSet/);
+    await open("index.md");
+    const home = await page.getByRole("main").innerText();
+    assert.match(home, /a clone of Convoy's repository/);
+    assert.doesNotMatch(home, /task site/);
+  });
+
+  await t.step("one of the first two results answers a question", async () => {
+    await page.getByRole("button", { name: "Search" }).click();
+    for (const [question, answer] of Object.entries(QUESTIONS)) {
+      await page.getByRole("searchbox").fill(question);
+      await page.locator(`#localsearch-list > li:nth-child(-n+2) a.result[href*="/${answer}.html"]`).first().waitFor();
+    }
+    await page.getByRole("searchbox").fill("spec.render.helm");
+    await page.locator('a.result[href$="#release-specrenderhelm"]').click();
+    await page.getByRole("heading", { name: /^Release spec.render.helm\W+Permalink/ }).waitFor();
+  });
+
+  await t.step("the API reference fits a laptop and a phone", async () => {
+    await open("docs/reference/api.md");
+    for (const width of [390, 1400]) {
+      await page.setViewportSize({ width, height: 900 });
+      assert.equal(await countOverflows("html, .vp-doc :is(ul, table, h3, h4)"), 0, `at a width of ${width}`);
+    }
+  });
+
+  await t.step("each diagram is a picture, in both themes", async () => {
+    const count = (file: string): number => codeBlocks(readPage(file), "mermaid").length;
+    const files = findFiles(/\.md$/, "docs/").filter(count);
+    assert.ok(files.length > 0);
+    for (const file of files) {
+      await open(file);
+      for (const [colorScheme, theme] of [["dark", "dark"], ["light", "neutral"]] as const) {
+        await page.emulateMedia({ colorScheme });
+        await page.locator(`.diagram[data-theme=${theme}]:has(svg .node)`).nth(count(file) - 1).waitFor();
+      }
+      assert.doesNotMatch(await page.getByRole("main").innerText(), /flowchart/);
+      assert.equal(await countOverflows(".diagram"), 0, file);
+    }
+  });
 });
