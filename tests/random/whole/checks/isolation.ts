@@ -2,7 +2,7 @@
 import type { World } from "../world.ts";
 
 export function checkIsolation(world: World): void {
-  if (!world.has("neighbor")) return;
+  if (!world.has("neighbor") || hasCommitGap(world)) return;
   // A recreated Release does not know which commit has removed an orphan, so any commit may have moved it.
   for (const release of world.releases.filter(({ hasOrphans }) => !hasOrphans)) {
     const { unpruned = "" } = world.readRelease(release)?.status ?? {};
@@ -14,9 +14,13 @@ export function checkIsolation(world: World): void {
 }
 
 export function checkStatusIsolation(world: World, { path, text }: { path: string; text: string }): void {
-  // After a gap in the known commits, everything may have changed.
-  if (world.isBackupEarly && world.restoredStep >= 0) return;
+  if (hasCommitGap(world)) return;
   // The first commit has added it.
   const isLater = world.commits.slice(1).some(({ id }) => path.endsWith(`/statuses/${id}`));
   if (isLater && /failed: .*neighbor-/.test(text)) world.report({ rule: "isolation/status", message: text });
+}
+
+/** After a gap in the known commits, everything may have changed. */
+function hasCommitGap(world: World): boolean {
+  return world.isBackupEarly && world.restoredStep >= 0;
 }
