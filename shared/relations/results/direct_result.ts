@@ -29,7 +29,11 @@ export function readDirectResult(
   if (isSet(application)) {
     return isReplaced && application.spec.strategy.commits !== "Follow" ? readSet(scope, application, step) : undefined;
   }
-  if (followed !== application) return isReplaced ? readMemberRecord(scope, application, set!) : undefined;
+  if (followed !== application) {
+    // A step passes without the Releases that the set no longer selects, so its result says nothing about them.
+    const isUnmatched = set!.status?.unmatched?.releases.includes(application.metadata.name);
+    return isReplaced && !isUnmatched ? readMemberRecord(scope, application, set!) : undefined;
+  }
   const comesThroughParent = !set && scope.listInputs(application).length === 0 && parent !== undefined;
   if (comesThroughParent && !isReplaced) return readThroughParent(scope, application, parent);
   return isReplaced ? readReleaseResult(scope, application, false) : undefined;

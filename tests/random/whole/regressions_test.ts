@@ -192,6 +192,8 @@ const SCRIPTS = {
     "app a reloads; sleep 18; backup; restore; sleep 40; commit a:extra; sleep 18",
   "a queue does not wait for the soak of a step that has kept a newer revision from its pin":
     "app a queue; commit a:own:c1; pinstep a 2 0; narrow a",
+  "a Release that its set has dropped does not get the result of its step":
+    "app a filed; commit a:own a:rename; commit a:own; wait a-a-c1 1",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
