@@ -206,9 +206,11 @@ export function readMemberRecord(scope: CommitScope, member: Release, set: Relea
 
 /** A step passes without a cluster that is unreachable or held, and updates it when it returns. */
 function isCatchingUp(scope: CommitScope, member: Release, set: ReleaseSet, step: number): boolean {
-  const { state, revision } = listSteps(set)[step - 1] ?? {};
+  const { state, revision, outdated } = listSteps(set)[step - 1] ?? {};
   const awaited = parseStepRevision(member.metadata.annotations?.[SET_NEXT])?.revision;
-  const isDue = state === "Progressing" || (awaited !== undefined && awaited === revision);
+  // The status lists only the first outdated Releases, and the annotation names a newer revision if one is coming.
+  const isDue = state === "Progressing" || outdated?.releases.includes(member.metadata.name) === true ||
+    (awaited !== undefined && awaited === revision);
   return isDue && findCarrier(scope, member).result === "Pending" && scope.changes!.concerns(member, scope.age!);
 }
 

@@ -194,6 +194,8 @@ const SCRIPTS = {
     "app a queue; commit a:own:c1; pinstep a 2 0; narrow a",
   "a Release that its set has dropped does not get the result of its step":
     "app a filed; commit a:own a:rename; commit a:own; wait a-a-c1 1",
+  "a commit stays pending until an unpaused Release has it, although a newer one is queued":
+    "app a three checked queue child; sleep 70; pause a-c2; plan a:option; sleep 18; sleep 8; option a; sleep 18",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
