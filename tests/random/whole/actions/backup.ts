@@ -35,7 +35,9 @@ export const BACKUP: Record<string, Action> = {
     group: "restore",
     choose: (world) => world.revertToBackup ? undefined : [],
     async run(world) {
-      world.isBackupEarly = world.commits.filter(({ step }) => world.isKnown(step)).length < 2;
+      // A stopped controller manager fetches nothing.
+      const isFetched = (step: number) => world.faults.has("manager") ? world.isSeen(step) : world.isKnown(step);
+      world.isBackupEarly = world.commits.filter(({ step }) => isFetched(step)).length < 2;
       await world.run(
         ["backup", join(world.platform.dir, "backup")],
         () => world.revertToBackup = captureRequests(world),

@@ -49,10 +49,17 @@ function nameRevision(app: App, age: string): { revision: Revision; flags: strin
 }
 
 /** Checks that the revision of the set that a command has stored is the one that the user named. */
-function checkNamed(world: World, app: App, command: string, named: Revision, id: string | undefined): void {
+function checkNamed(
+  world: World,
+  app: App,
+  command: string,
+  named: Revision,
+  id: string | undefined,
+  ignored: readonly string[] = [],
+): void {
   const set = world.getSet(app);
   const source = set.findSource(id ?? "");
-  const clusters = app.clusters.filter((name) => name !== "c2" || !app.hasLostCluster);
+  const clusters = app.clusters.filter((name) => !ignored.includes(name) && (name !== "c2" || !app.hasLostCluster));
   if (id && (app.has("follow") || app.hasSameFiles(named, source, clusters))) return;
   const message =
     `convoy ${command} names the revision of step ${named.step}, but stored ${id} of step ${source?.step}`;
@@ -95,7 +102,10 @@ export async function approve(world: World, app: App, age?: string): Promise<voi
   const { code } = await world.run(["approve", app.name, "--namespace", app.namespace, ...flags]);
   if (code !== 0 || !named || !step) return;
   const { steps, step: last } = world.readSet(app)!.spec.approvals ?? {};
-  checkNamed(world, app, "approve", named.revision, (steps?.find((entry) => entry.step === step) ?? last)?.revision);
+  const stored = (steps?.find((entry) => entry.step === step) ?? last)?.revision;
+  // The command accepts a later revision that gives the step the same content.
+  const earlier = listSteps(app).slice(0, step - 1).flatMap((one) => listMembers(world, app, one, world.step));
+  checkNamed(world, app, "approve", named.revision, stored, earlier.map(({ cluster }) => cluster));
 }
 
 function disturbMetrics(name: "spike" | "gap", durations: string[], suits: (app: App) => boolean): Action {

@@ -3,7 +3,7 @@ import { CONFIG_MAPS } from "../../../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { DEPLOYMENTS } from "../model/cluster_reader.ts";
 import { TARGET_NAMESPACE } from "../model/fixtures.ts";
-import type { ReleaseModel } from "../model/release.ts";
+import { PATCH_NAMES, type ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
 import type { World } from "../world.ts";
 
@@ -73,6 +73,7 @@ export async function runPreview(
   ) {
     return undefined;
   }
+  if (PATCH_NAMES.some((name) => release.requests[name]?.hasExpired)) return undefined;
   // An approval writes its report to standard error.
   return { command: command!, lines: applyDiff(before, command === "approve" ? err : out), expiries: release.expiries };
 }
