@@ -46,7 +46,7 @@ export interface FollowedTool {
   tool: "ArgoCD" | "Flux";
   title: string;
   kinds: GroupKind[];
-  /** Lists the ConfigMaps and Secrets to read in addition. */
+  /** Lists the ConfigMaps and Secrets that these objects refer to, which must be read too. */
   listReferences?(objects: readonly JsonObject[]): { kind: string; namespace: string; name: string }[];
   listDeployers(objects: readonly JsonObject[]): Deployer[];
   /** Returns the entry points and the settings, without credentials. */

@@ -10,7 +10,7 @@ import { durationMs, type ReleaseSet } from "../../../shared/api/mod.ts";
 const MAX_GAP_MS = 10_000;
 
 export class DelayTimer {
-  /** The time that has counted so far, in ms. `#removedAt` and `#addedAt` are earlier values of it. */
+  /** The elapsed time that counts toward the delay, in ms. `#removedAt` and `#addedAt` are readings of this counter. */
   #observed = 0;
   #removedAt: number | undefined;
   #addedAt = 0;

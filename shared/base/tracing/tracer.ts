@@ -23,7 +23,7 @@ export async function startTracing(env: Environment, version: string, logger: Lo
   }
 }
 
-/** Sends the spans to `next` instead of a collector. */
+/** Sends the spans to the given sink instead of a collector. */
 export function setSpanSink(next: SpanSink | undefined): void {
   sink = next;
 }

@@ -4,7 +4,7 @@ import type { Trait } from "./model/app.ts";
 import { formatScript, type Script } from "./script.ts";
 
 interface Feature {
-  /** Matches a line of a script that has used the feature. @default the action or the trait of the feature's name */
+  /** Matches the script lines that use the feature. @default the action or trait that has the same name as the feature */
   pattern?: RegExp;
   /** What it needs of the set `a`. */
   traits?: Trait[];
