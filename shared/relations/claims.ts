@@ -20,8 +20,8 @@ export interface UnrenderedContent {
   hasTemplates: boolean;
   /** Its target namespace, and those in which it has objects. */
   namespaces?: ReadonlySet<string>;
-  /** Whether one commit has changed both it and the Release that asks. */
-  isChangedTogether?: boolean;
+  /** Whether one commit has changed both it and the Release that asks. "Unknown" counts as if one had. */
+  isChangedTogether?: boolean | "Unknown";
   /** Whether it has changed and has not failed, so that a Render or a preview is going to tell. */
   isAboutToRender?: boolean;
   /** Whether it installs the same Helm release, or the same files in the same way. */
@@ -41,6 +41,7 @@ export const SIGNS = {
   UsesNamespace: "it deploys to the same namespace",
   NamesNamespace: "its files name the namespace",
   ChangedTogether: "one commit changed both",
+  NoHistory: "Convoy has no history that shows whether both changed together",
   AboutToRender: "it has yet to render its changes",
   MayBeData: "a Secret or a custom resource may be data",
   Unsearchable: "its files cannot be searched",
@@ -93,14 +94,15 @@ function findSign(
 ): Sign | undefined {
   const { text, hasTemplates, namespaces, isChangedTogether, isSameApplication } = content;
   if (isSameApplication) return "SameApplication";
-  if (text === undefined) return isChangedTogether ? "ChangedTogether" : "Unsearchable";
+  const together = isChangedTogether === "Unknown" ? "NoHistory" : "ChangedTogether";
+  if (text === undefined) return isChangedTogether ? together : "Unsearchable";
   const home = group === "" && kind === "Namespace" ? name : namespace;
   const isUsed = home !== "" && namespaces?.has(home);
   const isNamed = home !== "" && hasWord(text, home);
   if ((namespace === "" || isUsed || isNamed) && hasWord(text, name)) return "NamesObject";
   if (hasTemplates && (isUsed || isNamed)) return isUsed ? "UsesNamespace" : "NamesNamespace";
   // Even plain files prove nothing then, because the mistake can be that the moved file is missing.
-  if (isChangedTogether) return "ChangedTogether";
+  if (isChangedTogether) return together;
   if (!hasTemplates) return undefined;
   if (content.isAboutToRender) return "AboutToRender";
   // The API groups of Kubernetes have no domain, or end in k8s.io.

@@ -37,6 +37,7 @@ const CASES: Record<string, [NeighborContent[], typeof MAP, string, ClaimCause?]
   "templates in the same namespace": [[chart("", IN_CART)], MAP, "UsesNamespace"],
   "templates with a longer namespace": [[chart("namespace: cart-2")], MAP, "Unclaimed"],
   "templates that changed together": [[chart("", { isChangedTogether: true })], MAP, "ChangedTogether"],
+  "templates without a history": [[chart("", { isChangedTogether: "Unknown" })], MAP, "NoHistory"],
   "templates that are about to render": [[chart("", { isAboutToRender: true })], MAP, "AboutToRender"],
   "templates and an Ingress": [[chart("")], INGRESS, "Unclaimed"],
   "templates and a Secret": [[chart("")], SECRET, "MayBeData"],

@@ -96,7 +96,7 @@ export async function describeUnrendered(ctx: Removal, neighbor: UnrenderedNeigh
         ...peer?.entries().map(({ namespace = "" }) => namespace) ?? [],
       ]),
       // The search decides for plain files if the commits are unknown, or if the neighbor may never render them.
-      isChangedTogether: isTemplated ? isChangedTogether ?? true : mayRender && isChangedTogether === true,
+      isChangedTogether: isTemplated ? isChangedTogether ?? "Unknown" : mayRender && isChangedTogether === true,
       isAboutToRender,
     };
   } catch (error) {

@@ -196,6 +196,8 @@ const SCRIPTS = {
     "app a filed; commit a:own a:rename; commit a:own; wait a-a-c1 1",
   "a commit stays pending until an unpaused Release has it, although a newer one is queued":
     "app a three checked queue child; sleep 70; pause a-c2; plan a:option; sleep 18; sleep 8; option a; sleep 18",
+  "a user can delete what a broken neighbor holds after a restore has lost the commits":
+    "app a c2; app c sibling c2 neighbor; sleep 18; backup; commit a:extra; restore",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

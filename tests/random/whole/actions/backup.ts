@@ -2,6 +2,8 @@
 import { join } from "node:path";
 import { RELEASES } from "../../../../shared/api/mod.ts";
 import { PROCESSES } from "../../../harness/full_installation.ts";
+import { hasCommitGap } from "../checks/isolation.ts";
+import type { ReleaseModel } from "../model/release.ts";
 import { readAppliedReason } from "../reporters.ts";
 import type { World } from "../world.ts";
 import { type Action, onRelease } from "./action.ts";
@@ -89,7 +91,24 @@ export const BACKUP: Record<string, Action> = {
     },
     finish: (world) => listBlocked(world).length > 0 ? [["acceptall"]] : [],
   },
+
+  /** Deletes what a broken neighbor holds only because the restore has lost the commits. */
+  pruneheld: {
+    weight: 0,
+    choose: () => undefined,
+    async run(world) {
+      for (const { app, name } of listHeldByGap(world)) {
+        await world.run(["sync", name, "-n", app.namespace, "--prune-held", "--no-fetch"]);
+      }
+    },
+    finish: (world) => listHeldByGap(world).length > 0 ? [["pruneheld"]] : [],
+  },
 };
+
+function listHeldByGap(world: World): ReleaseModel[] {
+  if (!hasCommitGap(world)) return [];
+  return world.releases.filter((release) => world.readRelease(release)?.status?.unpruned?.includes("has no history"));
+}
 
 function listBlocked(world: World): { namespace?: string; name: string }[] {
   return [...world.stored.values()].filter(({ kind }) => kind === "Release").map(({ metadata }) =>

@@ -21,6 +21,6 @@ export function checkStatusIsolation(world: World, { path, text }: { path: strin
 }
 
 /** After a gap in the known commits, everything may have changed. */
-function hasCommitGap(world: World): boolean {
+export function hasCommitGap(world: World): boolean {
   return world.isBackupEarly && world.restoredStep >= 0;
 }
