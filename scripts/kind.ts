@@ -29,9 +29,9 @@ const ADD_ONS: { namespace: string; name: string }[] = [
   { namespace: "local-path-storage", name: "local-path-provisioner" },
 ];
 
-const task = (
-  name: string,
-): string[] => [Deno.execPath(), "task", "--quiet", "--config", join(ROOT, "deno.json"), name];
+function task(name: string): string[] {
+  return [Deno.execPath(), "task", "--quiet", "--config", join(ROOT, "deno.json"), name];
+}
 
 /** The imports are dynamic, so that a missing kind is reported before the suites' modules are loaded. */
 const SUITES: Record<string, Suite> = {

@@ -3,8 +3,6 @@ import { SWITCH_RECORD } from "../../shared/api/mod.ts";
 import { keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { SwitchContext } from "./adapter.ts";
 
-export { SWITCH_RECORD };
-
 export interface SwitchRecord<T> {
   /** The Releases that replace the object, as `NAMESPACE/NAME`. */
   releases: string[];

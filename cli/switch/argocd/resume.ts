@@ -1,9 +1,9 @@
 /** Returns an Application to Argo CD, after Argo CD has shown that its sync would delete nothing. @module */
+import { SWITCH_RECORD } from "../../../shared/api/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { formatTitle, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { entryId, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
-import { SWITCH_RECORD } from "../record.ts";
 import {
   type Application,
   APPLICATIONS,

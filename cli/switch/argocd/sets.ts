@@ -3,11 +3,12 @@
  * Applications. But it changes none while a generator fails, so the stop adds a generator that does.
  * @module
  */
+import { SWITCH_RECORD } from "../../../shared/api/mod.ts";
 import { STOPPED_DESTINATION } from "../../../shared/convert/argocd/destination.ts";
 import { isStopGenerator, STOP_GENERATOR } from "../../../shared/convert/argocd/stop_fields.ts";
 import { formatTitle, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
-import { formatRecord, readRecord, SWITCH_RECORD } from "../record.ts";
+import { formatRecord, readRecord } from "../record.ts";
 import { APPLICATION_SETS, type ApplicationSet } from "./application.ts";
 
 /** The controller removes this annotation when it has read Git again and updated the Applications. */

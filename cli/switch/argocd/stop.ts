@@ -5,10 +5,11 @@
  * already scheduled still runs, and would carry out a sync or a cascading deletion.
  * @module
  */
+import { SWITCH_RECORD } from "../../../shared/api/mod.ts";
 import { formatTitle, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { Progress } from "../../../shared/relations/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
-import { formatRecord, SWITCH_RECORD } from "../record.ts";
+import { formatRecord } from "../record.ts";
 import {
   type Application,
   APPLICATIONS,

@@ -1,4 +1,5 @@
 /** The Kustomizations and HelmReleases of a switch, and the connection that reads and patches them. @module */
+import { SWITCH_RECORD } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import {
   type Condition,
@@ -11,7 +12,6 @@ import {
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
 import { FLUX_GROUPS } from "../../../shared/convert/flux/objects.ts";
-import { SWITCH_RECORD } from "../record.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 
 export const KUSTOMIZATION = { group: "kustomize.toolkit.fluxcd.io", kind: "Kustomization" };

@@ -3,13 +3,14 @@
  * and source, but without any setting that deletes. That brings its inventory and Helm's record up to date.
  * @module
  */
+import { SWITCH_RECORD } from "../../../shared/api/mod.ts";
 import { readReleaseState } from "../../../shared/api/state/mod.ts";
 import { formatNames, formatObjectRef } from "../../../shared/base/format/mod.ts";
 import type { JsonValue } from "../../../shared/base/json/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import type { Part, Step, SwitchContext } from "../adapter.ts";
-import { readRecord, SWITCH_RECORD } from "../record.ts";
+import { readRecord } from "../record.ts";
 import { applyCurrent, FORCE_AT, inOrder, readFluxSource, requestReconcile } from "./request.ts";
 import {
   Connection,

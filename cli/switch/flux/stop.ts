@@ -1,5 +1,5 @@
 /** Plans how Flux stops deploying an application. @module */
-import { NAMESPACES } from "../../../shared/api/mod.ts";
+import { NAMESPACES, SWITCH_RECORD } from "../../../shared/api/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
@@ -22,7 +22,7 @@ import type { FluxGraph } from "./graph.ts";
 import { isCheckingHealth } from "./messages.ts";
 import { FLUX_PRUNE, setKeepMarker } from "./deployed.ts";
 import { getField } from "../../../shared/base/json_fields/mod.ts";
-import { formatRecord, readRecord, SWITCH_RECORD } from "../record.ts";
+import { formatRecord, readRecord } from "../record.ts";
 import { type Change, inOrder, requestReconcile } from "./request.ts";
 
 /** With `disabled`, a parent Kustomization neither applies nor prunes the object, and neither does a Release. */
