@@ -124,7 +124,12 @@ export function describeSet(name: string, flags: SetFlags, template: JsonObject)
     clusters: { names },
     ...JSON.stringify(template).includes("${{") && { variables: {} },
     template: { spec: template },
-    strategy: { onChange: "Queue", onFailure: "Rollback", steps },
+    strategy: {
+      onChange: "Queue",
+      onFailure: "Rollback",
+      ...names.length > 1 && { maxUnavailable: names.length },
+      steps,
+    },
   };
   const requested = [
     ...["source.git.path", "source.chart.registry", "source.chart.name", "serviceAccountName"],
@@ -140,6 +145,7 @@ export function describeSet(name: string, flags: SetFlags, template: JsonObject)
       ".spec.template.spec.source.chart.version": "with a range, each new version is promoted",
       ".spec.strategy.onChange": "a new commit does not restart a soak or void a review",
       ".spec.strategy.onFailure": "a step that fails returns to its last good revision",
+      ".spec.strategy.maxUnavailable": "one cluster for each step, so that a slow step delays no other",
       ".spec.strategy.steps.0.soak": "how long it must stay healthy",
       ".spec.strategy.steps.1.approval": `in the web UI, or with "convoy approve ${name} --revision COMMIT"`,
     },

@@ -24,15 +24,24 @@ export function describeLagging(result: StepResult, updates: Updates): string | 
   if (lagging.length === 0) return undefined;
   const chosen = new Set(updates.chosen);
   const wanted = new Set(running.wanted);
-  const users = formatNames([...new Set([...updates.unavailable, ...chosen])]);
   const groups = Map.groupBy(lagging, (state) => {
     if (chosen.has(state.cluster)) return "in progress";
-    return wanted.has(state)
-      ? `waiting for maxUnavailable, which is used up by ${users}`
-      : describeDelay(result, state);
+    return wanted.has(state) ? `waiting for ${describeBudget(updates)}` : describeDelay(result, state);
   });
   const delays = [...groups].map(([delay, states]) => `${formatClusters(states)} (${delay})`);
   return `${describeCause(result, lagging)} is not yet on ${delays.join(", ")}`;
+}
+
+/** Explains why a step updates none of its clusters, if that is because of the updates in other steps. */
+export function describeBudgetWait({ clusters, running }: StepResult, updates: Updates): string | undefined {
+  const users = new Set([...updates.unavailable, ...updates.chosen]);
+  return running?.wanted?.length && users.size > 0 && !clusters.own.some(({ cluster }) => users.has(cluster))
+    ? `Waiting for ${describeBudget(updates)}`
+    : undefined;
+}
+
+function describeBudget({ unavailable, chosen }: Updates): string {
+  return `maxUnavailable, which is used up by ${formatNames([...new Set([...unavailable, ...chosen])])}`;
 }
 
 /** Names the clusters that got a revision before an earlier step withdrew it. */

@@ -22,7 +22,7 @@ import {
   type StepResult,
 } from "./context.ts";
 import { hasFailed } from "./failures.ts";
-import { describeLagging, describeTargets, describeWithdrawn } from "./lagging.ts";
+import { describeBudgetWait, describeLagging, describeTargets, describeWithdrawn } from "./lagging.ts";
 import { mayUpdate } from "./rollout.ts";
 import { type ClusterState, type Reason, REASONS, type Verdict } from "./types.ts";
 import { describeWithheld } from "./undone_changes.ts";
@@ -118,7 +118,7 @@ export function setStepSummary(result: StepResult, updates: Updates): void {
     ? STATES[verdict.reason] ?? (REASONS[verdict.reason] === "False" ? "Failed" : "Waiting")
     : "Pending";
   // A verdict about a newer revision would hide that the step still has to deploy its own.
-  const lagging = verdict === result.running ? undefined : describeLagging(result, updates);
+  const lagging = verdict === result.running ? describeBudgetWait(result, updates) : describeLagging(result, updates);
   // A step that holds no later cluster back passes without the Releases that the set cannot write, but it has not succeeded.
   const blocked = state === "Done" && !findSkip(input.spec, status.step, revision) ? findBlockCause(own) : undefined;
   const message = formatStepMessage(
