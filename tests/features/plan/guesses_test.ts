@@ -28,8 +28,29 @@ Deno.test("a plan confirms no guess of a field without a manager", async () => {
   await client.patch(DEPLOYMENTS, key, { type: "merge", body: { spec } }, { fieldManager: "admission" });
   await client.patch(DEPLOYMENTS, key, { type: "merge", body: { metadata: { managedFields } } });
   await assertSameReport(system, "wombat", (guess) => ({ "web/web.yaml": annotated(guess) }), "Incomplete");
+  const report = await planChange(system, { "web/web.yaml": annotated("emu") });
+  assert.match(JSON.stringify(report), /edits spec\.template\.metadata\.annotations\.token, whose live value/);
   const bump = await planChange(system, { "web/web.yaml": deployment("web", { image: "img:2" }) });
   assertPlan(bump, "Changed", ["Image Deployment/web", "Restart Deployment/web"]);
+});
+
+Deno.test("a plan checks a change that spells out the kind of a volume claim template", async () => {
+  const database = (image: string, type: object = {}) => {
+    const labels = { app: "db" };
+    const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+    const spec = {
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { containers: [{ name: "db", image }] } },
+      volumeClaimTemplates: [{ ...type, metadata: { name: "data" }, spec: claim }],
+    };
+    return {
+      "web/db.yaml": JSON.stringify({ apiVersion: "apps/v1", kind: "StatefulSet", metadata: { name: "db" }, spec }),
+    };
+  };
+  await using system = await startWithFiles(database("img:1"));
+  await deploy(system, "web");
+  const report = await planChange(system, database("img:2", { apiVersion: "v1", kind: "PersistentVolumeClaim" }));
+  assertPlan(report, "Changed", ["Image StatefulSet/db", "Restart StatefulSet/db"]);
 });
 
 Deno.test("a plan confirms no guess of an immutable field in the hub", async (t) => {

@@ -29,7 +29,7 @@ const PUBLIC_FIELD = new RegExp(`^/spec/(.*/)?(${
   [
     "image|replicas|type|protocol|scheme|targetPort|sessionAffinity|defaultMode|volumeMode|schedulerName|apiVersion",
     "maxSurge|maxUnavailable|partition|parallelism|completions|completionMode|terminationMessagePath|whenDeleted",
-    "whenScaled|\\w+(Policy|Seconds|Threshold|Limit)",
+    "whenScaled|kind|\\w+(Policy|Seconds|Threshold|Limit)",
   ].join("|")
 })$`);
 /** The same for Convoy's own kinds. */
@@ -80,16 +80,17 @@ export async function withholdGuesses(
       // The new owner has none of the real values, so even an unchanged placeholder counts as an edit.
       versions = { merged, shown: [listGuesses(real, shown, real).length > 0 ? undefined : shown], real };
     }
-    if (!hasGuess(versions, live)) return preview;
-    if (isPublic && ownership === "own") {
+    let field = findGuess(versions, live);
+    if (field && isPublic && ownership === "own") {
       const renders = await (earlier ??= loadEarlierRenders(ctx));
       const shown = [...versions.shown, ...renders.map((objects) => createManifestFinder(objects, release)(key))];
-      if (!hasGuess({ ...versions, shown }, live)) return preview;
+      field = findGuess({ ...versions, shown }, live);
     }
+    if (!field) return preview;
     if (isArriving) return "it exists, and a plan compares a change only with the objects that the Release already has";
     return ownership === "none" && !release.spec.observeOnly
       ? "it exists and would be adopted, and a plan does not compare a change with an object that Convoy does not manage"
-      : "the change edits a field whose live value may be secret, so it may be rejected, recreated or restarted";
+      : `the change edits ${field}, whose live value may be secret, so it may be rejected, recreated or restarted`;
   });
   return results.filter((result, i): result is ObjectPreview => {
     if (typeof result === "string") findings.addGap("Limitation", previews[i]!.key, result);
@@ -105,16 +106,17 @@ async function loadEarlierRenders(ctx: ClusterContext): Promise<Objects[]> {
   return renders.flatMap((render) => render && !hasSecretInputs(release, [render]) ? [render.objects] : []);
 }
 
-/** Whether the manifest overwrites a live value that no readable manifest has, whichever actor has set it. */
-function hasGuess({ merged, shown, real }: Versions, live: Unstructured): boolean {
+/** Returns a field in which the manifest overwrites a live value that no readable manifest has, whichever actor has set it. */
+function findGuess({ merged, shown, real }: Versions, live: Unstructured): string | undefined {
   const listPaths = (from: Unstructured | undefined, to: Unstructured | undefined) =>
     listGuesses(encodeSecret(merged), encodeSecret(from), encodeSecret(to))
       .filter(([path, value]) => !IDENTITY.test(path) && !isHarmless(value)).map(([path]) => path);
   const isPublic = (path: string) =>
     PUBLIC_FIELD.test(path) || (live.apiVersion.startsWith(`${GROUP}/`) && HUB_DEFAULT.test(path));
   const [paths = [], ...others] = shown.map((manifest) => listPaths(manifest, live));
-  return listPaths(shown[0], real).length > 0 ||
-    paths.some((path) => !isPublic(path) && others.every((other) => other.includes(path)));
+  const guess = listPaths(shown[0], real)[0] ??
+    paths.find((path) => !isPublic(path) && others.every((other) => other.includes(path)));
+  return guess?.slice(1).replaceAll("/", ".");
 }
 
 function isHarmless(value: unknown): boolean {
