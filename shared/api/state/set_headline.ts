@@ -15,8 +15,8 @@ import { getRolloutCondition } from "./sets/set_verdict.ts";
 const OUTAGES = ["ClusterUnreachable", "ClusterSuspended"];
 
 const MAX_CAUSE_LENGTH = 240;
-/** Helm names the path of a template twice before it gets to the expression that has failed. */
-const TEMPLATE_ERROR = /Chart\.yaml: template: \S*\/(\S+): executing "[^"]*" /;
+/** What precedes the expression that has failed in Helm's error: each template on the way, with its path twice. */
+const TEMPLATE_ERROR = /Chart\.yaml: .*\/(\S+?):? executing "[^"]*" (?!.*error calling)/;
 const FILE = /(?<![\w./-])[\w./-]+\.(?:ya?ml|json|tpl|txt|jsonnet|libsonnet)\b(?::\d+)*/g;
 
 export interface SetHeadline {
@@ -77,8 +77,11 @@ export function formatShortHeadline(set: ReleaseSet, number?: number): string {
 
 /** Returns the root cause as one line of at most `max` characters, which keeps the first file that it names. */
 export function shortenCause(message: string, max: number = MAX_CAUSE_LENGTH): string {
-  const line = shortenCommits(parseRootCause(message)).replace(/\s+/g, " ");
-  const text = line.length > max ? line.replace(TEMPLATE_ERROR, "$1 … ") : line;
+  const text = shortenCommits(parseRootCause(message)).replace(/\s+/g, " ");
+  if (text.length > max && TEMPLATE_ERROR.test(text)) {
+    const compact = text.replace(TEMPLATE_ERROR, "$1 ");
+    return compact.length > max ? `${compact.slice(0, max - 2).trimEnd()} …`.toWellFormed() : compact;
+  }
   const short = shortenMessage(text, max);
   const files = Array.from(text.matchAll(FILE), ([path]) => path.slice(-Math.floor(max / 2)));
   // Helm's errors start with the chart's own file.

@@ -11,13 +11,3 @@ Deno.test("a shortened cause keeps the name of its file", () => {
     "template: app/a.yaml:3:5: template: gotpl:1: nil",
   );
 });
-
-Deno.test("a shortened error of Helm names the template and the value", () => {
-  const file = "postgres/templates/statefulset.yaml";
-  const message = `Cannot render: Chart.yaml: template: ${file}:50:34: executing "${file}" at <.Values.user.value>: ` +
-    "can't evaluate field value in type string";
-  assert.equal(
-    shortenCause(message, 110),
-    "Cannot render: statefulset.yaml:50:34 … at <.Values.user.value>: can't evaluate field value in type string",
-  );
-});

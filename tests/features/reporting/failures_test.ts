@@ -1,6 +1,7 @@
 /** A failure is listed once, with its cause and the commit that introduced it, while another team keeps committing. */
 import assert from "node:assert/strict";
 import { RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { shortenCause } from "../../../shared/api/state/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
 import { object, testShop } from "../teams/shop.ts";
 import {
@@ -248,4 +249,26 @@ testShop("a commit status has the masked cause", { ...CHART_SET, ...app("web", "
     assert.doesNotMatch(text, /swordfish/);
     assert.ok(JSON.parse(text).description.length <= 140, text);
   }
+});
+
+const DATABASE_CHART = {
+  "db/Chart.yaml": "{apiVersion: v2, name: postgres, version: 1.0.0}",
+  "db/templates/statefulset.yaml": "image: {{ .Values.image.registry }}",
+};
+
+testFleet("a shortened error of Helm names the template and the expression", DATABASE_CHART, async (fleet) => {
+  await fleet.applyRelease("db", "c1", inGit("db"));
+  await fleet.until(() => fleet.describe(RELEASES, "db", "Applied"), /^RenderFailed/);
+  const message = (await fleet.describe(RELEASES, "db", "Applied")).replace("RenderFailed: ", "");
+  const cause = "Cannot render: statefulset.yaml:1:17 at <.Values.image.registry>: nil pointer evaluating interface";
+  assert.equal(shortenCause(message, 150), `${cause} {}.registry`);
+  assert.equal(shortenCause(message, 100), `${cause} …`);
+
+  await fleet.commit({
+    "db/templates/statefulset.yaml": 'image: {{ include "image" . }}',
+    "db/templates/_helpers.tpl": '{{ define "image" }}{{ .Values.image.tag }}{{ end }}',
+  });
+  await fleet.until(() => fleet.describe(RELEASES, "db", "Applied"), /_helpers/);
+  const nested = shortenCause(await fleet.describe(RELEASES, "db", "Applied"), 110);
+  assert.match(nested, /Cannot render: _helpers.tpl:1:30 at <.Values.image.tag>: nil pointer/);
 });
