@@ -6,7 +6,7 @@ import { installSet, version, workload } from "./pipeline.ts";
 
 const web = (tag: string) => ({ ...version(tag[0]!), ...workload("web", tag) });
 const { objects: [created] } = createSet("web", { cluster: ["c1", "c2"] } as never, {});
-const { maxUnavailable } = Object(created!["spec"]).strategy;
+const { maxUnavailable } = Object(created).spec.strategy;
 
 for (const [name, limit] of [["a created set", maxUnavailable], ["a set with a limit of one", 1]]) {
   testFleet(`${name} is approved while staging is busy`, web("1"), async (fleet) => {
