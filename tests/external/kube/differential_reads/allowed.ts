@@ -19,8 +19,8 @@ const BUILTIN = new Set(["namespaces", "secrets", "configmaps", "events", "lease
 const objects = (value: JsonValue | undefined): JsonObject[] => Array.isArray(value) ? value.filter(isObject) : [];
 const byName = (key: string) => (a: JsonObject, b: JsonObject) => String(a[key]) < String(b[key]) ? -1 : 1;
 
-/** State, Version, Chart and Images in the table of Releases, which has one more column after them. */
-const COMPUTED = { start: 8, count: 4 };
+/** The columns from State to Subject in the table of Releases, which has one more column after them. */
+const COMPUTED = { start: 8, count: 8 };
 
 /** Removes those columns if the object is such a table. In a watch, only the first event names the columns. */
 export function omitComputedColumns(table: JsonObject): JsonObject {
@@ -77,7 +77,7 @@ function normalizeDiscovery(body: JsonObject): JsonObject {
 export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   {
     reason:
-      "Convoy computes the state and version columns of Releases on read, which a CustomResourceDefinition cannot express",
+      "Convoy computes the columns for the state, version and commit of Releases on read, which a CustomResourceDefinition cannot express",
     applies: ({ path }) => /\/releases\b/.test(path),
     normalize: (response) =>
       isObject(response["body"]) ? { ...response, body: omitComputedColumns(response["body"]) } : response,
