@@ -12,10 +12,16 @@ export interface DifferenceContext {
   hooks: ReadonlySet<string>;
   /** `KIND/NAME` of the objects that Convoy created in this step. */
   created: readonly string[];
+  /** The same for Helm. */
+  createdByHelm: readonly string[];
+  followsRollback: boolean;
 }
 
 const onlyUnder = (tool: "helm" | "convoy", difference: Difference): boolean =>
   difference.path === "exists" && difference[tool] === "true";
+
+const isConfigHook = (object: string, { hooks }: DifferenceContext): boolean =>
+  hooks.has(object) && /^\w*(ConfigMap|Secret)\//.test(object);
 
 /** The ways in which Convoy differs from Helm on purpose, each with a function that recognizes such a difference. */
 const INTENDED: Record<string, (difference: Difference, context: DifferenceContext) => boolean> = {
@@ -34,6 +40,18 @@ const INTENDED: Record<string, (difference: Difference, context: DifferenceConte
   "Convoy prunes the objects that only a failed revision had": (d, { previous, hooks }) =>
     onlyUnder("helm", d) && previous?.variant.fault === "object" && !hooks.has(d.object) &&
     (d.object === `ConfigMap/probe-${previous.variant.chart}` || /^ConfigMap\/.*-[0-9a-f]{8}$/.test(d.object)),
+
+  "A rollback restores the ConfigMaps and Secrets that are upgrade hooks": (d, context) => {
+    if (context.step.operation !== "rollback") return false;
+    const isRestored = (id: string): boolean => isConfigHook(id, context) && !context.createdByHelm.includes(id);
+    return d.object === "hooks"
+      ? d.convoy?.split(" ").filter((id) => !isRestored(id)).join(" ") === d.helm
+      : isRestored(d.object) && !onlyUnder("helm", d);
+  },
+
+  "Such a hook has been created once more if the failed upgrade did not reach it": (d, context) =>
+    context.followsRollback && isConfigHook(d.object, context) && d.path === "metadata.uid" &&
+    Number(d.convoy?.replace(/\D/g, "")) === Number(d.helm?.replace(/\D/g, "")) + 1,
 
   "A failed install does not count as a revision": ({ path, helm, convoy }, { first }) =>
     first.variant.fault !== undefined && /revision$/i.test(path) &&

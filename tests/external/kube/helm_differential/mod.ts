@@ -123,7 +123,15 @@ async function compareClusters(
     const [helm, convoy] = await Promise.all(observers.map((observer) => observer.observe()));
     assert.ok(helm!.objects.size > 0, "The audit log shows no object");
     all = compareObservations(helm!, convoy!, hooks);
-    const context = { step: steps.at(-1)!, previous: steps.at(-2), first: steps[0]!, hooks, created: convoy!.created };
+    const context = {
+      step: steps.at(-1)!,
+      previous: steps.at(-2),
+      first: steps[0]!,
+      hooks,
+      created: convoy!.created,
+      createdByHelm: helm!.created,
+      followsRollback: steps.some(({ operation }) => operation === "rollback"),
+    };
     unexpected = all.filter((difference) =>
       !isIntended(difference, context) && !earlier.has(JSON.stringify(difference))
     );
