@@ -42,6 +42,7 @@ Deno.test("guide: roll out to a fleet", async () => {
     // Only the canary was changed, and changed back.
     assert.deepEqual((await readDeployments()).map(({ metadata }) => metadata.generation), [3, 1, 1]);
     await guide.sh("kubectl wait releaseset/web --for=jsonpath='{.status.steps[0].state}'=RolledBack --timeout=60s");
+    await guide.sh("kubectl wait releaseset/web --for=jsonpath='{.status.history[-1].result}'=Deployed --timeout=60s");
   });
   await guide.run();
   assert.deepEqual(await readDeployments(), [undefined, undefined, undefined]);
