@@ -10,11 +10,12 @@ import {
 } from "../../shared/status/inventory/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { belongsToHookRun, runsToCompletion } from "../../shared/render/pipeline/mod.ts";
 import { type Clock, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ClusterView, Observation } from "../live/mod.ts";
 import type { HealthCache } from "./cache.ts";
-import { observeEntry } from "./observe.ts";
+import { observeEntry, readEntry } from "./observe.ts";
 
 /** The record of a hook whose object has been created. */
 export type StartedHook = HookRecord & { renderRef: string; startedAt: string };
@@ -44,10 +45,16 @@ export async function assessHooks(
   signal: AbortSignal,
 ): Promise<HookHealth[]> {
   const results: HookHealth[] = [];
+  const endsOutage = findCondition(release.status?.conditions, "Healthy")?.reason === "ClusterUnreachable";
   for (const hook of hooks) {
     const entry = hookEntry(hook);
     let observed: Observation = { kind: "pending" };
     if (runsToCompletion(hook)) observed = await observeEntry(entry, view, cache, clock.monotonic(), signal);
+    // A resumed watch has yet to deliver what it has missed, and the end of the outage lets the hook time out.
+    if (observed.kind === "object" && endsOutage) {
+      const live = await readEntry(entry, view, signal);
+      if (live.kind === "object") observed = live;
+    }
     // The hook may have finished and been deleted before its result was recorded.
     const last = observed.kind === "absent" ? cache.finished.get(entryId(entry)) : undefined;
     if (last && belongsToHookRun(last, hook)) observed = { kind: "object", object: last };

@@ -87,3 +87,23 @@ Deno.test("hooks of a terminating Release are assessed, even if their Job is del
   assert.equal((await hook())!.state, "Succeeded");
   assert.equal((await env.condition("shop", "Healthy"))?.text, "True/Healthy", "only hooks are assessed");
 });
+
+Deno.test("a hook that has finished during an outage is recorded before its end, although its watch lags", async () => {
+  await using env = await createEnvironment();
+  await env.createRelease("shop");
+  env.start(healthRole);
+  const renderRef = await env.rollOut("shop", configMap("cfg", {}));
+  const writer = createWriterDeps({ client: env.client, metrics: createMetrics({ process: false }) });
+  await env.apply("shop", job("one"));
+  const record = { name: "one", phase, group: "batch", kind: "Job", namespace: NS, renderRef, run, startedAt: run };
+  await hooksWriter.run({ writer, inventory: await env.inventory("shop"), hooks: [record] });
+  const readState = async () => (await env.inventory("shop")).hooks?.[0]?.state;
+  await env.until("the hook is running", async () => await readState() === "Running");
+  env.down = true;
+  await env.untilCondition("shop", "Healthy", "Unknown/ClusterUnreachable");
+  await env.setObjectStatus(job("one"), done);
+  env.freezeWatches();
+  env.down = false;
+  await env.untilCondition("shop", "Healthy", "True/Healthy");
+  assert.equal(await readState(), "Succeeded");
+});

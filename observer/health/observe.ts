@@ -148,7 +148,7 @@ async function listOwned(
  * Gets an entry's object from the cluster. An API error is returned as `unwatchable` instead of thrown, because a
  * failed reconcile would leave the old `Healthy` condition in place.
  */
-async function readEntry(entry: ManagedEntry, view: ClusterView, signal: AbortSignal): Promise<Observation> {
+export async function readEntry(entry: ManagedEntry, view: ClusterView, signal: AbortSignal): Promise<Observation> {
   const resource = view.findResource(entry)!;
   const key = { name: entry.name, ...(resource.namespaced ? { namespace: entry.namespace } : {}) };
   try {
