@@ -165,7 +165,10 @@ Deno.test("a followed Flux repository is switched, finished and returned", async
     "apps/docs.yaml": documents(kustomization("docs")),
     "docs/all.yaml": config("docs", "1"),
   });
-  await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: FLUX } });
+  // If Flux applied docs before the Kustomizations that have its namespace, it would retry only after an hour.
+  for (const name of [FLUX, "shop"]) {
+    await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
+  }
   await client.create(FLUX_REPOSITORIES, source("1s"));
   await client.create(KUSTOMIZATIONS, entry);
   await expect({ web: "1", db: "1", cart: "1", wiki: "1", docs: "1" });
