@@ -10,7 +10,7 @@ import {
 } from "../../shared/status/inventory/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
+import { isHealthUnreachable } from "../../shared/release/common/mod.ts";
 import { belongsToHookRun, runsToCompletion } from "../../shared/render/pipeline/mod.ts";
 import { type Clock, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ClusterView, Observation } from "../live/mod.ts";
@@ -45,7 +45,7 @@ export async function assessHooks(
   signal: AbortSignal,
 ): Promise<HookHealth[]> {
   const results: HookHealth[] = [];
-  const endsOutage = findCondition(release.status?.conditions, "Healthy")?.reason === "ClusterUnreachable";
+  const endsOutage = isHealthUnreachable(release.status ?? {});
   for (const hook of hooks) {
     const entry = hookEntry(hook);
     let observed: Observation = { kind: "pending" };
