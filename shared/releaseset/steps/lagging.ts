@@ -24,9 +24,10 @@ export function describeLagging(result: StepResult, updates: Updates): string | 
   if (lagging.length === 0) return undefined;
   const chosen = new Set(updates.chosen);
   const wanted = new Set(running.wanted);
+  const budget = describeBudget(updates);
   const groups = Map.groupBy(lagging, (state) => {
     if (chosen.has(state.cluster)) return "in progress";
-    return wanted.has(state) ? `waiting for ${describeBudget(updates)}` : describeDelay(result, state);
+    return wanted.has(state) ? `waiting for ${budget}` : describeDelay(result, state);
   });
   const delays = [...groups].map(([delay, states]) => `${formatClusters(states)} (${delay})`);
   return `${describeCause(result, lagging)} is not yet on ${delays.join(", ")}`;
