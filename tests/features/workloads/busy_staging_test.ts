@@ -8,7 +8,7 @@ const web = (tag: string) => ({ ...version(tag[0]!), ...workload("web", tag) });
 const { objects: [created] } = createSet("web", { cluster: ["c1", "c2"] } as never, {});
 const { maxUnavailable } = Object(created).spec.strategy;
 
-for (const [name, limit] of [["a created set", maxUnavailable], ["a set with a limit of one", 1]]) {
+for (const [name, limit, waits] of [["a created set", maxUnavailable, false], ["a set with a limit of one", 1, true]]) {
   testFleet(`${name} is approved while staging is busy`, web("1"), async (fleet) => {
     const strategy = { onChange: "Queue", maxUnavailable: limit };
     await installSet(fleet, { soak: "1s" }, {}, { strategy, prod: { approval: "Required" } });
@@ -18,7 +18,7 @@ for (const [name, limit] of [["a created set", maxUnavailable], ["a set with a l
     await fleet.expect({ web: "3 1" });
     const approval = fleet.start(`approve web --revision ${commit} --wait --timeout 20`);
     await fleet.run(25);
-    if (limit !== 1) return assert.equal(await fleet.read("web"), "3 2");
+    if (!waits) return assert.equal(await fleet.read("web"), "3 2");
 
     assert.equal(await fleet.read("web"), "3 1");
     const cause = /Waiting for maxUnavailable, which is used up by c1/;
