@@ -66,7 +66,7 @@ export interface StartApiServerOptions {
 export interface RunningApiServer {
   /** URL at which clients on this machine can reach the server. */
   url: string;
-  /** URL of the listener of `uiListen`. */
+  /** URL of the shared web UI. It is set only if `uiListen` is. */
   uiUrl: string | undefined;
   /** PEM certificates that clients must trust to verify the server. */
   caPem: string;

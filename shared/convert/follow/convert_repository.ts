@@ -8,7 +8,7 @@ import { followFlux } from "./flux.ts";
 import { Following, type Root } from "./following.ts";
 
 export interface ConvertedRepository extends Assembled {
-  /** What the next conversion needs if a build fails. */
+  /** An encoded summary of each build. The next conversion falls back on it if that build fails. */
   outlines: string | undefined;
 }
 

@@ -194,7 +194,7 @@ export async function printRestartPreview(api: ApiConnection, release: Release, 
   }
 }
 
-/** @throws Error if the restart would fail for lack of a workload */
+/** Returns the workloads that `convoy restart` would restart. @throws Error if no workload matches */
 export async function listRestarted(
   api: ApiConnection,
   release: Release,
