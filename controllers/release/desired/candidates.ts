@@ -19,6 +19,7 @@ import type { Uses } from "../context.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
 import { renderInputs } from "../../../shared/release/render/renderer.ts";
 import { currentArtifact, type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
+import { pickSubmodules } from "../../../shared/release/render/submodules.ts";
 import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
 import { type Candidate, findPinnedRender } from "../../../shared/release/desired/mod.ts";
 import { loadSource, type SourceContext } from "../../../shared/release/render/render_release.ts";
@@ -75,10 +76,13 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   if (inputs instanceof Blocked) return inputs;
   const { revision, digest } = source.artifact;
   const reads = await describeReads(ctx, source);
-  const submodules = source.submodules?.absent;
+  const submodules = pickSubmodules({
+    submodules: source.submodules?.absent,
+    submoduleCommits: source.submodules?.commits,
+  });
   return {
     inputs: renderInputs(release, source, inputs),
-    source: { ...getRevisions(source), digest, ...reads && { reads }, ...submodules && { submodules } },
+    source: { ...getRevisions(source), digest, ...reads && { reads }, ...submodules },
     async load(cluster) {
       const options = {
         inputs,

@@ -37,6 +37,7 @@ import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
 import { recordRunningVersion } from "./versions.ts";
 import { recordReferences, repeatsFailure, withFailedPolls } from "../../../shared/api/state/mod.ts";
+import { pickSubmodules } from "../../../shared/release/render/submodules.ts";
 
 /** Limits the size of `status.warnings`. */
 const MAX_WARNINGS = 20;
@@ -195,8 +196,8 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   if (!completed) return;
   status.renderRef = completed.renderRef;
   // A stored Render says nothing about the submodules of the revision that follows it.
-  const submodules = completed.source?.digest === undefined ? status.source?.submodules : undefined;
-  status.source = completed.source && { ...completed.source, ...submodules && { submodules } };
+  const submodules = completed.source?.digest === undefined ? pickSubmodules(status.source) : {};
+  status.source = completed.source && { ...completed.source, ...submodules };
   status.appliedGeneration = release.metadata.generation;
 }
 

@@ -26,6 +26,7 @@ import { appendOperations, appendRollout } from "./history.ts";
 import { cancelSchedule, endRemediation } from "./remediation.ts";
 import type { RolloutOrigin } from "./rollout_origin.ts";
 import { recordAppliedVersion } from "./versions.ts";
+import { pickSubmodules } from "../../../shared/release/render/submodules.ts";
 
 /** Limits the size of `status.degradedBeforeRollout`. */
 const MAX_DEGRADED = 100;
@@ -65,8 +66,7 @@ export function recordStart(
   status.history = appendOperations(status.history, causes, now);
   // The Release stops following its source now, even if the rollback is never applied completely.
   if (plan.rollout && status.history!.at(-1)!.trigger === "Rollback" && status.source) {
-    const { submodules } = status.source;
-    status.source = { ...pickRevisions(status.source), ...submodules && { submodules } };
+    status.source = { ...pickRevisions(status.source), ...pickSubmodules(status.source) };
   }
   recordAppliedVersion(builder, rendered, desired.objects);
   if (plan.scope !== "Drifted") delete status.appliedGeneration;

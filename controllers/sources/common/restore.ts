@@ -1,5 +1,10 @@
 /** Keeps the artifacts of a suspended source available after the process that fetched them is lost. @module */
-import { type ArtifactStore, SKIPPED_SUBMODULES } from "../../../shared/render/artifact/mod.ts";
+import {
+  type ArtifactStore,
+  encodeSkippedSubmodules,
+  readSkippedSubmodules,
+  SKIPPED_SUBMODULES,
+} from "../../../shared/render/artifact/mod.ts";
 
 /**
  * Calls `fetchRevision` if the artifact is not stored locally. The result cannot replace the reported artifact, because
@@ -7,16 +12,21 @@ import { type ArtifactStore, SKIPPED_SUBMODULES } from "../../../shared/render/a
  * @throws Error if the fetch fails or returns different content
  */
 export async function restoreArtifact(
-  artifacts: Pick<ArtifactStore, "has" | "putEntries">,
+  artifacts: Pick<ArtifactStore, "has" | "putEntries" | "files">,
   { digest, revision }: { digest: string; revision: string },
   fetchRevision: () => Promise<{ digest: string }>,
 ): Promise<void> {
   if (await artifacts.has(digest)) return;
   const fetched = await fetchRevision();
   if (fetched.digest === digest) return;
-  // An artifact of version 0.4.0 has no list of skipped submodules.
+  // An artifact of version 0.4.0 has no list of skipped submodules, and one of 0.5.0 lacks their commits.
+  const files = await artifacts.files({ digest: fetched.digest, revision, lastUpdateTime: "" }, "");
+  const skipped = await readSkippedSubmodules(files.find(({ path }) => path === SKIPPED_SUBMODULES));
+  const withoutCommits = encodeSkippedSubmodules(new Map(skipped.keys().map((path) => [path, ""])));
   const base = { digest: fetched.digest, removed: [SKIPPED_SUBMODULES] };
-  if (await artifacts.putEntries(ReadableStream.from([]), base) === digest) return;
+  for (const entries of skipped.size > 0 ? [[withoutCommits], []] : []) {
+    if (await artifacts.putEntries(ReadableStream.from(entries), base) === digest) return;
+  }
   throw new Error(
     `Cannot restore ${revision} of a suspended source: its content has changed; set spec.suspend to false`,
   );

@@ -6,6 +6,7 @@ import {
   type NewEntry,
   readOversizedBytes,
   SKIPPED_SUBMODULES,
+  type SkippedSubmodules,
 } from "../../../shared/render/artifact/mod.ts";
 import type { Address } from "./address.ts";
 import { SourceFailure } from "../common/mod.ts";
@@ -61,8 +62,7 @@ export async function readCommitChanges(
   const { removed, written } = await diffTrees(from, to, remote.git);
   const affectsSubmodule = ({ mode, path }: TreeEntry): boolean => mode === SUBMODULE || path === GITMODULES;
   if (options.spec.recurseSubmodules && [...removed, ...written].some(affectsSubmodule)) return undefined;
-  const listGitlinks = (entries: readonly TreeEntry[]): string => listSkipped(entries, options).join("\0");
-  if (listGitlinks(removed) !== listGitlinks(written)) return undefined;
+  if (listSkipped([...removed, ...written], options).size > 0) return undefined;
   const isIncluded = ({ mode, path }: TreeEntry): boolean => isFile({ mode, path }, options);
   const needed = written.filter(isIncluded);
   if (usesPartialClone(options) && needed.length > 0) await remote.fetchFiles(needed.map(({ oid }) => oid));
@@ -76,9 +76,10 @@ function isFile({ mode, path }: Pick<TreeEntry, "mode" | "path">, { include }: R
   return mode !== SUBMODULE && path !== SKIPPED_SUBMODULES && include(path);
 }
 
-/** Returns the paths of the submodules that only `spec.recurseSubmodules` keeps out of the artifact. */
-function listSkipped(entries: readonly TreeEntry[], { include }: ReadOptions): string[] {
-  return entries.filter(({ mode, path }) => mode === SUBMODULE && include.mayMatchUnder(path)).map(({ path }) => path);
+/** Returns the submodules that only `spec.recurseSubmodules` keeps out of the artifact. */
+function listSkipped(entries: readonly TreeEntry[], { include }: ReadOptions): SkippedSubmodules {
+  const links = entries.filter(({ mode, path }) => mode === SUBMODULE && include.mayMatchUnder(path));
+  return new Map(links.map(({ path, oid }) => [path, oid]));
 }
 
 async function* readContent(
@@ -113,7 +114,7 @@ async function* readCommit(
   yield* readContent(remote, entries.filter(isIncluded), prefix, options);
   if (!recurse) {
     const skipped = listSkipped(entries, options);
-    if (skipped.length > 0) yield encodeSkippedSubmodules(skipped);
+    if (skipped.size > 0) yield encodeSkippedSubmodules(skipped);
     return;
   }
   const included = entries.filter((e) => e.mode !== SUBMODULE || options.include.mayMatchUnder(prefix + e.path));

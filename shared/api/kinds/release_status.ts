@@ -115,6 +115,7 @@ export const releaseStatus = z.object({
     submodules: atomicList(z.string()).optional().describe(
       "The Git submodules that are not fetched, among the paths that the render reads.",
     ),
+    submoduleCommits: z.record(z.string(), z.string()).optional().describe("The commits of those submodules, by path."),
     reads: z.object({
       paths: atomicList(z.string()).optional().describe(
         "The files and directories that the render reads in a Git source.",

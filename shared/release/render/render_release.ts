@@ -38,7 +38,7 @@ import {
   sourceFailed,
 } from "./source.ts";
 import {
-  checkAddedSubmodules,
+  checkChangedSubmodules,
   describeSubmodules,
   findSubmodules,
   selectUsed,
@@ -96,7 +96,7 @@ export async function renderRelease(release: Release, source: Source, options: R
   const resolved = await resolveRender(job, { ...context, hasNewNotes }).catch((error) => {
     throw selectUsed(job, source.submodules?.skipped).length > 0 ? withSubmoduleHint(error, source) : error;
   });
-  await checkAddedSubmodules(job, source, resolved.objects, context);
+  await checkChangedSubmodules(job, source, resolved.objects, context);
   const notes = resolved.notes?.concat(describeNestedObjects(release, resolved.objects));
   return { ...resolved, notes, ...job.outlines && { outlines: job.outlines } };
 }

@@ -76,8 +76,10 @@ export interface Submodules {
   absent: string[];
   /** Those that `spec.recurseSubmodules` would fetch. */
   skipped: string[];
-  /** The skipped ones that were not absent in the applied revision. */
-  added: string[];
+  /** The value of `status.source.submoduleCommits`. */
+  commits: Record<string, string>;
+  /** The skipped ones that the applied revision lacked, or had at another commit. */
+  changed: string[];
 }
 
 /** Finds sources by name in the namespace of the Release's source. */

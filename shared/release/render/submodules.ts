@@ -1,5 +1,5 @@
 /** Names the Git submodules that a render would read if they were fetched, and keeps their objects from being pruned. @module */
-import { activeRender, type Release } from "../../api/mod.ts";
+import { activeRender, type Release, type ReleaseStatus } from "../../api/mod.ts";
 import { compileGlobs } from "../../base/globs/mod.ts";
 import { containsPath } from "../../hub/unaffected/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
@@ -7,8 +7,10 @@ import {
   ArtifactError,
   type ArtifactRef,
   type ArtifactStore,
-  decodeSkippedSubmodules,
+  listChangedSubmodules,
+  readSkippedSubmodules,
   SKIPPED_SUBMODULES,
+  type SkippedSubmodules,
 } from "../../render/artifact/mod.ts";
 import {
   cleanPath,
@@ -27,7 +29,12 @@ const FIX = "set spec.recurseSubmodules: true in the GitRepository, or add the s
 /** Kustomize reports a missing file by itself, except in a chart. */
 const IN_CHART = /(^|\/)(charts|templates|crds)(\/|$)/;
 
-const listed = new WeakMap<SourceFiles, Promise<Omit<Submodules, "added">>>();
+interface Listing {
+  absent: string[];
+  skipped: SkippedSubmodules;
+}
+
+const listed = new WeakMap<SourceFiles, Promise<Listing>>();
 
 /** Returns the submodules at, above or below the paths that a render reads, if there are any. @throws ArtifactError */
 export async function findSubmodules(
@@ -43,29 +50,38 @@ export async function findSubmodules(
     reads.some((read) => containsPath(read, submodule) || containsPath(submodule, read));
   const absent = all.absent.filter(isRead);
   if (absent.length === 0) return undefined;
-  const skipped = all.skipped.filter(isRead);
-  const { digest, submodules: known = [] } = status?.source ?? {};
+  const skipped = [...all.skipped.keys()].filter(isRead);
+  const commits = new Map([...all.skipped].filter(([submodule, commit]) => commit && isRead(submodule)));
+  const { digest, submodules: known = [], submoduleCommits = {} } = status?.source ?? {};
   let added = status?.source ? skipped.filter((submodule) => !known.includes(submodule)) : [];
   // Version 0.4.0 did not record the submodules in the status.
   if (added.length > 0 && digest && await artifacts.has(digest)) {
     const before = await listSubmodules(artifacts, { digest, revision: "", lastUpdateTime: "" });
     added = added.filter((submodule) => !before.absent.includes(submodule));
   }
-  return { absent, skipped, added };
+  const moved = listChangedSubmodules(new Map(Object.entries(submoduleCommits)), commits);
+  return { absent, skipped, commits: Object.fromEntries(commits), changed: [...added, ...moved] };
 }
 
-async function listSubmodules(artifacts: ArtifactStore, artifact: ArtifactRef): Promise<Omit<Submodules, "added">> {
+type SubmoduleStatus = Pick<NonNullable<ReleaseStatus["source"]>, "submodules" | "submoduleCommits">;
+
+/** Returns the fields of `status.source` that describe submodules, without the empty ones. */
+export function pickSubmodules({ submodules, submoduleCommits = {} }: SubmoduleStatus = {}): SubmoduleStatus {
+  return { ...submodules && { submodules }, ...Object.keys(submoduleCommits).length > 0 && { submoduleCommits } };
+}
+
+async function listSubmodules(artifacts: ArtifactStore, artifact: ArtifactRef): Promise<Listing> {
   const files = await listArtifact(artifacts, artifact);
-  const read = async (path: string): Promise<string> => new TextDecoder().decode(await files.file(path)?.read());
   const found = listed.getOrInsertComputed(files, async () => {
-    const skipped = decodeSkippedSubmodules(await read(SKIPPED_SUBMODULES));
+    const skipped = await readSkippedSubmodules(files.file(SKIPPED_SUBMODULES));
     // In an artifact of version 0.4.0, only this file shows them. Git itself ignores it if it is a symlink.
-    const modules = await read(".gitmodules").catch(() => "");
+    const modules = new TextDecoder().decode(await files.file(".gitmodules")?.read().catch(() => undefined));
     const declared = Array.from(
       modules.matchAll(/^[ \t]*path[ \t]*=[ \t]*"?([^"\r\n]+)/gm),
       ([, path]) => path!.trim(),
     );
-    return { skipped, absent: [...new Set([...skipped, ...declared.filter((path) => !files.isFolder(path))])].sort() };
+    const absent = new Set([...skipped.keys(), ...declared.filter((path) => !files.isFolder(path))]);
+    return { skipped, absent: [...absent].sort() };
   });
   found.catch(() => listed.delete(files));
   return await found;
@@ -100,22 +116,22 @@ export function withSubmoduleHint<T>(error: T, { submodules }: Source): T {
 }
 
 /**
- * The files of a skipped submodule are unknown, so any removed object may have moved into a new one. A submodule that
- * the applied revision already lacked has contributed no object.
- * @throws RenderError if a deployed object would be pruned in the revision that adds a submodule
+ * The files of a skipped submodule are unknown, so any removed object may have moved into one that is new or has
+ * another commit.
+ * @throws RenderError if a deployed object would be pruned in the revision that adds or changes a submodule
  */
-export async function checkAddedSubmodules(
+export async function checkChangedSubmodules(
   job: RenderJob,
   { submodules }: Source,
   objects: readonly Unstructured[],
   { release, deployed, load }: Pick<ResolveContext, "release" | "deployed" | "load">,
 ): Promise<void> {
-  const added = selectUsed(job, submodules?.added);
+  const changed = selectUsed(job, submodules?.changed);
   const renderRef = activeRender(release.status)?.renderRef;
-  if (added.length === 0 || !renderRef) return;
-  const identify = ({ kind, metadata }: Unstructured): string => `${kind} ${metadata.name}`;
+  if (changed.length === 0 || !renderRef) return;
+  const identify = ({ kind, metadata }: Unstructured): string => `${kind} ${metadata.namespace}/${metadata.name}`;
   const kept = new Set(objects.map(identify));
   const before = selectManagedObjects(deployed ?? (await load(renderRef))?.objects ?? []);
   const lost = before.find((object) => !kept.has(identify(object)));
-  if (lost) throw new RenderError(describeSubmodules(added, `a deployed ${lost.kind} would be deleted`));
+  if (lost) throw new RenderError(describeSubmodules(changed, `a deployed ${lost.kind} would be deleted`));
 }

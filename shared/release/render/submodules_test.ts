@@ -17,29 +17,32 @@ const FILES = {
   "templates/a.yaml": "",
 };
 
-Deno.test("an artifact of version 0.4.0 renders like its successor, and its submodules do not count as added", async () => {
+Deno.test("an artifact of an earlier version renders like its successor, and its submodules do not count as changed", async () => {
   const dir = await Deno.makeTempDir();
   using _ = { [Symbol.dispose]: () => Deno.removeSync(dir, { recursive: true }) };
   const store = new DiskArtifactStore(dir);
-  const put = async (into: DiskArtifactStore, ...skipped: string[]): Promise<ArtifactRef> => {
+  const put = async (into: DiskArtifactStore, skipped: Record<string, string> = {}): Promise<ArtifactRef> => {
     async function* list(): AsyncIterable<NewEntry> {
       for (const [path, text] of Object.entries(FILES)) {
         yield { path, executable: false, data: new TextEncoder().encode(text) };
       }
-      if (skipped.length > 0) yield encodeSkippedSubmodules(skipped);
+      if (Object.keys(skipped).length > 0) yield encodeSkippedSubmodules(new Map(Object.entries(skipped)));
     }
     return { digest: await into.putEntries(list()), revision: "", lastUpdateTime: "" };
   };
   const old = await put(new DiskArtifactStore(`${dir}/lost`));
-  const current = await put(store, "templates/new", "templates/old");
+  const current = await put(store, { "templates/new": "a1", "templates/old": "b1" });
+  const withoutCommits = await put(new DiskArtifactStore(`${dir}/lost`), { "templates/new": "", "templates/old": "" });
   // A suspended source fetches the revision of its lost artifact again.
-  await restoreArtifact(store, old, () => Promise.resolve(current));
+  for (const lost of [old, withoutCommits]) await restoreArtifact(store, lost, () => Promise.resolve(current));
+  const list = (await listArtifact(store, withoutCommits)).file(".convoy-skipped-submodules")!;
+  assert.equal(new TextDecoder().decode(await list.read()), "templates/new\0templates/old");
   const identify = async (artifact: ArtifactRef): Promise<string[]> => [
     await store.pathDigest(artifact, "."),
     (await prepareRender(await listArtifact(store, artifact), ".", {}, { releaseName: "web" })).digest,
   ];
   assert.deepEqual(await identify(current), await identify(old));
-  assert.deepEqual(await store.changedPaths(old, current), []);
+  for (const lost of [old, withoutCommits]) assert.deepEqual(await store.changedPaths(lost, current), []);
 
   const find = (artifact: ArtifactRef, source: object) => {
     const release = { metadata: {}, spec: { source: { git: {} }, render: {} }, status: { source } };
@@ -47,6 +50,6 @@ Deno.test("an artifact of version 0.4.0 renders like its successor, and its subm
   };
   const { absent: submodules } = (await find(old, {}))!;
   for (const source of [{ submodules }, { digest: old.digest }]) {
-    assert.deepEqual((await find(current, source))?.added, ["templates/new"]);
+    assert.deepEqual((await find(current, source))?.changed, ["templates/new"]);
   }
 });

@@ -7,6 +7,12 @@ export { createOversizedPointer, isLfsPointer, readOversizedBytes } from "./lfs.
 export { type ArtifactLimits, defaultLimits } from "./limits.ts";
 export { ArtifactPendingError, ArtifactRecovery } from "./recovery.ts";
 export { artifactPath, createArtifactHandler } from "./serve.ts";
-export { decodeSkippedSubmodules, encodeSkippedSubmodules, SKIPPED_SUBMODULES } from "./skipped_submodules.ts";
+export {
+  encodeSkippedSubmodules,
+  listChangedSubmodules,
+  readSkippedSubmodules,
+  SKIPPED_SUBMODULES,
+  type SkippedSubmodules,
+} from "./skipped_submodules.ts";
 export { DiskArtifactStore, isAlive } from "./store.ts";
 export { resolvePath, sha256, type TreeEntry } from "./tree.ts";

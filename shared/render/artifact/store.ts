@@ -12,7 +12,12 @@ import { type ArtifactLimits, defaultLimits, SizeBudget } from "./limits.ts";
 import { type FetchOptions, fetchTree, toChangeEntries } from "./remote.ts";
 import type { ArtifactRecovery } from "./recovery.ts";
 import { expandDirectoryLinks, resolveDirectoryLink } from "./links.ts";
-import { SKIPPED_SUBMODULES } from "./skipped_submodules.ts";
+import {
+  listChangedSubmodules,
+  readSkippedSubmodules,
+  SKIPPED_SUBMODULES,
+  type SkippedSubmodules,
+} from "./skipped_submodules.ts";
 import { PathDigests } from "./path_digest.ts";
 import { checkPath, normalizePath, resolvePath, sha256, Tree, treeDigest, type TreeEntry } from "./tree.ts";
 import { formatMissingPath } from "../../api/state/mod.ts";
@@ -170,8 +175,16 @@ export class DiskArtifactStore implements ArtifactStore {
     const { written, removed } = tree.changesSince(old);
     const linked = this.#describeLinked(before, old).symmetricDifference(this.#describeLinked(after, tree));
     const linkedPaths = Array.from(linked, (text) => text.slice(0, text.indexOf("\0")));
-    return [...new Set([...written.map(({ path }) => path), ...removed, ...linkedPaths])]
+    const submodules = removed.includes(SKIPPED_SUBMODULES)
+      ? listChangedSubmodules(await this.#readSubmodules(before, old), await this.#readSubmodules(after, tree))
+      : [];
+    return [...new Set([...written.map(({ path }) => path), ...removed, ...linkedPaths, ...submodules])]
       .filter((path) => path !== SKIPPED_SUBMODULES);
+  }
+
+  #readSubmodules(ref: ArtifactRef, tree: Tree): Promise<SkippedSubmodules> {
+    const found = tree.tryResolve(SKIPPED_SUBMODULES);
+    return readSkippedSubmodules(found && "file" in found ? this.#file(ref, tree, found.file) : undefined);
   }
 
   /** Returns the path and the identity of each file that a symlink shows. */

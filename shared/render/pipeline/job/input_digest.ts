@@ -4,8 +4,18 @@
  * reads render alike. If the inputs are unknown, the digest is that of the artifact, so that every revision is rendered.
  * @module
  */
+import { LRUCache } from "lru-cache";
+import { limitEntries } from "../../../base/runtime/mod.ts";
 import { canonicalJson } from "../../../base/json/mod.ts";
-import { ArtifactError, type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
+import {
+  ArtifactError,
+  type ArtifactRef,
+  type ArtifactStore,
+  readSkippedSubmodules,
+  sha256,
+  SKIPPED_SUBMODULES,
+  type SkippedSubmodules,
+} from "../../artifact/mod.ts";
 import { resolveSource } from "../argocd/source.ts";
 import type { RenderSettings } from "./job.ts";
 import { collectFiles } from "./collect_files.ts";
@@ -13,7 +23,7 @@ import type { ManifestFile } from "../common/documents.ts";
 import { RenderError } from "../common/error.ts";
 import { type FileSettings, selectFileSettings } from "./file_settings.ts";
 import { withoutIgnored } from "../files/ignored_files.ts";
-import { ReadCache } from "../files/read_cache.ts";
+import { listArtifact, ReadCache } from "../files/read_cache.ts";
 import { findMount } from "../kustomize/remote_mounts.ts";
 import { RenderGate } from "../files/render_gate.ts";
 import { cleanPath, type FileDecryptor, ListedFiles, type SourceFiles } from "../files/source_files.ts";
@@ -45,9 +55,12 @@ const PLACEHOLDER = new TextEncoder().encode(JSON.stringify({ path: UNKNOWN_PATH
 const NO_FILES = new ListedFiles([]);
 
 const recorders = new WeakMap<InputStore, { cache: ReadCache<Inputs>; gate: RenderGate }>();
+/** The skipped submodules of a store's artifacts, by digest. */
+const submoduleCaches = new WeakMap<InputStore, LRUCache<string, SkippedSubmodules>>();
 
 /**
- * Returns a digest of the artifact's files that a render of `path` depends on.
+ * Returns a digest of the artifact's files that a render of `path` depends on. It includes the commits of the skipped
+ * submodules among them, so that a Release gets such a change at once, and not together with a later removal.
  * @throws ArtifactError if the artifact is unavailable
  */
 export async function digestSourceInputs(
@@ -57,10 +70,26 @@ export async function digestSourceInputs(
   render: FileSettings,
   tenant?: string,
 ): Promise<string> {
-  const { value, digest } = await recordSourceReads(artifacts, artifact, path, render, tenant);
+  const { value, digest: files, paths } = await recordSourceReads(artifacts, artifact, path, render, tenant);
+  const commits = [...value === "Unknown" ? [] : await listSkippedSubmodules(artifacts, artifact)]
+    .filter(([submodule, commit]) =>
+      commit && paths.some((read) => read === "" || `${submodule}/`.startsWith(`${read}/`))
+    );
+  const digest = [files, ...commits.map(([, commit]) => commit)].join(" ");
   if (value !== "Remote") return digest;
   // The path digest selects the version of a remote that can move.
   return `${digest} ${await artifacts.pathDigest(artifact, path, selectFileSettings(render).kustomize?.components)}`;
+}
+
+/** @throws ArtifactError */
+async function listSkippedSubmodules(artifacts: InputStore, artifact: ArtifactRef): Promise<SkippedSubmodules> {
+  const submodules = submoduleCaches.getOrInsertComputed(artifacts, () => new LRUCache(limitEntries(50_000)));
+  let skipped = submodules.get(artifact.digest);
+  if (!skipped) {
+    skipped = await readSkippedSubmodules((await listArtifact(artifacts, artifact)).file(SKIPPED_SUBMODULES));
+    submodules.set(artifact.digest, skipped);
+  }
+  return skipped;
 }
 
 /** Collects the files of a render of `path`, without rendering them. @throws ArtifactError */
