@@ -48,6 +48,7 @@ const SERVER_PHRASES = [
   /\b(?:[A-Z][a-z]+)+=(?:True|False|Unknown): (?:[A-Z][a-z]{2,}){2,}(?::|(?!\S))/,
   /\(rule: [\w .[\]-]+\)/,
   /(?:convoy\.kumodo|kustomize\.toolkit\.fluxcd)\.io\/[a-z-]+/,
+  /argocd\.argoproj\.io\/sync-options: Validate=false, which spec\.render\.commonAnnotations/,
   /(?<=finalizers?:? (?:[\w./-]{1,99}, ){0,9})[a-z][a-z.-]*\.[a-z]+(?:\/[a-z.-]+)?(?![^\s,])/,
   /\b\d+ of \d+(?= [a-z])|\b(?:generation|line) \d+\b|\(currently \d+\)/,
 ];

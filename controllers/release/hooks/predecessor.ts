@@ -9,6 +9,7 @@ import {
   formatOwner,
   impersonation,
   resolveObjectNamespace,
+  sendCreate,
 } from "../../../shared/cluster/apply/mod.ts";
 import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
 import { assess, isLostPod } from "../../../shared/cluster/health/mod.ts";
@@ -131,8 +132,8 @@ async function shouldRecreate(ctx: HookContext, hook: RenderHook, { resource }: 
   }
   // Validate the new manifest with a dry run first. If it is invalid, deleting the old object would only lose its data.
   try {
-    const options = { ...impersonation(release), signal, dryRun: true, fieldValidation: "Strict" } as const;
-    await target.client.create(resource, desiredObject(hook.object, release, resource), options);
+    const options = { ...impersonation(release), signal, dryRun: true };
+    await sendCreate(target, resource, desiredObject(hook.object, release, resource), options);
     return true;
   } catch (error) {
     if (!(error instanceof StatusError) || isTransient(error)) throw error;

@@ -70,9 +70,9 @@ Deno.test("applyObject() impersonates in every write, and in every read of the o
 
 Deno.test("applyObject() reports unknown and mistyped fields without revealing Secret values", async () => {
   await using t = await TestTarget.start();
-  assert.equal(
+  assert.match(
     await getErrorMessage(t.apply(deployment("img:1", { replcas: 3 }))),
-    "unknown field .spec.replcas: the target cluster's schema for apps/v1 Deployment has no such field",
+    /^unknown field \.spec\.replcas: the target cluster's schema for apps\/v1 Deployment has no such field\. Remove/,
   );
   assert.equal(
     await getErrorMessage(t.apply(cfg({ port: 5432 }))),

@@ -12,13 +12,7 @@
  *
  * @module
  */
-export {
-  allowsUnknownFields,
-  findSkipMarker,
-  ignoresDrift,
-  unsupportedAnnotations,
-  withSkipMarker,
-} from "./common/annotations.ts";
+export { findSkipMarker, ignoresDrift, unsupportedAnnotations, withSkipMarker } from "./common/annotations.ts";
 export { applyObject, type ApplyOptions, type ApplyOutcome } from "./apply.ts";
 export {
   findAddedPaths,
@@ -42,6 +36,7 @@ export { OWNER_ANNOTATION, OWNER_LABEL } from "../target/mod.ts";
 export { changesExistingClaims, listClaimTemplates, RESIZE_CLAIMS } from "./write/claim_templates.ts";
 export { immutableFields, mayRecreate, toDryRunReplacement } from "./write/recreate.ts";
 export { getLive, objectKey, sendApply } from "./write/requests.ts";
+export { sendCreate } from "./write/write.ts";
 export { findDeletionBlockers, releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";
 export * from "./overrides/overrides.ts";
 export { isSafeWarning, isSchemaError, parseTypingErrors } from "./common/errors.ts";

@@ -1,12 +1,12 @@
 /** Sends dry runs for the objects that a rollout creates outside of its inventory, such as hooks. @module */
 import {
-  allowsUnknownFields,
   checkOwnership,
   desiredObject,
   formatOwner,
   getLive,
   impersonation,
   resolveObjectNamespace,
+  sendCreate,
 } from "../../../../shared/cluster/apply/mod.ts";
 import { hasReason, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind } from "../../../../shared/render/pipeline/mod.ts";
@@ -39,11 +39,10 @@ export async function previewCreation(
     }
     const warnings: string[] = [];
     const onWarning = (text: string): void => void warnings.push(text);
-    const fieldValidation = allowsUnknownFields(manifest) ? "Warn" : "Strict";
-    const options = { ...impersonation(release), signal, dryRun: true, fieldValidation, onWarning } as const;
+    const options = { ...impersonation(release), signal, dryRun: true, onWarning };
     const desired = desiredObject(manifest, release, resource);
     try {
-      return { desired: await target.client.create(resource, desired, options), warnings };
+      return { desired: await sendCreate(target, resource, desired, options), warnings };
     } catch (error) {
       // The server checks the name last, after validation and admission.
       if (!hasReason(error, "AlreadyExists")) throw error;

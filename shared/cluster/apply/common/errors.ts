@@ -17,6 +17,8 @@ import { isSecret } from "../../../masking/mod.ts";
 /** Longer messages are truncated in the middle, because a server may quote an entire pod template. */
 const MAX_MESSAGE_LENGTH = 500;
 const REDACTED = "(the message is redacted because it may contain Secret data)";
+const UNKNOWN_FIELD_FIX = ". Remove unknown fields, or let Convoy drop them with the annotation " +
+  "argocd.argoproj.io/sync-options: Validate=false, which spec.render.commonAnnotations can add";
 
 /** An error whose message was written by Convoy and needs no redaction. */
 export class SafeStatusError extends StatusError {}
@@ -32,7 +34,7 @@ export function explainRejection(error: StatusError, object: Unstructured): Stat
   const Explained = isSchemaError(error) ? SchemaError : StatusError;
   return new Explained({
     ...status,
-    message,
+    message: listUnknownFields(error).length > 0 ? message + UNKNOWN_FIELD_FIX : message,
     ...(secret && causes ? { details: { ...status.details, causes: causes.map(redactCause) } } : {}),
   }, secret ? {} : { cause: error });
 }
@@ -90,6 +92,13 @@ function explainInvalidBase64(message: string, object: Unstructured): string | u
 /** Returns the schema errors that server-side apply found in the manifest, or undefined for any other error. */
 export function parseTypingErrors({ message }: StatusError): string[] | undefined {
   return parseKubeMessage(message, "TypingErrors")[0]?.split("\n").map((line) => line.trim());
+}
+
+/** Returns the paths of the fields that the server has rejected because its schema lacks them. */
+export function listUnknownFields(error: StatusError): string[] {
+  const typing = parseTypingErrors(error)?.flatMap((text) => parseKubeMessage(text, "UndeclaredField")[0] ?? []);
+  const [strict = ""] = parseKubeMessage(error.message, "StrictDecoding");
+  return typing ?? [...strict.matchAll(/"([^"]*)"/g)].map((match) => match[1]!);
 }
 
 function explainTypingErrors(error: StatusError, object: Unstructured): string | undefined {

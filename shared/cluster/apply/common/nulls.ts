@@ -1,42 +1,50 @@
 /**
  * Charts often render nulls, such as an empty `tolerations:`. For custom resources, the server drops them from every
- * request except a server-side apply, which it rejects.
+ * request except a server-side apply, which it rejects. It also rejects a null in a field that the schema lacks, although
+ * dropping it loses nothing.
  *
  * @module
  */
 import { isObject, type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
-import { isKubeMessage, type StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import { isKubeMessage, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import { listUnknownFields } from "./errors.ts";
 
-/** Returns the body without the rejected nulls, or undefined if the error has another cause. */
-export function withoutNulls(body: Unstructured, { code, status }: StatusError): Unstructured | undefined {
-  const causes = status.details?.causes ?? [];
-  if (
-    code !== 422 || causes.length === 0 || !causes.every((c) => c.field && isKubeMessage(c.message, "NullRejected"))
-  ) {
-    return undefined;
+/** The index or the keys of a list item in a field path: `[0]` or `[name="a"]`. */
+const ITEM_SELECTOR = /\[(?:"(?:[^"\\]|\\.)*"|[^\]"])*\]/g;
+
+/** Sends the body, and sends it again without the nulls that the server rejects. */
+export async function sendWithoutNulls<T>(body: Unstructured, send: (body: Unstructured) => Promise<T>): Promise<T> {
+  try {
+    return await send(body);
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    // Indexes refer to the merged list, so the null is removed from all items.
+    const paths = [...listRejectedNulls(error), ...listUnknownFields(error)].map((p) => p.replace(ITEM_SELECTOR, ""));
+    const cleaned = paths.reduce<JsonValue>(removeNull, body as unknown as JsonObject) as unknown as Unstructured;
+    if (cleaned === body) throw error;
+    return await sendWithoutNulls(cleaned, send);
   }
-  let result: JsonValue = body as unknown as JsonObject;
-  // Indexes refer to the merged list, so the null is removed from all items.
-  for (const field of new Set(causes.map((c) => c.field!.replace(/\[\d+\]/g, "")))) {
-    const next = removeNull(result, field.split("."));
-    if (next === result) return undefined;
-    result = next;
-  }
-  return result as unknown as Unstructured;
 }
 
-/** Removes the null at `path`. Returns the original value if there is none. */
-function removeNull(value: JsonValue, path: readonly string[]): JsonValue {
+function listRejectedNulls({ code, status }: StatusError): string[] {
+  const causes = code === 422 ? status.details?.causes ?? [] : [];
+  return causes.every((c) => c.field && isKubeMessage(c.message, "NullRejected")) ? causes.map((c) => c.field!) : [];
+}
+
+/** Removes the null at the dotted `path`, whose keys can contain dots. Returns the original value if there is none. */
+function removeNull(value: JsonValue, path: string): JsonValue {
   if (Array.isArray(value)) {
     const items = value.map((item) => removeNull(item, path));
     return items.some((item, i) => item !== value[i]) ? items : value;
   }
-  const [key, ...rest] = path;
-  if (!isObject(value) || key === undefined || !Object.hasOwn(value, key)) return value;
-  const { [key]: child, ...others } = value;
-  if (rest.length === 0) return child === null ? others : value;
-  const next = removeNull(child!, rest);
-  if (next === child) return value;
-  setKey(others, key, next);
-  return others;
+  if (!isObject(value)) return value;
+  const result: JsonObject = {};
+  let hasChanged = false;
+  for (const [key, child] of Object.entries(value)) {
+    const next = path.startsWith(`${key}.`) ? removeNull(child, path.slice(key.length + 1)) : child;
+    const isDropped = key === path && child === null;
+    if (!isDropped) setKey(result, key, next);
+    hasChanged ||= isDropped || next !== child;
+  }
+  return hasChanged ? result : value;
 }

@@ -14,7 +14,7 @@ import {
 import type { Target } from "../../target/mod.ts";
 import { hasOtherVersions, migrateEntries } from "./api_versions.ts";
 import { APPLY_MANAGER } from "../common/manager.ts";
-import { withoutNulls } from "../common/nulls.ts";
+import { sendWithoutNulls } from "../common/nulls.ts";
 import type { OwnershipChange } from "./managed_fields.ts";
 
 export interface Impersonation {
@@ -64,17 +64,8 @@ export async function sendApply(
   body: Unstructured,
   options: RequestOptions & { dryRun?: boolean },
 ): Promise<Unstructured> {
-  try {
-    return await target.client.apply<Unstructured>(resource, body, {
-      ...options,
-      fieldManager: APPLY_MANAGER,
-      force: true,
-    });
-  } catch (error) {
-    const cleaned = error instanceof StatusError ? withoutNulls(body, error) : undefined;
-    if (!cleaned) throw error;
-    return await sendApply(target, resource, cleaned, options);
-  }
+  const request = { ...options, fieldManager: APPLY_MANAGER, force: true };
+  return await sendWithoutNulls(body, (body) => target.client.apply<Unstructured>(resource, body, request));
 }
 
 /** Edits `managedFields`. @throws StatusError 409 if an affected entry changed concurrently */

@@ -12,12 +12,14 @@ import {
   type Resource,
   StatusError,
   type Unstructured,
+  type WriteOptions,
 } from "../../../kube/client/mod.ts";
 import type { Target } from "../../target/mod.ts";
 import { allowsUnknownFields } from "../common/annotations.ts";
 import { migrateEntries, needsMigration } from "./api_versions.ts";
 import { removeIncompatibleFields } from "./incompatible.ts";
 import { FALLBACK_MANAGER } from "../common/manager.ts";
+import { sendWithoutNulls } from "../common/nulls.ts";
 import { mergeManifest } from "./merge.ts";
 import { immutableFields } from "./recreate.ts";
 import { parseTypingErrors } from "../common/errors.ts";
@@ -44,8 +46,19 @@ export async function createObject(context: WriteContext, manifest: Unstructured
     return await sendApply(target, resource, withCreatePrecondition(manifest), options);
   } catch (error) {
     if (!(error instanceof StatusError) || !needsClientSideMerge(error, manifest)) throw error;
-    return await target.client.create(resource, manifest, { ...options, ...fallbackOptions(manifest) });
+    return await sendCreate(target, resource, manifest, { ...options, fieldManager: FALLBACK_MANAGER });
   }
+}
+
+/** Sends an ordinary create request, which treats unknown fields as an apply does. */
+export function sendCreate(
+  target: WriteContext["target"],
+  resource: Resource,
+  manifest: Unstructured,
+  options: WriteOptions,
+): Promise<Unstructured> {
+  const request = { ...options, fieldValidation: selectValidation(manifest) };
+  return sendWithoutNulls(manifest, (body) => target.client.create(resource, body, request));
 }
 
 /** Applies `body` to the live object. The paths in `ignore` are never removed. */
@@ -75,7 +88,17 @@ export async function updateObject(
  *
  * @param managedFields replaces the live object's entries
  */
-export async function patchMerged(
+export function patchMerged(
+  context: WriteContext,
+  body: Unstructured,
+  live: Unstructured,
+  ignore: readonly Pattern[],
+  managedFields?: ManagedFieldsEntry[],
+): Promise<UpdateResult> {
+  return sendWithoutNulls(body, (body) => sendMerged(context, body, live, ignore, managedFields));
+}
+
+async function sendMerged(
   { target, resource, options }: WriteContext,
   body: Unstructured,
   live: Unstructured,
@@ -84,8 +107,9 @@ export async function patchMerged(
 ): Promise<UpdateResult> {
   const merged = mergeManifest(body, managedFields ? { ...live, metadata: { ...live.metadata, managedFields } } : live);
   const exact = managedFields !== undefined || body.metadata.resourceVersion !== undefined;
+  const request = { ...options, fieldManager: FALLBACK_MANAGER, fieldValidation: selectValidation(body), exact };
   const send = (object: Unstructured, overrides: WriteContext["options"] = {}): Promise<Unstructured> =>
-    sendChanges(target, resource, live, object, { ...options, ...fallbackOptions(body), exact, ...overrides });
+    sendChanges(target, resource, live, object, { ...request, ...overrides });
   const isValid = (object: Unstructured): Promise<boolean> =>
     send(object, { dryRun: true, onWarning: () => {} }).then(() => true, (error) => {
       if (error instanceof StatusError && [400, 403, 422].includes(error.code)) return false;
@@ -132,6 +156,6 @@ function mayBeIncompatible(error: StatusError): boolean {
     causes.every(({ field }) => field && field !== "patch" && !field.startsWith("metadata"));
 }
 
-function fallbackOptions(manifest: Unstructured): { fieldManager: string; fieldValidation: "Warn" | "Strict" } {
-  return { fieldManager: FALLBACK_MANAGER, fieldValidation: allowsUnknownFields(manifest) ? "Warn" : "Strict" };
+function selectValidation(manifest: Unstructured): "Warn" | "Strict" {
+  return allowsUnknownFields(manifest) ? "Warn" : "Strict";
 }

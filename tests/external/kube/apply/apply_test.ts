@@ -22,6 +22,7 @@ await import("../../../../shared/cluster/apply/adopt_test.ts");
 await import("../../../../shared/cluster/apply/write/recreate_test.ts");
 await import("../../../../shared/cluster/apply/apply_test.ts");
 await import("../../../../shared/cluster/apply/common/annotations_test.ts");
+await import("../../../../shared/cluster/apply/common/nulls_test.ts");
 await import("../../../../shared/cluster/apply/field_owners_test.ts");
 await import("../../../../shared/cluster/apply/namespace_test.ts");
 await import("../../../../shared/cluster/apply/cached_test.ts");
