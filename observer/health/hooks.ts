@@ -1,6 +1,6 @@
 /** Assesses started hooks from their live objects. @module */
 import { durationMs, type HookRecord, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
-import { assess, isLostPod } from "../../shared/cluster/health/mod.ts";
+import { assess, type Assessment, type CompiledHealthRules, isLostPod } from "../../shared/cluster/health/mod.ts";
 import {
   type AssessedHook,
   entryId,
@@ -15,13 +15,14 @@ import { belongsToHookRun, runsToCompletion } from "../../shared/render/pipeline
 import { type Clock, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ClusterView, Observation } from "../live/mod.ts";
 import type { HealthCache } from "./cache.ts";
+import { assessCustomHook } from "./custom_hooks.ts";
 import { observeEntry, readEntry } from "./observe.ts";
 
 /** The record of a hook whose object has been created. */
 export type StartedHook = HookRecord & { renderRef: string; startedAt: string };
 
-/** The state of a hook, and the object that it was assessed from. */
-export type HookHealth = AssessedHook & { object?: Unstructured | undefined };
+/** The state of a hook, the object that it was assessed from, and the ms after which it can change without an event. */
+export type HookHealth = AssessedHook & { object?: Unstructured | undefined; after?: number | undefined };
 
 /** Returns the started hooks whose current run has no recorded result. */
 export function runningHooks(inventory: ReleaseInventory | undefined): StartedHook[] {
@@ -41,6 +42,7 @@ export async function assessHooks(
   hooks: readonly StartedHook[],
   view: ClusterView,
   cache: HealthCache,
+  rules: CompiledHealthRules,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<HookHealth[]> {
@@ -58,8 +60,14 @@ export async function assessHooks(
     // The hook may have finished and been deleted before its result was recorded.
     const last = observed.kind === "absent" ? cache.finished.get(entryId(entry)) : undefined;
     if (last && belongsToHookRun(last, hook)) observed = { kind: "object", object: last };
-    const assessed = findLoss(release, hook, observed, clock.now()) ?? assessHook(hook, observed, clock.now());
-    if (assessed) results.push({ ...assessed, object: observed.kind === "object" ? observed.object : undefined });
+    const object = observed.kind === "object" ? observed.object : undefined;
+    const now = clock.now();
+    const custom = hook.awaited && object
+      ? await assessCustomHook(view.target, object, { rules, startedAt: Date.parse(hook.startedAt), now })
+      : undefined;
+    let assessed = findLoss(release, hook, observed, now) ?? assessHook(hook, observed, now, custom);
+    if (last && assessed?.state === "Running") assessed = assessHook(hook, { kind: "absent" }, now);
+    if (assessed) results.push({ ...assessed, object, after: custom?.after });
   }
   return results;
 }
@@ -78,8 +86,16 @@ function findLoss({ spec }: Release, hook: StartedHook, observed: Observation, n
     : undefined;
 }
 
-/** Returns the state to record for a hook, or undefined if there is no new information. `now` is in milliseconds. */
-export function assessHook(hook: StartedHook, observed: Observation, now: number): AssessedHook | undefined {
+/**
+ * Returns the state to record for a hook, or undefined if there is no new information. `now` is in milliseconds.
+ * @param custom the health of an object of a custom kind
+ */
+export function assessHook(
+  hook: StartedHook,
+  observed: Observation,
+  now: number,
+  custom?: Assessment,
+): AssessedHook | undefined {
   const { name, phase, run, startedAt } = hook;
   const record = { name, phase, ...(run === undefined ? {} : { assessedRun: run }) };
   if (!runsToCompletion(hook)) return { ...record, state: "Succeeded", finishedAt: startedAt, message: "applied" };
@@ -91,7 +107,7 @@ export function assessHook(hook: StartedHook, observed: Observation, now: number
   // Without an object of this hook run, there is nothing to record. The watch cache is stale, or another client has
   // replaced the object.
   if (observed.kind !== "object" || !belongsToHookRun(observed.object, hook)) return undefined;
-  const { state, message } = assess(observed.object, { now });
+  const { state, message } = custom ?? assess(observed.object, { now });
   const detail = message ? { message } : {};
   // Only the phase counts: a crashing Pod may still succeed, and a ready one has not finished.
   if (hook.kind === "Pod" && !hasFinished(observed.object)) {

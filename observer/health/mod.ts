@@ -7,6 +7,8 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
+import type { JsonObject } from "../../shared/base/json/mod.ts";
+import { usesGenericRules } from "../../shared/cluster/health/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { wasCreatedAsHook } from "../../shared/render/pipeline/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
@@ -43,7 +45,7 @@ async function run(ctx: RoleContext): Promise<void> {
       // objects of an observe-only Release are read with GET requests instead of from the watch cache.
       if (object) delete cache?.entries.get(entry)?.absentAt;
       // ttlSecondsAfterFinished can delete a Job before the next reconcile, so cache its final state.
-      if (!object && old && isFinishedJobOrHook(old)) {
+      if (!object && old && mayHoldResult(old)) {
         const { deletionTimestamp: _, ...metadata } = old.metadata;
         cache?.finished.set(entry, { ...old, metadata });
       }
@@ -55,7 +57,9 @@ async function run(ctx: RoleContext): Promise<void> {
   });
 }
 
-function isFinishedJobOrHook(object: Unstructured): boolean {
+function mayHoldResult(object: Unstructured): boolean {
   const isJob = object.kind === "Job" && object.apiVersion.startsWith("batch/");
+  // Whether a hook of a custom kind has finished depends on the health rules.
+  if (wasCreatedAsHook(object) && usesGenericRules(object as JsonObject)) return true;
   return (isJob || wasCreatedAsHook(object)) && hasFinished(object);
 }

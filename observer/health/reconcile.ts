@@ -177,10 +177,10 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     }
     const shared = unconfined(view.target);
     const classes = this.#classes.getOrInsertComputed(shared, () => new StorageClasses(shared, clock));
-    const rules = await loadRules(this.#deps.client, this.#deps.healthRules, release, managed, cache);
+    const rules = await loadRules(this.#deps.client, this.#deps.healthRules, release, watched, cache);
     const results = await assessEntries(release, managed, view, cache, classes, rules, clock, signal);
-    results.after = Math.min(results.after, after);
-    const assessed = await assessHooks(release, hooks, view, cache, clock, signal);
+    const assessed = await assessHooks(release, hooks, view, cache, rules, clock, signal);
+    results.after = Math.min(results.after, after, ...assessed.map((hook) => hook.after ?? Infinity));
     if (!results.pending) {
       const hasRunningHooks = assessed.some(({ state, phase }) => state === "Running" && phase !== "Test");
       const { sets } = this.#deps;

@@ -77,7 +77,7 @@ export function inventoryOwners(path: string): string[] | undefined {
   if (hook) {
     const field = hook[1]!;
     if (field === "" || /^\.(name|phase)$/.test(field)) return ["convoy-release-hooks", "convoy-health"];
-    if (/^\.(group|kind|namespace|renderRef|run|startedAt|waitingSince|timeoutSeconds)$/.test(field)) {
+    if (/^\.(group|kind|namespace|renderRef|run|startedAt|waitingSince|timeoutSeconds|awaited)$/.test(field)) {
       return ["convoy-release-hooks"];
     }
     if (/^\.(state|assessedRun|lostStart|finishedAt|message|cause)$/.test(field)) return ["convoy-health"];

@@ -8,6 +8,7 @@ import {
   hooksWriter,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
+import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { toObjectKey } from "../../../shared/release/common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
@@ -51,7 +52,9 @@ export function hookKey(
 export function newRecord(ctx: HookContext, hook: RenderHook): HookEntry {
   const { name, phase, timeout } = hook;
   const timeoutSeconds = timeout && Math.ceil(timeout / 1000);
-  return { ...hookKey(ctx, hook), name, phase, renderRef: ctx.operation.renderRef, timeoutSeconds };
+  const key = hookKey(ctx, hook);
+  const awaited = hook.runsToCompletion && !runsToCompletion(key) && { awaited: true };
+  return { ...key, name, phase, renderRef: ctx.operation.renderRef, timeoutSeconds, ...awaited };
 }
 
 /** Reads the inventory from the API server. A stale cache could lack a record, and that hook would run twice. */

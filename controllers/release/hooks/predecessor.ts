@@ -12,7 +12,7 @@ import {
   sendCreate,
 } from "../../../shared/cluster/apply/mod.ts";
 import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
-import { assess, isLostPod } from "../../../shared/cluster/health/mod.ts";
+import { assess, isBlank, isLostPod, usesGenericRules } from "../../../shared/cluster/health/mod.ts";
 import { hasReason, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   belongsToHookRun,
@@ -22,7 +22,7 @@ import {
   runsToCompletion,
   wasCreatedAsHook,
 } from "../../../shared/render/pipeline/mod.ts";
-import { formatObjectRef, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import { entryId, formatObjectRef, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
 import { HOOK_RENDER_ANNOTATION, type HookContext, hookKey } from "./context.ts";
 import { deleteLive, isInInventory } from "./live.ts";
@@ -99,13 +99,25 @@ function waitForDeletion(
 }
 
 /**
- * Whether the Job or Pod of an earlier run is running and within its timeout. It is then not deleted, because an
+ * Whether the object of an earlier run is running and within its timeout. It is then not deleted, because an
  * interrupted migration may be unrecoverable.
  */
-async function isStillRunning(ctx: HookContext, { live }: LiveObject): Promise<boolean> {
+async function isStillRunning(ctx: HookContext, found: LiveObject): Promise<boolean> {
+  const { live } = found;
   const { now, timeout } = ctx.operation;
   const createdAt = Date.parse(live.metadata.creationTimestamp ?? "");
-  return now < createdAt + (hookSettings(live).timeout ?? timeout) && await hasRunningContainer(ctx, live);
+  if (!(now < createdAt + (hookSettings(live).timeout ?? timeout))) return false;
+  return usesGenericRules(live as JsonObject) ? isCustomRunActive(ctx, found) : await hasRunningContainer(ctx, live);
+}
+
+/** Whether a controller has started the run, and neither its record nor its status shows an end. */
+function isCustomRunActive({ inventory, operation: { now } }: HookContext, { key, live }: LiveObject): boolean {
+  const hasEnded = recordedHooks(inventory()).some((record) =>
+    entryId(hookObject(record)) === entryId(key) && belongsToHookRun(live, record) && finishTime(record)
+  );
+  if (hasEnded || isBlank((live as JsonObject).status)) return false;
+  const { state, isUnverified = false } = assess(live, { now });
+  return isUnverified || (state !== "Healthy" && state !== "Degraded");
 }
 
 /**
@@ -117,10 +129,11 @@ function hasUnrecordedSuccess(ctx: HookContext, hook: RenderHook, { live }: Live
   const { [HOOK_RENDER_ANNOTATION]: render, [RUN_ANNOTATION]: run = "" } = live.metadata.annotations ?? {};
   if (!(render === renderRef && Date.parse(run) >= startedAt && wasCreatedAsHook(live, hook.phase))) return false;
   if (live.kind === "Pod") return isObject(live.status) && live.status.phase === "Succeeded";
-  return assess(live, { now }).state === "Healthy";
+  const { state, isUnverified } = assess(live, { now });
+  return state === "Healthy" && !isUnverified;
 }
 
-/** Decides between recreating and updating a hook that is not a Job or Pod. */
+/** Decides between recreating and updating a hook that does not run to completion. */
 async function shouldRecreate(ctx: HookContext, hook: RenderHook, { resource }: LiveObject): Promise<boolean> {
   const { release, target, signal } = ctx;
   if (!hook.deleteBefore) return false;

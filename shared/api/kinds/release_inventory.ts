@@ -146,6 +146,7 @@ const hook = z.object({
     "Time since which the hook has been unable to start. It fails after its timeout.",
   ),
   timeoutSeconds: z.number().optional().describe("Timeout of the hook. Omitted if the Release's spec.timeout applies."),
+  awaited: z.boolean().optional().describe("Whether the hook has a custom kind and is waited for, as a Job is."),
   state: z.enum(["Running", "Succeeded", "Failed", "Unknown"]).optional().describe("State of the hook."),
   assessedRun: time().optional().describe("The run that state refers to."),
   lostStart: time().optional().describe(

@@ -16,6 +16,7 @@ import {
 import type { Counter } from "./counters.ts";
 import type { CustomStatus } from "./custom_status.ts";
 import { assessContainers } from "./embedded_containers.ts";
+import { FINITE_KIND } from "./finite_kinds.ts";
 import type { Assessment, HealthContext } from "./types.ts";
 import * as words from "./vocabulary.ts";
 
@@ -35,8 +36,6 @@ const ERROR_FIELDS = [
   "failureMessage",
   "failureReason",
 ];
-/** Kinds that run to completion, for which Running is not the goal. */
-const FINITE_KIND = /(?<!Cron|Scheduled|Scaled|Session)(Job|Run|Workflow|Backup|Restore|Build)$/;
 const READY_FIELDS = ["ready", "readyToUse", "healthy"];
 
 /** Returns the worst state that the status reports, or undefined if it follows no known convention. */

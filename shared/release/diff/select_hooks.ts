@@ -34,11 +34,9 @@ export interface RenderHook extends HookSettings {
   version: string;
   kind: string;
   object: Unstructured;
-  /** True for a Job or Pod. Other kinds succeed when they are applied. */
-  runsToCompletion: boolean;
 }
 
-/** Whether the hook is a Job or Pod that has to succeed before some workloads are applied, as a migration is. */
+/** Whether the hook has to complete before some workloads are applied, as a migration is. */
 export function holdsWorkloads({ phase, runsToCompletion }: RenderHook): boolean {
   return runsToCompletion && (phase === "PreApply" || phase === "Sync");
 }
@@ -74,7 +72,7 @@ export function selectSkippedHooks(
 }
 
 /**
- * Returns the hooks that run in these phases of an install, upgrade or rollback. `restores` omits the Jobs and Pods that
+ * Returns the hooks that run in these phases of an install, upgrade or rollback. `restores` omits the hooks that
  * would hold the workloads, except for a rollback's `pre-rollback` hooks. `restoredAction` adds a chart's configuration.
  */
 export function selectHooks(
@@ -107,7 +105,6 @@ export function selectHooks(
           name: getRecordName(object),
           phase,
           object,
-          runsToCompletion: runsToCompletion(kind),
           order: 0,
           sync,
         };
@@ -122,7 +119,7 @@ export function selectHooks(
     let order = 0;
     return hooks.map((hook, i) => {
       const previous = hooks[i - 1];
-      // Only a Job or Pod makes the following hooks wait.
+      // Only a hook that runs to completion makes the following hooks wait.
       if (
         previous?.runsToCompletion && (hook.weight !== previous.weight || hook.isSequential || !hook.runsToCompletion)
       ) order++;

@@ -26,6 +26,7 @@ const OWNED_FIELDS = [
   "startedAt",
   "waitingSince",
   "timeoutSeconds",
+  "awaited",
 ] as const;
 
 export const OWNERSHIP: Ownership = { manager: MANAGER, fields: { "hooks[]": OWNED_FIELDS } };

@@ -6,6 +6,7 @@
  */
 import { durationMs, type HookRecord, parseDuration, type ReleaseStatus } from "../../../api/mod.ts";
 import { isObject, type JsonValue } from "../../../base/json/mod.ts";
+import { isFiniteCustomKind } from "../../../cluster/health/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { isPrerequisite } from "./crds.ts";
 
@@ -68,7 +69,9 @@ export interface HookSettings {
   weight: number;
   /** Helm hooks run one at a time. Other hooks of equal weight run concurrently. */
   isSequential: boolean;
-  /** An existing object is recreated instead of updated. Jobs and Pods are recreated regardless. */
+  /** Whether the hook is waited for and can fail, as a Job does. Other hooks succeed when they are applied. */
+  runsToCompletion: boolean;
+  /** An existing object is recreated instead of updated. One that runs to completion is recreated regardless. */
   deleteBefore: boolean;
   /** The results after which its object is deleted. */
   deleteAfter: readonly ("Succeeded" | "Failed")[];
@@ -93,9 +96,15 @@ function parseHook(object: Unstructured): HookDeclaration | undefined {
   const triggers = values.flatMap((value) => Object.hasOwn(known, value) ? [known[value]!] : [])
     .filter(([phase]) => phase !== "Test" || annotations[RUNS_AS_TEST] === "true");
   // Sync is also put on long-lived objects just to order them. Recreating those in every rollout would lose data.
-  const isRegular = triggers.every(([phase]) => phase === "Sync") && !runsToCompletion(getGroupVersionKind(object)) &&
+  const isRegular = triggers.every(([phase]) => phase === "Sync") && !isAwaited(object, annotation) &&
     !deletePolicy(annotations, annotation);
   return { annotation, values, triggers: isRegular ? [] : triggers };
+}
+
+/** Helm waits only for Jobs and Pods, and charts rely on that. */
+function isAwaited(object: Unstructured, tool: string): boolean {
+  const { group, kind } = getGroupVersionKind(object);
+  return runsToCompletion({ group, kind }) || (tool !== HELM && isFiniteCustomKind(group, kind));
 }
 
 function deletePolicy(annotations: Readonly<Record<string, string>>, tool: string): string | undefined {
@@ -184,6 +193,7 @@ export function hookSettings(object: Unstructured): HookSettings {
   return {
     weight: /^[+-]?\d+$/.test(weight) ? Number(weight) : 0,
     isSequential: tool === HELM,
+    runsToCompletion: isAwaited(object, tool),
     deleteBefore: policies.includes("beforehookcreation"),
     deleteAfter: (["Succeeded", "Failed"] as const).filter((end) => policies.includes(`hook${end.toLowerCase()}`)),
     ...(timeout !== undefined && isDuration(timeout) ? { timeout: durationMs(timeout) } : {}),
@@ -250,8 +260,9 @@ export function describeHook(object: Unstructured): string | undefined {
   return `is a hook: ${texts.join(", ")}${weight === 0 ? "" : `, weight ${weight}`}`;
 }
 
-export function runsToCompletion({ group, kind }: { group?: string | undefined; kind?: string | undefined }): boolean {
-  return (group === "batch" && kind === "Job") || (!group && kind === "Pod");
+/** Whether this is a Job, a Pod, or the record of another hook that is waited for. */
+export function runsToCompletion({ group, kind, awaited }: Pick<HookRecord, "group" | "kind" | "awaited">): boolean {
+  return (group === "batch" && kind === "Job") || (!group && kind === "Pod") || awaited === true;
 }
 
 /** On a live hook object: the start time of the rollout or uninstall that created it. */

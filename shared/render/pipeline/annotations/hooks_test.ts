@@ -55,7 +55,13 @@ Deno.test("selectManagedObjects() returns the same array if it contains no hooks
 
 Deno.test("hookSettings() reads the weight, delete policy and timeout from each tool's annotations", () => {
   const settings = (more: Record<string, string>) => hookSettings(job({ [own]: "PreApply", ...more }));
-  assert.deepEqual(settings({}), { weight: 0, isSequential: false, deleteBefore: false, deleteAfter: [] });
+  assert.deepEqual(settings({}), {
+    weight: 0,
+    isSequential: false,
+    runsToCompletion: true,
+    deleteBefore: false,
+    deleteAfter: [],
+  });
   assert.deepEqual(
     settings({
       [`${own}-weight`]: "-5",
@@ -63,19 +69,32 @@ Deno.test("hookSettings() reads the weight, delete policy and timeout from each 
       [`${own}-delete-policy`]: "BeforeHookCreation, HookFailed",
       [`${own}-timeout`]: "1h30m",
     }),
-    { weight: -5, isSequential: false, deleteBefore: true, deleteAfter: ["Failed"], timeout: 5_400_000 },
+    {
+      weight: -5,
+      isSequential: false,
+      runsToCompletion: true,
+      deleteBefore: true,
+      deleteAfter: ["Failed"],
+      timeout: 5_400_000,
+    },
   );
   assert.deepEqual(
     hookSettings(
       job({ [argo]: "PreSync", "argocd.argoproj.io/sync-wave": "7", [`${argo}-delete-policy`]: "HookSucceeded" }),
     ),
-    { weight: 7, isSequential: false, deleteBefore: false, deleteAfter: ["Succeeded"] },
+    { weight: 7, isSequential: false, runsToCompletion: true, deleteBefore: false, deleteAfter: ["Succeeded"] },
   );
   assert.deepEqual(
     hookSettings(
       job({ [helm]: "pre-install", [`${helm}-weight`]: "3", [`${helm}-delete-policy`]: "hook-succeeded,hook-failed" }),
     ),
-    { weight: 3, isSequential: true, deleteBefore: false, deleteAfter: ["Succeeded", "Failed"] },
+    {
+      weight: 3,
+      isSequential: true,
+      runsToCompletion: true,
+      deleteBefore: false,
+      deleteAfter: ["Succeeded", "Failed"],
+    },
   );
   const weight = (value: string) =>
     hookSettings(job({ [helm]: "pre-install", [`${helm}-weight`]: value, "argocd.argoproj.io/sync-wave": "9" })).weight;

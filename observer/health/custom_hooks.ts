@@ -1,0 +1,33 @@
+/** Assesses the hooks of custom kinds that run to completion. @module */
+import type { JsonObject } from "../../shared/base/json/mod.ts";
+import {
+  alwaysReportsRun,
+  assess,
+  type Assessment,
+  assessOnTarget,
+  type CompiledHealthRules,
+  isBlank,
+  isIgnored,
+} from "../../shared/cluster/health/mod.ts";
+import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
+import { parseApiVersion, type Unstructured } from "../../shared/kube/client/mod.ts";
+
+/** How long a controller has for its first status, if the CRD does not show that one will follow. */
+const FIRST_STATUS_MS = 10_000;
+
+/** The result is Healthy only if the run has succeeded, or if its kind gets no status. Times are in milliseconds. */
+export async function assessCustomHook(
+  target: Target,
+  object: Unstructured,
+  { rules, startedAt, now }: { rules: CompiledHealthRules; startedAt: number; now: number },
+): Promise<Assessment> {
+  const result = alwaysReportsRun(parseApiVersion(object.apiVersion).group, object.kind)
+    ? assess(object, { rules, now: unconfined(target).serverTime?.() ?? now })
+    : await assessOnTarget(target, object, { rules, now });
+  if (result.isUnverified) return { state: "Progressing", message: result.message };
+  const after = startedAt + FIRST_STATUS_MS - now;
+  const content = object as unknown as JsonObject;
+  return result.state === "Healthy" && after > 0 && isBlank(content.status) && !isIgnored(content)
+    ? { state: "Progressing", message: "waiting for its first status", after }
+    : result;
+}

@@ -1,0 +1,24 @@
+/** Recognizes the custom kinds whose objects run once and then end, such as an Argo Workflow. @module */
+import { isStatusOptional } from "./expected_status.ts";
+import { matchesKind } from "./helpers.ts";
+
+/** Kinds that run to completion, for which Running is not the goal. */
+export const FINITE_KIND: RegExp =
+  /(?<!Cron|Scheduled|Scaled|Session|Recurring)(Job|Run|Workflow|Backup|Restore|Build)$/;
+
+/** Their controllers report every run, but their CRDs need not declare that. */
+const REPORTING_KINDS: readonly string[] = [
+  "argoproj.io/Workflow",
+  "argoproj.io/AnalysisRun",
+  "argoproj.io/Experiment",
+  "tekton.dev/*Run",
+];
+
+export function isFiniteCustomKind(group: string, kind: string): boolean {
+  return alwaysReportsRun(group, kind) ||
+    (group.includes(".") && FINITE_KIND.test(kind) && !isStatusOptional(`${group}/${kind}`));
+}
+
+export function alwaysReportsRun(group: string, kind: string): boolean {
+  return matchesKind(REPORTING_KINDS, `${group}/${kind}`);
+}
