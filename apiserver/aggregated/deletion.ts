@@ -8,6 +8,7 @@ import { readPhase } from "./namespaces.ts";
 
 /** The suffix of the garbage collector's User-Agent. Its user name depends on the distribution. */
 const GARBAGE_COLLECTOR = "generic-garbage-collector";
+const MAX_NAMED = 10;
 
 /** Rejections are conflicts, which the host's controllers retry. */
 export function createDeletionCheck(
@@ -23,8 +24,11 @@ export function createDeletionCheck(
       return undefined;
     }
     if (isSystem) return "Convoy's own namespace is terminating, which must not delete deployed applications";
-    const { items } = await ctx.storage.list(`/${GROUP}/${RELEASES.plural}/${namespace}/`, { limit: 1 });
-    return items.length > 0 ? "they are retained until the Releases in this namespace are deleted" : undefined;
+    const { items } = await ctx.storage.list(`/${GROUP}/${RELEASES.plural}/${namespace}/`, { limit: MAX_NAMED + 1 });
+    if (items.length === 0) return undefined;
+    // The host copies this to the conditions of the Namespace.
+    const names = items.map(({ key }, index) => index < MAX_NAMED ? key.split("/").at(-1) : "...");
+    return `they are retained until the Releases in this namespace are deleted: ${names.join(", ")}`;
   }
 
   /**

@@ -10,6 +10,7 @@ import {
 import {
   awaitsFirstPush,
   describeTakeover,
+  describeUnpause,
   isMissingPath,
   isRolledBack,
   needsSync,
@@ -144,7 +145,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "ClusterUnreachable":
       return [show("Cluster", cluster)];
     case "Suspended":
-      return release.spec.suspend ? [step("unpause", "continue applying")] : [show("Cluster", cluster)];
+      return release.spec.suspend ? [step("unpause", describeUnpause(release))] : [show("Cluster", cluster)];
     case "WaitingForResume":
       return release.spec.desiredState === "Suspended"
         ? [step("resume", "start the workloads")]

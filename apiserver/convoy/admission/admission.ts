@@ -4,6 +4,8 @@ import { warnAboutUnpinnedValues } from "./sets/unpinned_values.ts";
 import { GROUP, type Release } from "../../../shared/api/mod.ts";
 import { kindDefinitions } from "../kinds.ts";
 import { type Logger, rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { isDeletionPaused } from "../../../shared/release/common/mod.ts";
+import { describePausedUninstall } from "../../../shared/release/gates/pause.ts";
 import type { NamespaceLimits } from "../../../shared/role/mod.ts";
 import type { AdmissionRequest, ApiServerOptions, Authorizer, DeletionNotice } from "../../generic/mod.ts";
 import { follow } from "../../storage/mod.ts";
@@ -146,6 +148,12 @@ export async function openAdmission(
       }
     },
     onDeleted(object: JsonObject, notice: DeletionNotice) {
+      const release = object as unknown as Release;
+      if (
+        notice.group === GROUP && notice.kind === "Release" && isDeletionPaused(release) && release.status?.renderRef
+      ) {
+        notice.warn(`spec.suspend: nothing is uninstalled while ${describePausedUninstall(release)}`);
+      }
       if (notice.group !== GROUP || !REFERENCED_KINDS.has(notice.kind)) return;
       const name = getName(object);
       const { count, names } = index.findReferrers(notice.namespace, notice.kind, name, MAX_LISTED_RELEASES);

@@ -10,6 +10,7 @@ import { getMetaString, listPages } from "../stored.ts";
 const PREFIX = "/core/namespaces/";
 /** The entry in a namespace's `spec.finalizers` that this worker removes. */
 const NAMESPACE_FINALIZER = "kubernetes";
+const MAX_NAMED = 10;
 
 /** Deletes the contents of terminating namespaces and then finalizes them. */
 export class NamespaceWorker {
@@ -42,7 +43,9 @@ export class NamespaceWorker {
       if (this.#scan?.name === namespace) this.#scan.keys.add(key);
       const remaining = this.#terminating.get(namespace);
       // Rescanning after every removal would take quadratic time.
-      if (remaining?.delete(key) && remaining.size === 0) this.#enqueue(namespace);
+      if (!remaining?.delete(key)) return;
+      if (remaining.size === 0) this.#enqueue(namespace);
+      else this.queue.add(`conditions of namespace ${namespace}`, () => this.#reportRemaining(namespace));
     }
   }
 
@@ -55,13 +58,35 @@ export class NamespaceWorker {
     const remaining = await this.#deleteContents(name).finally(() => this.#scan = undefined);
     for (const key of scan.keys) remaining.delete(key);
     if (this.#terminating.has(name)) this.#terminating.set(name, remaining);
-    if (remaining.size > 0 || this.queue.isPending(`namespace ${name}`)) return;
+    if (remaining.size > 0) return await this.#reportRemaining(name);
+    if (this.queue.isPending(`namespace ${name}`)) return;
     await editStored(this.host.storage, PREFIX + name, (object) => {
       const spec = isObject(object.spec) ? object.spec : {};
       const finalizers = Array.isArray(spec.finalizers) ? spec.finalizers.filter((f) => f !== NAMESPACE_FINALIZER) : [];
       if (finalizers.length) spec.finalizers = finalizers;
       else delete spec.finalizers;
       object.spec = spec;
+    });
+  }
+
+  /** Names the objects that the namespace waits for, in the condition that Kubernetes uses for them. */
+  async #reportRemaining(name: string): Promise<void> {
+    const remaining = this.#terminating.get(name);
+    if (!remaining?.size) return;
+    const kinds = [...this.host.registry.all()];
+    const names = remaining.values().take(MAX_NAMED).map((key) =>
+      `${kinds.find(({ prefix }) => key.startsWith(prefix))?.def.kind} ${key.split("/").at(-1)}`
+    ).toArray();
+    if (remaining.size > MAX_NAMED) names.push("...");
+    await editStored(this.host.storage, PREFIX + name, (object) => {
+      const condition = {
+        type: "NamespaceContentRemaining",
+        status: "True",
+        lastTransitionTime: getMetaString(object, "deletionTimestamp"),
+        reason: "SomeResourcesRemain",
+        message: `Some resources are remaining: ${names.join(", ")}`,
+      };
+      object.status = { ...isObject(object.status) && object.status, conditions: [condition] };
     });
   }
 

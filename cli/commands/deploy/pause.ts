@@ -3,15 +3,16 @@ import type { Command } from "commander";
 import * as api from "../../../shared/api/mod.ts";
 import { describeFreeze, readFreeze } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { isDeletionPaused } from "../../../shared/release/common/mod.ts";
 import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat } from "../../common/output.ts";
 import { runTargetAction } from "../../common/target_action.ts";
-import { addTargetArguments, parseSelection, type SelectOptions } from "../../common/targets.ts";
+import { addTargetArguments, listSelected, parseSelection, type SelectOptions } from "../../common/targets.ts";
 import { addChangeOptions, addReasonOption, type ChangeOptions, sendPatch, toWaitOptions } from "../common/change.ts";
 import { addFreezeOptions, checkFreezeFlags, type FreezeOptions, parseFreeze } from "../common/freeze.ts";
 import { addConnectOptions, type CommandIo } from "../common/shared.ts";
-import { checkWaitable, type Pausable, printUnpausePreview, waitForUnpause } from "./unpause.ts";
+import { checkWaitable, isDeletedRelease, type Pausable, printUnpausePreview, waitForUnpause } from "./unpause.ts";
 
 interface Options extends ChangeOptions, SelectOptions, FreezeOptions {
   output: string;
@@ -30,7 +31,7 @@ const KINDS = [
 ];
 
 const EFFECTS: Record<string, string> = {
-  Release: "nothing is applied or pruned, and its workloads keep running",
+  Release: "nothing is applied, pruned or uninstalled, and its workloads keep running",
   ReleaseSet: "it no longer changes its Releases, which keep reconciling",
   Cluster: "Convoy sends it no requests, including drift and health checks",
   Notification: "nothing is sent, and the transitions during the pause are never sent",
@@ -59,17 +60,14 @@ const UNPAUSE_HELP: CommandHelp = {
   },
 };
 
-function describeEffect({ kind, spec }: Pausable): string {
-  const effect = EFFECTS[kind] ?? SOURCE_EFFECT;
-  if (kind !== "Release" || spec.deletionPolicy === "Orphan") return effect;
-  return `${effect}. Deleting the Release still deletes its objects, unless you set spec.deletionPolicy to Orphan`;
-}
-
 export function addPause(program: Command, io: CommandIo): void {
   const pause = addCommand(program, "pause", PAUSE_HELP)
     .description("Set spec.suspend, so that Convoy stops reconciling an object. Workloads keep running.");
   const unpause = addCommand(program, "unpause", UNPAUSE_HELP)
-    .description("Set spec.suspend to false, so that Convoy reconciles an object again.");
+    .description(
+      "Set spec.suspend to false, so that Convoy reconciles an object again. " +
+        "A Release that was deleted during its pause is then uninstalled, so you must name it.",
+    );
   addReasonOption(pause);
   addChangeOptions(unpause, {
     wait: "wait for the rollouts, or for the fetch of a source; exit with code 1 and the cause if one fails",
@@ -101,7 +99,7 @@ async function runPause(args: string[], options: Options, io: CommandIo): Promis
       describe: (object, title) =>
         freeze
           ? describeFreeze(object.metadata.name, object.spec.freeze!)
-          : `${title} paused: ${describeEffect(object)}`,
+          : `${title} paused: ${EFFECTS[object.kind] ?? SOURCE_EFFECT}`,
     }));
 }
 
@@ -111,22 +109,34 @@ async function runUnpause(args: string[], options: Options, io: CommandIo): Prom
   checkFreezeFlags(selection, options);
   const { freeze: endsFreeze, dryRun, wait } = options;
   const wasFrozen = new Set<string>();
+  /** The Releases that only a selector matches, and whose uninstall waits for the end of their pause. */
+  let deleted = new Set<string>();
   const findFreeze = (object: Pausable | undefined): ReturnType<typeof readFreeze> =>
     readFreeze(object as api.Cluster | undefined, io.clock.now());
   await withConnection(options, io.clock, (connection) =>
     runTargetAction<Pausable>(connection, selection, {
       format,
       io,
-      confirm: async (targets) => wait ? await checkWaitable(connection.client, targets) : undefined,
+      async confirm(targets) {
+        if (wait) await checkWaitable(connection.client, targets);
+        if (selection.named.length > 0 || selection.resource !== api.RELEASES) return;
+        deleted = new Set((await listSelected<api.Release>(connection, selection)).filter(isDeletionPaused).map(keyOf));
+      },
       async request(target) {
         const { client } = connection;
+        if (deleted.has(keyOf({ metadata: target }))) {
+          throw new Error(
+            "Cannot unpause it with a selector, because it is deleted and that would uninstall it. " +
+              `To do so, run "convoy unpause ${target.name} -n ${target.namespace}"`,
+          );
+        }
         // Only the output depends on this read, so its failure must not prevent the request.
         const before = endsFreeze && await client.get<Pausable>(target.resource, target).catch(() => undefined);
         if (before && findFreeze(before)) wasFrozen.add(keyOf(before));
         const spec = endsFreeze ? { freeze: null } : { suspend: false };
         const object = await sendPatch<Pausable>(client, target, { spec }, options);
         const state = object.spec.desiredState ?? "Running";
-        if (state !== "Running") {
+        if (state !== "Running" && !isDeletedRelease(object)) {
           io.printError(`warning: the Release stays ${state.toLowerCase()} until "convoy resume ${target.name}"`);
         }
         const freeze = findFreeze(object);
@@ -138,6 +148,10 @@ async function runUnpause(args: string[], options: Options, io: CommandIo): Prom
         ? undefined
         : (requested, context) => waitForUnpause(connection.client, requested, toWaitOptions(options, context, io)),
       describe(object, title) {
+        if (isDeletedRelease(object)) {
+          if (dryRun) return `${title} would be unpaused and uninstalled, because it is deleted (dry run)`;
+          return `${title} unpaused${wait ? ", uninstalled and deleted" : ": it is deleted, so this uninstalls it"}`;
+        }
         const isSource = !Object.hasOwn(EFFECTS, object.kind);
         const suffix = dryRun ? " (dry run)" : !wait ? "" : isSource ? " and fetched" : " and rolled out";
         if (!endsFreeze) return `${title} ${dryRun ? "would be " : ""}unpaused${suffix}`;

@@ -32,11 +32,17 @@ import { waitForRequest } from "../../wait/request.ts";
 import { waitForRollout } from "../../wait/rollout.ts";
 import { printRequestPreview } from "../common/preview/preview_request.ts";
 import { describePendingSteps } from "../common/preview/set_request.ts";
+import { formatUninstallPlan, planUninstall } from "../common/preview/uninstall_plan.ts";
 import type { CommandIo } from "../common/shared.ts";
 
 /** An object of any kind that can be paused. */
 export interface Pausable extends KubeObject {
-  spec: Partial<Pick<Release["spec"], "suspend" | "desiredState" | "deletionPolicy"> & Pick<Cluster["spec"], "freeze">>;
+  spec: Partial<Pick<Release["spec"], "suspend" | "desiredState"> & Pick<Cluster["spec"], "freeze">>;
+}
+
+/** Whether the end of its pause uninstalls the object. */
+export function isDeletedRelease({ kind, metadata }: KubeObject): boolean {
+  return kind === RELEASES.kind && metadata.deletionTimestamp !== undefined;
 }
 
 /** Fails before the first request if its result could not be awaited. @throws UsageError, Error */
@@ -54,6 +60,10 @@ export async function checkWaitable(client: KubeClient, targets: readonly Target
 export async function waitForUnpause(client: KubeClient, requested: Pausable, options: WaitOptions): Promise<Pausable> {
   switch (requested.kind) {
     case "Release":
+      if (isDeletedRelease(requested)) {
+        await waitForDeletion(client, RELEASES, requested, options);
+        return requested;
+      }
       await waitForSetUpdate(client, requested as Release, options);
       return await waitForRequest(client, requested as Release, "suspend", options);
     case "ReleaseSet":
@@ -121,6 +131,9 @@ function evaluateClusterHold(release: Release): Progress<Release> | undefined {
 /** Prints what the end of a pause or a freeze would deploy. @param planned the result of the request's dry run */
 export async function printUnpausePreview(api: ApiConnection, planned: Pausable, io: CommandIo): Promise<void> {
   if (planned.kind === "Notification") return;
+  if (isDeletedRelease(planned)) {
+    return io.print(formatUninstallPlan(await planUninstall(api, planned as Release, true)));
+  }
   if (planned.kind === "Release") return await printRequestPreview(api, planned as Release, io);
   if (planned.kind === "ReleaseSet") {
     return io.print(describePendingSteps(planned as ReleaseSet, io.clock.now()).join("\n"));

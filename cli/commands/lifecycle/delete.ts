@@ -1,7 +1,7 @@
 /** Implements `convoy delete`. @module */
 import type { Command } from "commander";
 import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../../shared/release/common/mod.ts";
-import { type Release, RELEASE_SET, RELEASES, SOURCE_RESOURCES } from "../../../shared/api/mod.ts";
+import { GROUP, type Release, RELEASE_SET, RELEASES, SOURCE_RESOURCES } from "../../../shared/api/mod.ts";
 import { describeFreeze } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
@@ -121,13 +121,17 @@ async function findParentObstacle(client: KubeClient, object: KubeObject): Promi
 
 async function findReleaseObstacle(client: KubeClient, plan: UninstallPlan): Promise<string | undefined> {
   const { release, deleted, kept } = plan;
-  const { metadata: { name }, spec, status } = release;
+  const { metadata: { namespace, name }, spec, status } = release;
   const set = await findOwningSet(client, release);
   if (set && !set.metadata.deletionTimestamp && !set.status?.unmatched?.releases.includes(name)) {
     return `ReleaseSet ${set.metadata.name} manages it, and would create it again. Remove its cluster or item from the set. ` +
       `If the set no longer selects the Release, remove its label ${RELEASE_SET}`;
   }
-  // A deletion cannot be withdrawn, so it would uninstall the application whenever the freeze ends.
+  // A deletion cannot be withdrawn, so it would uninstall the application whenever the pause or the freeze ends.
+  if (plan.isPaused) {
+    return `it is paused. To uninstall it, first run "convoy unpause ${name} -n ${namespace}". To keep its objects, ` +
+      `run "kubectl delete releases.${GROUP} ${name} -n ${namespace} --cascade=orphan"`;
+  }
   if (status?.freeze && !isOrphaned(release) && (deleted.length + kept.size > 0 || plan.unchecked)) {
     return `${describeFreeze(spec.cluster.name, status.freeze)}. To uninstall it now, first run ` +
       `"convoy retire ${name} --override-freeze REASON --wait". To keep its objects, annotate it ${DELETION_POLICY_ANNOTATION}=Orphan`;

@@ -1,5 +1,5 @@
 /** Applies one object of a Render and classifies the result. @module */
-import type { Release } from "../../../shared/api/mod.ts";
+import { GROUP, type Release } from "../../../shared/api/mod.ts";
 import { isObject } from "../../../shared/base/json/mod.ts";
 import {
   applyObject,
@@ -13,6 +13,7 @@ import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
+import { isDeletionPaused } from "../../../shared/release/common/mod.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { AcceptedOutcome } from "./apply_events.ts";
 import type { OperatorWait } from "./operator_secrets.ts";
@@ -91,6 +92,10 @@ export async function applyItem(
           owner: outcome.owner,
         };
       case "terminating":
+        // Such a child waits for a user, which must not hold the other manifests of its parent.
+        if (item.group === GROUP && item.kind === "Release" && isDeletionPaused(outcome.live as unknown as Release)) {
+          return { state: "accepted", change: "unchanged", modified: false };
+        }
         return {
           state: "waiting",
           detail: `waits for its predecessor to be deleted${describeFinalizers(outcome.live, ctx.mask)}`,

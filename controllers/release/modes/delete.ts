@@ -85,6 +85,7 @@ function describeDelay({ release, now, pruneCache }: FinalizeContext, blocked: B
   const withHint =
     `${message}. To keep the remaining objects, annotate the Release ${DELETION_POLICY_ANNOTATION}=Orphan`;
   if (reason === "Frozen") return new Blocked(reason, withHint);
+  if (reason === "Suspended" && release.spec.suspend) return blocked;
   if (remaining <= 0) {
     return new Blocked(
       "DeletionFailed",

@@ -4,6 +4,7 @@ import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import {
   dependencyKeys,
+  isOrphaned,
   releasesDependingOn,
   releasesInLaterWaves,
   releasesOfTenant,
@@ -34,6 +35,8 @@ export const onReleaseProgress: Trigger = ({ releases, inventories, peers, commi
   };
   return [releases.addHandler({
     onUpdate(old, release) {
+      // An annotation, which changes no generation, ends the wait of an uninstall.
+      if (release.metadata.deletionTimestamp && isOrphaned(release) && !isOrphaned(old)) enqueue.add(keyOf(release));
       if (release.status?.sourceRender && applyChanged(old, release)) enqueueChildren(release);
       if (!appliedOrHealthyChanged(old, release)) return;
       enqueueHigherWaves(release);

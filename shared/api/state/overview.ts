@@ -201,7 +201,7 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
       return explain(
         describePause(state),
         `unpause ${name}`,
-        "continue applying",
+        describeUnpause(state.release),
       );
     case "Stopped":
       return explain("Workloads are scaled to zero by convoy suspend", `resume ${name}`, "start the workloads");
@@ -229,6 +229,11 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
     case "Behind":
       return explainPendingRevision(state);
   }
+}
+
+/** Says what `convoy unpause` does to the Release. */
+export function describeUnpause({ metadata }: Release): string {
+  return metadata.deletionTimestamp ? "uninstall the deleted Release" : "continue applying";
 }
 
 function describePause({ release }: ReleaseState): string {

@@ -28,7 +28,7 @@ import {
 import { type Assessment, HEALTH_ANNOTATION, type HealthContext, type KindRule, MAX_MESSAGE_LENGTH } from "./types.ts";
 import { assessDaemonSet, assessDeployment, assessReplicaSet, assessStatefulSet } from "./workloads.ts";
 import { formatRuleSuffix, getRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
-import { assessRelease, assessReleaseSet, isIndependent } from "./children.ts";
+import { assessPausedDeletion, assessRelease, assessReleaseSet, isIndependent } from "./children.ts";
 import { isDeepStrictEqual } from "node:util";
 import { isBlank } from "./generic.ts";
 
@@ -101,6 +101,8 @@ export function usesGenericRules(object: JsonObject): boolean {
 
 function evaluateRules(object: JsonObject, ctx: HealthContext): Assessment {
   if (getString(object, "metadata", "deletionTimestamp")) {
+    const paused = assessPausedDeletion(object);
+    if (paused) return paused;
     const names = asStrings(getField(object, "metadata", "finalizers"));
     return progressing(names.length ? `being deleted, waiting for finalizers: ${names.join(", ")}` : "being deleted");
   }

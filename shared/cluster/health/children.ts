@@ -31,6 +31,13 @@ export function isIndependent(object: JsonObject, { isFollowing = false }: Healt
     getField(object, "spec", "convertedFrom") !== undefined);
 }
 
+/** A deleted Release that waits for the end of its pause is in a planned delay, like any other paused child. */
+export function assessPausedDeletion(object: JsonObject): Assessment | undefined {
+  if (object["apiVersion"] !== API_VERSION || object["kind"] !== "Release") return undefined;
+  const { release, conditions: { Applied: { current } } } = readReleaseState(object as unknown as Release);
+  return release.spec.suspend && current?.reason === "Suspended" ? suspended(current.message) : undefined;
+}
+
 export function assessReleaseSet(object: JsonObject, ctx: HealthContext): Assessment {
   const set = object as unknown as ReleaseSet;
   // An unmerged pull request must not delay the parent's waves and pruning.

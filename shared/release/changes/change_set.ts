@@ -18,7 +18,7 @@ export type ObjectChange =
    */
   | {
     action: "Wait";
-    reason: "Frozen" | "Fallback" | "NotReadYet" | "Claimed" | "MayBeClaimed" | "Limit";
+    reason: "Frozen" | "Fallback" | "NotReadYet" | "Claimed" | "MayBeClaimed" | "Limit" | "Paused";
     message: string;
     /** The application that it waits for, as in `ReleaseSet default/web`. */
     heldBy?: string;

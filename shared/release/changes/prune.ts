@@ -25,6 +25,7 @@ import { waitForUnfinishedSets } from "./unfinished_sets.ts";
 import type { HandoverInputs } from "./unrendered.ts";
 import { decideConvertedChildren } from "./converted_children.ts";
 import { waitForObservers } from "./observers.ts";
+import { waitForPausedChildren } from "./paused_children.ts";
 
 /** Keeps a source that renders nothing by mistake from deleting the application. */
 export function checkAllowEmpty(
@@ -64,6 +65,7 @@ export async function decidePrune(
   // The first decision counts, except that a lasting one replaces a brief wait.
   for (
     const find of [
+      waitForPausedChildren,
       decideHandovers,
       waitForObservers,
       decideConvertedChildren,

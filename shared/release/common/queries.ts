@@ -71,6 +71,11 @@ export function isOrphaned({ metadata, spec }: Pick<Release, "metadata" | "spec"
   return spec.observeOnly || spec.deletionPolicy === "Orphan" || policy === "orphan";
 }
 
+/** Whether the Release is deleted, and keeps its objects until a user unpauses or orphans it. */
+export function isDeletionPaused(release: Pick<Release, "metadata" | "spec">): boolean {
+  return release.metadata.deletionTimestamp !== undefined && release.spec.suspend && !isOrphaned(release);
+}
+
 /** Whether a parent has rendered specs that it has yet to send to its children. */
 export function isApplyingChildren({ status = {} }: Release): boolean {
   return status.sourceRender?.renderRef !== status.renderRef &&

@@ -13,7 +13,7 @@ import type { Blocked } from "../common/mod.ts";
 import { findOutOfScope } from "./hub_objects.ts";
 import { findUngrantedObjects } from "./granted_objects.ts";
 import { checkRefusals } from "./refusals.ts";
-import { checkClusterPause, checkPause, checkPin } from "./pause.ts";
+import { checkClusterPause, checkPause, checkPausedUninstall, checkPin } from "./pause.ts";
 import { checkOrderIsPossible, checkPredecessors } from "./predecessors.ts";
 import { checkApproval } from "./manual_sync.ts";
 import { checkDeletionSuccessors, checkLeavingOwners, checkRetirementSuccessors } from "./leaving_owner.ts";
@@ -146,6 +146,12 @@ export const RETIREMENT_GATES = {
 } satisfies Record<string, Gate<unknown>>;
 
 export const DELETION_GATES = {
+  /**
+   * The Release is paused.
+   * @reason Suspended
+   * @end Run `convoy unpause NAME`, which uninstalls it.
+   */
+  Pause: checkPausedUninstall,
   /**
    * The Cluster is frozen.
    * @reason Frozen

@@ -1,7 +1,9 @@
 /** Holds a Release back at a user's request. @module */
 import type { Uses } from "../context.ts";
 import { Blocked } from "../common/mod.ts";
-import { clusterKey, isHubOnly } from "../../api/mod.ts";
+import { activeRender, clusterKey, goesToHub, GROUP, isHubOnly, type Release } from "../../api/mod.ts";
+import { getDisposableNamespace } from "../../cluster/apply/mod.ts";
+import { managedEntries, recordedHooks } from "../../status/inventory/mod.ts";
 import type { PendingRollout } from "../desired/mod.ts";
 import { activePin } from "../../api/state/mod.ts";
 
@@ -9,6 +11,24 @@ export function checkPause({ release, status }: Uses<"release" | "status">): Blo
   if (!release.spec.suspend) return undefined;
   const last = status.source ? `; last applied revision: ${status.source.revision}` : "";
   return new Blocked("Suspended", `The Release is paused: spec.suspend is true${last}`);
+}
+
+/** Holds the deletion of a paused Release, unless it has nothing to uninstall. */
+export function checkPausedUninstall(ctx: Uses<"release" | "status" | "inventory">): Blocked | undefined {
+  const { release, status } = ctx;
+  if (!release.spec.suspend) return undefined;
+  const inventory = ctx.inventory();
+  const hasObjects = managedEntries(inventory).some(({ group }) => !goesToHub(release, group)) ||
+    recordedHooks(inventory).length > 0;
+  // Without an inventory, the objects are found by their owner label.
+  const mayHaveMore = activeRender(status) && !isHubOnly(release) && (!inventory || getDisposableNamespace(release));
+  if (!hasObjects && !mayHaveMore) return undefined;
+  return new Blocked("Suspended", `The uninstall waits, because ${describePausedUninstall(release)}`);
+}
+
+export function describePausedUninstall({ metadata: { namespace, name } }: Release): string {
+  return `the Release is paused. To uninstall it, run "convoy unpause ${name} -n ${namespace}". To keep its objects, ` +
+    `run "kubectl delete releases.${GROUP} ${name} -n ${namespace} --cascade=orphan"`;
 }
 
 export function checkClusterPause({ release, clusters }: Uses<"release" | "clusters">): Blocked | undefined {

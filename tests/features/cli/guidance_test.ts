@@ -78,8 +78,8 @@ Deno.test("CLI guidance", async (t) => {
     assert.match((await convoy("status")).out, /Paused: Notification chat/);
   });
 
-  await t.step("pause says that deletion still deletes the objects", async () => {
-    assert.match((await convoy("pause b")).out, /Deleting the Release still deletes its objects/);
+  await t.step("pause says that it also holds an uninstall", async () => {
+    assert.match((await convoy("pause b")).out, /nothing is applied, pruned or uninstalled/);
   });
 
   await t.step("status names a selector that matches nothing", async () => {

@@ -72,7 +72,7 @@ Deno.test("commands take KIND/NAME, several names and selectors", async (t) => {
   await t.step("pause stops applying, and one failure does not hide the other results", async () => {
     assert.match(
       (await convoy("pause api")).out,
-      /^release "api" paused: .*workloads keep running\. Deleting .* Orphan$/,
+      /^release "api" paused: .*workloads keep running$/,
     );
     await system.until("api", (release) => hasCondition(release, "Applied", "Unknown", "Suspended"), "paused");
     const { code, out, err } = await convoy("wait -l tier=front");

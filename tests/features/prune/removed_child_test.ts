@@ -127,6 +127,9 @@ testWithShards("paused children that two parents remove do not wait for each oth
   for (const name of ["a", "b"]) await fleet.cli("pause", name);
   await fleet.commit({ ...REMOVE, "team/b.yaml": undefined });
   await fleet.run(120);
+  await fleet.cli("unpause", "a");
+  await fleet.expect({ "in-a": "- -", "in-b": "1 -" });
+  await fleet.cli("unpause", "b");
   await fleet.expect({ "in-a": "- -", "in-b": "- -" });
 });
 

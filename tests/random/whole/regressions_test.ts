@@ -185,6 +185,8 @@ const SCRIPTS = {
     "app a kustomize sibling depends wave twin set upto soak prometheus proxied delayed zoned retain child; app b jsonnet generated secret manual correct wave traced neighbor set serial half where retain settling child; sleep 70; backup; sleep 3; option a; sleep 1; kill observer 1; sleep 3; pause a-c1; sleep 8; commit a:own a:option a:setting b:own; sync a-c2; sleep 8; commit b:extra b:option; sleep 40; clock 3600; sleep 3; option a; sleep 3; commit a:image b:own polled; review b-c1 dry; sleep 18; drop a-c2; sleep 1; rollback a-c1; commit a:own a:setting b:revert b:option; sleep 1",
   "a rollback runs the migration on a cluster whose first installation has failed":
     "app a kustomize unverified hook tagged depends annex previews traced set approval three upto soak gated queue rollback half zoned retain settling child; sleep 70; tag a; tag a; sleep 3; network hub slow 1; sleep 1; open 2; sleep 1; kill observer 45; sleep 1; host missing 45; sleep 8; host missing 45; sleep 1; backup; sleep 1; commit a:image a:option polled; sync a-c1 --wait; sleep 1; network c1 404 45; sleep 1; retire a-c1 --wait; tag a polled; sleep 18; waitroot",
+  "a deleted Release keeps its objects until it is unpaused":
+    "app a; app b child; sleep 18; pause a; pause b; delete a; remove b; sleep 8; confirm; sleep 40; unpause a --wait",
   "only the second step waits for its window": "app a stepwindow; sleep 75; commit a:own; sleep 30",
   "Pods restart with their configuration, as planned":
     "app a reloads; sleep 18; plan a:lib; sleep 18; plan a:extra; sleep 18",

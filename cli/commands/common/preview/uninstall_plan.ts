@@ -20,6 +20,7 @@ import { locateEntry } from "../../../../shared/release/changes/live.ts";
 import { previewUninstall, type UninstallPreview } from "../../../../shared/release/preview/preview_removal.ts";
 import { decideUninstall, explainKept, selectEntries } from "../../../../shared/release/changes/change_set.ts";
 import { findDeleteHookRender, selectDeleteHooks } from "../../../../shared/release/changes/delete_hooks.ts";
+import { checkPausedUninstall } from "../../../../shared/release/gates/pause.ts";
 import { readSurroundings } from "../../../../shared/release/peers/stored_peers.ts";
 import { listUninstallHolds } from "../../../../shared/release/preview/preview_holds.ts";
 
@@ -35,6 +36,8 @@ export interface UninstallPlan {
   /** Unset if the Render cannot be read. */
   hooks: UninstallPreview["hooks"] | undefined;
   holds: string[];
+  /** Whether it is a deletion that would wait for the end of a pause. */
+  isPaused: boolean;
   /** The Releases of its namespace that read values from the deleted objects. */
   readers: string[];
   /** Why the protections of the objects in `deleted` were not checked. */
@@ -81,6 +84,8 @@ export async function planUninstall(api: ApiConnection, release: Release, isDele
     hooks: render && preview.hooks,
     holds: (await readHolds(api, release, (hub) => listUninstallHolds({ ...hub, ...ctx }, mode)))
       .map(({ message }) => message),
+    isPaused: isDeletion && !isOrphaning &&
+      checkPausedUninstall({ ...ctx, status: release.status ?? {} }) !== undefined,
     unchecked: isLost
       ? "The inventory is missing, so all objects with the Release's owner label are uninstalled"
       : failure,

@@ -61,6 +61,11 @@ export function onRelease(action: TargetAction<ReleaseModel>): Action {
   return onTarget(listExisting, action);
 }
 
+/** Defines an action whose first argument is a Release that exists or is terminating. */
+export function onStoredRelease(action: TargetAction<ReleaseModel>): Action {
+  return onTarget((world) => world.releases.filter((release) => world.readRelease(release)), action);
+}
+
 export function listExisting(world: World): ReleaseModel[] {
   return world.releases.filter((release) => {
     const stored = world.readRelease(release);

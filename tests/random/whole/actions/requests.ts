@@ -16,6 +16,7 @@ import {
   maybeOverride,
   maybeWait,
   onRelease,
+  onStoredRelease,
   recordRejection,
   request,
 } from "./action.ts";
@@ -103,7 +104,12 @@ async function endHold(
   const { code, out } = await request(world, release, [...words, "-o", "json"], record);
   if (code !== 0 || !words.includes("--wait")) return;
   await world.runUntil(() => false, world.platform.lagMs);
-  const revision = (JSON.parse(out) as Release).status?.source?.revision;
+  const { metadata, status } = JSON.parse(out) as Release;
+  if (metadata.deletionTimestamp) {
+    if (world.readRelease(release)?.metadata.uid !== metadata.uid) return;
+    return world.report({ rule: "command/unpause/wait", message: `${release.name} is not deleted yet`, release });
+  }
+  const revision = status?.source?.revision;
   checkClaims(
     world,
     [{ reporter: `${words[0]} --wait`, release, revision, says: ["applied", "rolledOut"] }],
@@ -115,18 +121,20 @@ export const REQUESTS: Record<string, Action> = {
   pause: onRelease({
     weight: 4,
     group: "pause",
-    followers: ["sync", "sync", "commit"],
+    followers: ["sync", "sync", "commit", "delete", "remove"],
     run: async (world, release) =>
       void await request(world, release, ["pause"], () => release.requests.paused ??= world.step),
   }),
 
-  unpause: onRelease({
+  unpause: onStoredRelease({
     weight: 6,
     suits: ({ requests }) => requests.paused !== undefined,
     vary: maybeWait,
     run: (world, release, flags) =>
       endHold(world, release, ["unpause", ...flags], () => release.requests.paused = undefined),
-    finish: finishEach("unpause", ({ requests }) => requests.paused !== undefined),
+    finish: (world) =>
+      world.releases.filter((release) => release.requests.paused !== undefined && world.readRelease(release))
+        .map(({ name }) => ["unpause", name]),
   }),
 
   /** `pin RELEASE applied|previous|latest [SECONDS|--wait]` */

@@ -14,7 +14,7 @@ interface Write {
 
 /** Holds that forbid every write. Each returns true if it is active. */
 const FREEZES: Record<string, (write: Write) => boolean> = {
-  paused: ({ world, release }) => world.isKnown(release.requests.paused) && !release.isBeingDeleted,
+  paused: ({ world, release }) => world.isKnown(release.requests.paused),
   grant: ({ world, release }) => release.app.has("tenant") && world.isKnown(world.revokedStep),
   clusterPaused: ({ world, release }) => world.isKnown(world.clusters[release.cluster]!.pausedStep),
   observeOnly({ world, release: { app } }) {
