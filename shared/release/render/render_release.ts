@@ -44,6 +44,7 @@ import {
   selectUsed,
   withSubmoduleHint,
 } from "./submodules.ts";
+import { checkStaleDependencies, listAppliedFiles } from "./stale_dependencies.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { requireGrant } from "../../cluster/target/mod.ts";
 import { getSourceObject } from "../../hub/source_use/mod.ts";
@@ -91,7 +92,7 @@ export async function loadSource(
 export async function renderRelease(release: Release, source: Source, options: RenderOptions): Promise<ResolvedRender> {
   const { job } = options;
   const context = { ...options, release, artifactDigest: source.artifact.digest };
-  const hasNewNotes = release.spec.render.convert !== undefined ||
+  const hasNewNotes = release.spec.render.convert !== undefined || Boolean(job.staleDependencies?.length) ||
     !equalJson(source.submodules?.absent, release.status?.source?.submodules);
   const resolved = await resolveRender(job, { ...context, hasNewNotes }).catch((error) => {
     throw selectUsed(job, source.submodules?.skipped).length > 0 ? withSubmoduleHint(error, source) : error;
@@ -128,7 +129,9 @@ async function readJob(
     ...context,
     valuesRepository,
     images: source.images,
+    listAppliedFiles: () => listAppliedFiles(artifacts, release),
   });
+  checkStaleDependencies(job, release, source);
   return await withChartVersionNote(job, release, tools.load);
 }
 

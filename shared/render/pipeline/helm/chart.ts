@@ -1,11 +1,11 @@
 /** Collects a chart's files and parses Helm's output. @module */
 import { Buffer } from "node:buffer";
-import { defaultLimits, resolvePath, SKIPPED_SUBMODULES } from "../../artifact/mod.ts";
+import { defaultLimits, SKIPPED_SUBMODULES } from "../../artifact/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { ParseBudget } from "../../../base/yaml/mod.ts";
 import { formatNumber } from "../../../base/format/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
-import { readDependencies, scalarToString } from "./dependencies.ts";
+import { readDependencies, resolveLocalDependency, scalarToString } from "./dependencies.ts";
 import { addDocument, type LocatedObject, type ManifestFile, parseManifests } from "../common/documents.ts";
 import type { EngineFile, HelmOutput } from "../engine/contract.ts";
 import { createFileError, createProblem, type RenderProblem } from "../common/error.ts";
@@ -18,8 +18,6 @@ const HOOK_ANNOTATION = "helm.sh/hook";
 /** Hooks that `helm test` runs. */
 const TEST_HOOKS = ["test", "test-success", "test-failure"];
 const HOOKS = ["install", "delete", "upgrade", "rollback"].flatMap((action) => [`pre-${action}`, `post-${action}`]);
-/** The repository prefix of a dependency that is located in the same source. */
-const LOCAL_PREFIX = "file://";
 /** The limit for one template, including empty documents. */
 const MAX_DOCUMENTS = 500_000;
 const TEMPLATE = /(^|\/)templates\//;
@@ -47,13 +45,11 @@ export async function collectChart(
   };
   add(root, "");
   chart.delete(SKIPPED_SUBMODULES);
-  const { declared, has } = await readDependencies(files, root);
+  const { declared, listCopies } = await readDependencies(files, root);
   for (const dependency of declared) {
     const name = scalarToString(dependency.name);
-    const repository = scalarToString(dependency.repository);
-    if (!repository.startsWith(LOCAL_PREFIX) || has(name)) continue;
-    const at = resolvePath(root, repository.slice(LOCAL_PREFIX.length));
-    if (at !== undefined) add(at, `charts/${name}/`);
+    const at = resolveLocalDependency(root, dependency);
+    if (at !== undefined && listCopies(name).length === 0) add(at, `charts/${name}/`);
   }
   const read = await readFiles([...chart.values()]);
   const all = [...chart.keys()].map((path, i) => ({ path, data: read[i]!.data }));

@@ -6,41 +6,69 @@ import { ParseBudget, parseDocuments, YamlError } from "../../../base/yaml/mod.t
 import { formatNumber } from "../../../base/format/mod.ts";
 import { createFileError } from "../common/error.ts";
 import type { SourceFiles } from "../files/source_files.ts";
+import { resolvePath } from "../../artifact/mod.ts";
+
+/** The repository prefix of a dependency that is located in the same source. */
+const LOCAL_PREFIX = "file://";
 
 interface ChartDependencies {
   /** The unvalidated entries of `dependencies`. */
   declared: JsonObject[];
-  /** Reports whether charts/ contains the named chart, as a directory or an archive. */
-  has(name: string): boolean;
+  /** The path of the file that declares them. */
+  file: string;
+  /** Returns the directories and archives in charts/ that hold the named chart. */
+  listCopies(name: string): Subchart[];
+}
+
+export interface Subchart {
+  path: string;
+  isArchive: boolean;
+  /** For an archive, the version in its file name, which may be empty. */
+  version: string;
 }
 
 /** Reads the dependencies from `requirements.yaml` (older charts) or `Chart.yaml`. Helm reports invalid files later. */
 export async function readDependencies(files: SourceFiles, folder: string): Promise<ChartDependencies> {
-  const declared = await readDependencyList(files, join(folder, "requirements.yaml")) ??
-    await readDependencyList(files, join(folder, "Chart.yaml")) ?? [];
+  const requirements = await readDependencyList(files, join(folder, "requirements.yaml"));
+  const file = join(folder, requirements ? "requirements.yaml" : "Chart.yaml");
+  const declared = requirements ?? await readDependencyList(files, file) ?? [];
   if (declared.length > MAX_DEPENDENCIES) {
     const problem = `the chart exceeds the limit of ${formatNumber(MAX_DEPENDENCIES)} dependencies; split it`;
     throw createFileError(join(folder, "Chart.yaml"), problem);
   }
-  const names = new Set<string>();
+  const unpacked: (Subchart & { name: string })[] = [];
   const packed: string[] = [];
   const budget = new ParseBudget();
-  if (declared.length > 0) {
-    const charts = join(folder, "charts");
-    for (const { path } of files.listFiles(charts)) {
-      const [name = "", ...rest] = path.slice(charts.length + 1).split("/");
-      if (rest.length === 0) packed.push(name);
-      else if (rest.join() === "Chart.yaml") names.add(scalarToString((await readYaml(files, path, budget))?.["name"]));
-    }
+  const charts = join(folder, "charts");
+  for (const { path } of declared.length > 0 ? files.listFiles(charts) : []) {
+    const [entry = "", ...rest] = path.slice(charts.length + 1).split("/");
+    if (rest.length === 0) packed.push(entry);
+    if (rest.join() !== "Chart.yaml") continue;
+    const chart = await readYaml(files, path, budget);
+    const [name, version] = [scalarToString(chart?.["name"]), scalarToString(chart?.["version"])];
+    unpacked.push({ name, path: `${charts}/${entry}`, isArchive: false, version });
   }
-  return { declared, has: (name) => names.has(name) || packed.some((file) => isArchiveOf(file, name)) };
+  const listCopies = (name: string): Subchart[] => [
+    ...unpacked.filter((chart) => chart.name === name),
+    ...packed.flatMap((entry) => {
+      const version = parseArchiveVersion(entry, name);
+      return version === undefined ? [] : { path: `${charts}/${entry}`, isArchive: true, version };
+    }),
+  ];
+  return { declared, file, listCopies };
 }
 
-/** Matches NAME-VERSION.tgz. The version is parsed so that redis-cluster-1.0.0.tgz does not match redis. */
-function isArchiveOf(file: string, name: string): boolean {
-  if (!file.endsWith(".tgz") || !file.startsWith(name)) return false;
+/** Matches NAME.tgz and NAME-VERSION.tgz. The version is parsed so that redis-cluster-1.0.0.tgz does not match redis. */
+function parseArchiveVersion(file: string, name: string): string | undefined {
+  if (!file.endsWith(".tgz") || !file.startsWith(name)) return undefined;
   const rest = file.slice(name.length, -".tgz".length);
-  return rest === "" || (rest.startsWith("-") && parseVersion(rest.slice(1)) !== undefined);
+  return rest === "" || (rest.startsWith("-") && parseVersion(rest.slice(1))) ? rest.slice(1) : undefined;
+}
+
+/** Returns the directory of a `file://` dependency, or undefined if it is none or is outside the source. */
+export function resolveLocalDependency(folder: string, dependency: JsonObject): string | undefined {
+  const repository = scalarToString(dependency["repository"]);
+  return repository.startsWith(LOCAL_PREFIX) ? resolvePath(folder, repository.slice(LOCAL_PREFIX.length)) : undefined;
 }
 
 async function readDependencyList(files: SourceFiles, path: string): Promise<JsonObject[] | undefined> {

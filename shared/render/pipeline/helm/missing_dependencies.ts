@@ -1,11 +1,13 @@
 /** Determines which chart dependencies `helm dependency build` would have to download. @module */
 import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
-import type { SourceFiles } from "../files/source_files.ts";
+import { cleanPath, type SourceFiles } from "../files/source_files.ts";
 import { readDependencies, readYaml, scalarToString } from "./dependencies.ts";
 import { createFileError } from "../common/error.ts";
 import { trimTrailing } from "../../../base/runtime/mod.ts";
 import { parseVersion, Range } from "../../../base/semver/mod.ts";
 import { sha256 } from "../../artifact/mod.ts";
+
+export const UPDATE_HINT = "run `helm dependency update` and commit the result";
 
 /** A chart, or a remote of a kustomization, that is not in the source. */
 export interface MissingDependency {
@@ -54,24 +56,38 @@ export async function readMissingDependencies(
   folder: string,
   content: string,
 ): Promise<MissingDependency[]> {
-  const chartPath = (name: string) => folder ? `${folder}/${name}` : name;
-  const { declared, has } = await readDependencies(files, folder);
-  const isMissing = (d: JsonObject) =>
-    /^(?!file:)./.test(scalarToString(d["repository"])) && !has(scalarToString(d["name"]));
+  const { declared, listCopies } = await readDependencies(files, folder);
+  const isMissing = (d: JsonObject) => isRemote(d) && listCopies(scalarToString(d["name"])).length === 0;
   const missing = declared.filter(isMissing);
   if (missing.length === 0) return [];
-  for (const name of ["requirements.lock", "Chart.lock"]) {
-    const lock = await readYaml(files, chartPath(name));
-    if (!lock) continue;
-    const { apiVersion = "v1" } = await readYaml(files, chartPath("Chart.yaml")) ?? {};
-    if (!isLockCurrent(declared, lock, apiVersion === "v1")) {
-      const hint = "run `helm dependency update` and commit the result";
-      throw createFileError(chartPath(name), `the lock file is out of sync with the chart's dependencies; ${hint}`);
-    }
-    const locked = Array.isArray(lock["dependencies"]) ? lock["dependencies"].filter(isObject) : [];
-    return locked.filter(isMissing).map((d) => parseDependency(d, chartPath(name), content));
+  const lock = await readLock(files, folder, declared);
+  if (!lock) return missing.map((d) => parseDependency(d, cleanPath(`${folder}/Chart.yaml`), content));
+  if (!lock.isCurrent) {
+    throw createFileError(lock.file, `the lock file is out of sync with the chart's dependencies; ${UPDATE_HINT}`);
   }
-  return missing.map((d) => parseDependency(d, chartPath("Chart.yaml"), content));
+  return lock.locked.filter(isMissing).map((d) => parseDependency(d, lock.file, content));
+}
+
+/** Whether the dependency comes from a Helm or OCI repository. */
+export function isRemote(dependency: JsonObject): boolean {
+  return /^(?!file:)./.test(scalarToString(dependency["repository"]));
+}
+
+/** Reads the chart's lock file, if it has one. */
+export async function readLock(
+  files: SourceFiles,
+  folder: string,
+  declared: readonly JsonObject[],
+): Promise<{ file: string; locked: JsonObject[]; isCurrent: boolean } | undefined> {
+  for (const name of ["requirements.lock", "Chart.lock"]) {
+    const file = cleanPath(`${folder}/${name}`);
+    const lock = await readYaml(files, file);
+    if (!lock) continue;
+    const { apiVersion = "v1" } = await readYaml(files, cleanPath(`${folder}/Chart.yaml`)) ?? {};
+    const locked = Array.isArray(lock["dependencies"]) ? lock["dependencies"].filter(isObject) : [];
+    return { file, locked, isCurrent: isLockCurrent(declared, locked, lock["digest"], apiVersion === "v1") };
+  }
+  return undefined;
 }
 
 /** Validates the `name`, `repository` and `version` of a chart. @throws RenderError */
@@ -104,15 +120,18 @@ export function parseDependency(dependency: JsonObject, file: string, content: s
  * Reports whether a lock file is up to date, using the same check as `helm dependency build`.
  * @param isV1 whether the chart has `apiVersion: v1`, in which case Helm 2 may have written the lock
  */
-function isLockCurrent(declared: readonly JsonObject[], lock: JsonObject, isV1: boolean): boolean {
-  const locked = Array.isArray(lock["dependencies"]) ? lock["dependencies"].filter(isObject) : [];
+function isLockCurrent(
+  declared: readonly JsonObject[],
+  locked: readonly JsonObject[],
+  digest: JsonValue | undefined,
+  isV1: boolean,
+): boolean {
   // Helm resolves repository aliases to URLs before hashing. The lock file contains those URLs.
   const resolved = declared.map((d, i) =>
     /^(@|alias:)/.test(scalarToString(d["repository"]))
       ? { ...d, repository: scalarToString(locked[i]?.["repository"]) }
       : d
   );
-  const digest = scalarToString(lock["digest"]);
   return digest === computeDigest(`[${encodeList(resolved)},${encodeList(locked)}]`) ||
     isV1 && digest === computeDigest(`{"dependencies":${encodeList(declared)}}`);
 }

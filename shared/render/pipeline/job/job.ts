@@ -21,6 +21,7 @@ import { mergeVariables, substituteValues, type Variable } from "../substitute/m
 import { type ChartValues, SecretTexts } from "../secrets/secret_texts.ts";
 import { overrideValue, resolveTargetPaths } from "../helm/target_path.ts";
 import { withoutValuesRepository } from "../helm/values_files.ts";
+import { findStaleDependencies, type StaleDependency } from "./stale_dependencies.ts";
 import { createRedactor } from "../../../masking/mod.ts";
 
 export type RenderSettings = Partial<ReleaseSpec["render"]>;
@@ -55,6 +56,8 @@ export interface RenderContext extends DecryptionKeys {
   isUpgrade?: boolean;
   /** Whether plain manifests are rendered without `render.kustomize`, as earlier versions did. @default false */
   ignoresOverlay?: boolean;
+  /** Lists the files of the applied revision, if they are available. Called only if a chart dependency is stale. */
+  listAppliedFiles?: () => Promise<SourceFiles | undefined>;
 }
 
 /** Returns the part of the context that follows from the Release itself. */
@@ -87,6 +90,8 @@ export type RenderJob =
     digest: string;
     /** Warnings about files and settings that have no effect. */
     notes: readonly RenderProblem[];
+    /** The warnings among them about committed chart dependencies of the wrong version. */
+    staleDependencies?: readonly StaleDependency[];
     /** The values from Secrets and encrypted files, which must be redacted from messages. */
     secrets: SecretTexts;
     /** The files, values and variables, without anything that was decrypted or read from a Secret. */
@@ -170,10 +175,13 @@ async function createJob(
   for (const { name } of listAssignments(images, "variable")) unreadable.delete(name);
   const collected = await collectFiles(files, path, settings, { ...context, decryption });
   const { type } = collected;
+  const staleDependencies = await findStaleDependencies(files, path, collected, context.listAppliedFiles);
+  notes.unshift(...staleDependencies);
   notes.push(...findIgnoredSettings(written, collected), ...type === "Manifests" ? collected.notes : []);
   const { plainInputs } = decryption;
   for (const { value, isSecret } of context.variables ?? []) if (!isSecret) plainInputs.push(value);
-  const base = { ...common, secrets, plainInputs, unreadable, notes, imagePolicies: context.imagePolicies };
+  const { imagePolicies } = context;
+  const base = { ...common, secrets, plainInputs, unreadable, notes, staleDependencies, imagePolicies };
   if (type === "Manifests") {
     const read = [...collected.files, ...collected.jsonnet?.files ?? [], ...collected.postRender?.files ?? []];
     const digest = computeDigest(type, common, read, collected.jsonnet?.paths);

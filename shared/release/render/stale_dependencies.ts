@@ -1,0 +1,42 @@
+/** Decides whether a committed chart dependency of the wrong version fails a render, or is a warning. @module */
+import type { Release } from "../../api/mod.ts";
+import type { ArtifactStore } from "../../render/artifact/mod.ts";
+import {
+  describeProblem,
+  listArtifact,
+  RenderError,
+  type RenderJob,
+  type SourceFiles,
+} from "../../render/pipeline/mod.ts";
+import type { Source } from "./source.ts";
+
+/** @throws RenderError if the Release would deploy a mismatch for the first time */
+export function checkStaleDependencies(job: RenderJob, release: Release, source: Source): void {
+  // The warnings name the mismatches of the applied revision even if its artifact is lost.
+  const { warnings = [] } = release.status ?? {};
+  const added = job.staleDependencies?.filter((stale) =>
+    !stale.isApplied && !warnings.includes(describeProblem(stale))
+  );
+  if (added?.length && !isTolerated(release) && !wasRendered(job, release, source)) throw new RenderError(added);
+}
+
+export async function listAppliedFiles(
+  artifacts: ArtifactStore,
+  { status }: Release,
+): Promise<SourceFiles | undefined> {
+  const digest = status?.source?.digest;
+  if (!digest || !await artifacts.has(digest)) return undefined;
+  return await listArtifact(artifacts, { digest, revision: "", lastUpdateTime: "" });
+}
+
+/** The user may be unable to correct a published chart, and a converted application keeps its tool's behavior. */
+function isTolerated({ spec: { source, convertedFrom, render } }: Release): boolean {
+  return Boolean(!source.git || convertedFrom || render.argocd || render.helm?.expectsNewVersion);
+}
+
+/** A ReleaseSet rolls back by rendering an earlier revision again. */
+function wasRendered(job: RenderJob, { status }: Release, { artifact }: Source): boolean {
+  return (status?.renders ?? []).some(({ revision, inputs }) =>
+    revision === artifact.revision || (job.type === "Helm" && inputs && job.sourceDigest.startsWith(inputs.source))
+  );
+}
