@@ -12,11 +12,15 @@ import { HELM_RELEASES, installCrds, minimalCrd } from "./flux_resources.ts";
 
 const MODULE = join(dirname(fileURLToPath(import.meta.url)), "..", "kube", "flux");
 
-/** Installs the CRDs, with a minimal one for HelmReleases, and starts the controllers. They log to files in `dir`. */
+/**
+ * Installs the CRDs, with a minimal one for HelmReleases, and starts the controllers. They log to files in `dir`.
+ * @param tempDir where they unpack and build
+ */
 export async function startFlux(
   real: Pick<RealCluster, "client" | "kubeconfig">,
   dir: string,
   kustomizeFlags: string[] = [],
+  tempDir: string = dir,
 ): Promise<AsyncDisposable & { pids: number[] }> {
   const storage = `127.0.0.1:${await freePort()}`;
   await Deno.mkdir(join(dir, "artifacts"));
@@ -36,7 +40,7 @@ export async function startFlux(
     const file = await goProgram(name);
     await installCrds(real.client, await readCrds(name));
     const common = ["--metrics-addr=0", "--health-addr=0", "--requeue-dependency=1s"];
-    const args = [`KUBECONFIG=${real.kubeconfig}`, file, ...common, ...flags];
+    const args = [`KUBECONFIG=${real.kubeconfig}`, `TMPDIR=${tempDir}`, file, ...common, ...flags];
     const { pid } = stack.adopt(startProgram({ dir, name, file: "env", args, detached: false }), async (child) => {
       child.kill("SIGKILL");
       await child.status;

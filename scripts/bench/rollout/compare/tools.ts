@@ -38,6 +38,8 @@ export interface Tool {
 }
 
 const FLUX_WORKERS = 20;
+/** Flux's page on vertical scaling advises a tmpfs for the temporary files of its builds. */
+const TMPFS = "/dev/shm";
 const HELM_PROCESSES = 4;
 
 export function createConvoyTool({ name, command }: Build): Tool {
@@ -69,7 +71,10 @@ export const FLUX: Tool = {
       const repository = await TestRepository.create(dir);
       const git = stack.adopt(await startGitHttp(dir), (server) => server.close());
       const kubeconfig = await writeKubeconfig(target, dir);
-      const { pids } = stack.use(await startFlux({ client, kubeconfig }, dir, [`--concurrent=${FLUX_WORKERS}`]));
+      const tempDir = await Deno.makeTempDir({ dir: TMPFS, prefix: "convoy-flux-" });
+      stack.defer(() => Deno.remove(tempDir, { recursive: true }));
+      const flags = [`--concurrent=${FLUX_WORKERS}`];
+      const { pids } = stack.use(await startFlux({ client, kubeconfig }, dir, flags, tempDir));
       const watches = new Watches<KubeObject & { status?: { lastAppliedRevision?: string } }>(
         client,
         [KUSTOMIZATIONS],
