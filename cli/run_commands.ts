@@ -1,7 +1,7 @@
 /** Builds the `convoy` command tree from loaded commands, and maps errors to exit codes. @module */
 import { Command, CommanderError } from "commander";
 import { escapeControls } from "../shared/base/format/mod.ts";
-import { addVersion, type Version } from "./commands/other/version.ts";
+import { addVersion, rejectVersionFlag, type Version } from "./commands/other/version.ts";
 import { ExitCodeError, UsageError } from "./common/output.ts";
 import { GROUPS, sortByGroup } from "./common/help.ts";
 import { moveLeadingFlags } from "./common/leading_flags.ts";
@@ -50,6 +50,7 @@ export async function runCommands(
   const program = buildProgram(addCommands, io);
   try {
     args = moveLeadingFlags(program, args);
+    rejectVersionFlag(program, args);
     await program.parseAsync(args, { from: "user" });
     return 0;
   } catch (error) {

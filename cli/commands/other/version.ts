@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
-import { parseFormat, serialize } from "../../common/output.ts";
+import { parseFormat, serialize, UsageError } from "../../common/output.ts";
 import type { Print } from "../common/shared.ts";
 
 const HELP: CommandHelp = {
@@ -29,4 +29,23 @@ export function addVersion(program: Command, print: Print, version: Version): vo
       else if (format === "table") print(summary);
       else print(serialize(version, format));
     });
+}
+
+/**
+ * Commander accepts the program's flags behind a command too, and would print the version instead of running it.
+ * @param args start with the names of the command
+ * @throws UsageError
+ */
+export function rejectVersionFlag(program: Command, args: readonly string[]): void {
+  const flag = args.find((word) => /^--(version(=|$)|$)/.test(word));
+  if (args.length === 1 || !flag || flag === "--") return;
+  const { options } = args.reduce(
+    (parent, word) => parent.commands.find((one) => one.name() === word) ?? parent,
+    program,
+  );
+  const own = ["--chart-version", "--revision"].find((name) => options.some(({ long }) => long === name));
+  const advice = own
+    ? `pass ${own} instead`
+    : 'run "convoy pin NAME --revision VERSION" to deploy a version, or "convoy version" to print that of Convoy';
+  throw new UsageError(`Cannot use --version with other arguments: ${advice}`);
 }
