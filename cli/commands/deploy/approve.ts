@@ -13,6 +13,7 @@ import {
   findSkip,
   formatApproveCommand,
   formatShortHeadline,
+  formatStepFlags,
   getRevision,
   isNewerRevision,
   listActivePins,
@@ -86,7 +87,10 @@ export function addApprove(program: Command, io: CommandIo): void {
   });
   addStepOption(command, "to approve, together with the steps before it", "the step that is waiting")
     .description("Approve one revision for a step of a ReleaseSet, skip a step, waive a check, or approve deletions.")
-    .option("--revision <revision>", "commit, version or revision ID to approve (default: the one that is waiting)")
+    .option(
+      "--revision <revision>",
+      "commit, version or revision ID to approve (default: the one that is waiting; if several are, a terminal asks)",
+    )
     .option("--skip", "let the revision pass the step without evidence; needs --reason")
     .option("--waive <check>", "name of a check that the revision does not have to pass; needs --reason")
     .option(
@@ -158,11 +162,14 @@ async function approveDeletion(
 }
 
 /** Returns the sentences that say what a set does instead of waiting for an approval, and how to wait for that. */
-function explainEarly(set: ReleaseSet, options: ApproveOptions, { api }: SetRequestContext): string {
-  const { namespace } = set.metadata;
-  const wait = suggestSetCommands(set, api.clock.now()).find(({ command }) => command.startsWith("convoy wait"));
-  const flag = options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
+function explainEarly(set: ReleaseSet, options: ApproveOptions, context: SetRequestContext): string {
+  const wait = suggestSetCommands(set, context.api.clock.now()).find((one) => one.command.startsWith("convoy wait"));
+  const flag = formatNamespaceFlag(set, options, context);
   return `. ${formatShortHeadline(set)}${wait ? `. To ${wait.purpose}, run "${wait.command}${flag}"` : ""}`;
+}
+
+function formatNamespaceFlag({ metadata }: ReleaseSet, options: ApproveOptions, { api }: SetRequestContext): string {
+  return options.namespace || metadata.namespace !== api.namespace ? ` -n ${metadata.namespace}` : "";
 }
 
 async function approveStep(
@@ -195,6 +202,14 @@ async function approveStep(
   }
   const waiting = isApproval && !named && !dryRun ? countWaitingContents(before, target.step) : 0;
   const confirm = waiting > 1 ? io.confirm : undefined;
+  if (waiting > 1 && !confirm) {
+    const command = `convoy approve ${before.metadata.name}${formatStepFlags(before, target.step, target.revision)}`;
+    throw new Error(
+      `Cannot approve the ${formatSet(before)} without --revision: ${waiting} revisions wait for ` +
+        `${describeStep(before, target.step)}. To approve the newest, ${describeRevision(before, target.revision)}, ` +
+        `run "${command}${formatNamespaceFlag(before, options, context)}"`,
+    );
+  }
   const range = await fetchCommitRange(context.client, before, running, target.revision, context.report);
   // The previews end when the step starts.
   const changes = isApproval

@@ -49,7 +49,7 @@ testIncident("the command that a wait suggests approves only its revision", QUIC
 });
 
 testIncident(
-  "a terminal shows the changes and asks if several revisions wait, and a script continues",
+  "a terminal shows the changes and asks if several revisions wait, and a script fails",
   QUICK,
   async (team, fleet) => {
     await team.stage(version("2"));
@@ -60,7 +60,11 @@ testIncident(
     await fleet.output("approve web", true);
     await team.expect("4 4");
     for (const tag of ["5", "6"]) await team.stage(version(tag));
-    assert.match(await team.run("approve web --wait"), /warning: 2 revisions/);
+    const refusal = await fleet.output("approve web --wait");
+    assert.match(refusal, /error: Cannot approve .* 2 revisions wait/);
+    await assert.rejects(team.run("approve web --step prod"));
+    assert.equal(await team.watchProd(5), "4");
+    await team.run(/run "convoy (approve .*?)"/.exec(refusal)![1]!);
     await team.expect("6 6");
   },
 );
