@@ -1,6 +1,6 @@
 /** Finds the kubeconfig and connects client commands to Convoy's API server. @module */
 import { findKnownName } from "./known_name.ts";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { GROUP, type Release, RELEASE_SETS, RELEASES, requireConvoyApi } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
@@ -20,6 +20,7 @@ import { UsageError } from "./output.ts";
 import { startTimeout } from "./timeout.ts";
 import { formatNames, parseWarnings } from "../../shared/base/format/mod.ts";
 import { formatMemberSelector } from "../../shared/hub/mod.ts";
+import { DEFAULT_DATA_DIR, restoreLink } from "./data_directory.ts";
 
 export interface ConnectOptions {
   kubeconfig?: string;
@@ -123,10 +124,10 @@ export function createClient(kubeconfig: LoadedKubeconfig, clock: Clock): KubeCl
 
 /** Returns the kubeconfig files for Convoy's API server. @throws UsageError if there are none */
 export async function findKubeconfigFiles(explicit: string | undefined): Promise<string[]> {
-  if (explicit) return [explicit];
-  const fromEnv = Deno.env.get("CONVOY_KUBECONFIG");
-  if (fromEnv) return [fromEnv];
-  const local = join(".convoy", "kubeconfig");
+  const named = explicit || Deno.env.get("CONVOY_KUBECONFIG");
+  const local = join(DEFAULT_DATA_DIR, "kubeconfig");
+  restoreLink(dirname(named || local), { onlyInUse: true });
+  if (named) return [named];
   const fallback = kubectlKubeconfigFiles();
   if (await Deno.stat(local).then((s) => s.isFile, () => false)) {
     if (fallback[0] && await isOtherConvoyKubeconfig(fallback[0], local)) {

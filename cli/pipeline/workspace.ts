@@ -6,6 +6,7 @@ import { GIT_URL_CREDENTIALS } from "../../shared/api/mod.ts";
 import type { ConnectOptions } from "../common/connect.ts";
 import { UsageError } from "../common/output.ts";
 import { Checkout } from "../plan/checkout.ts";
+import { DEFAULT_DATA_DIR, restoreLink } from "../common/data_directory.ts";
 
 /** @param alternative ends the error with a way to do without a checkout */
 export async function openCheckout(alternative: string): Promise<Checkout> {
@@ -20,7 +21,8 @@ export async function openCheckout(alternative: string): Promise<Checkout> {
 
 /** Lets a command in a subfolder select the same hub as at the top of the checkout. */
 export function selectHub({ root }: Checkout, options: ConnectOptions): ConnectOptions {
-  const local = join(".convoy", "kubeconfig");
+  const local = join(DEFAULT_DATA_DIR, "kubeconfig");
+  for (const folder of [".", root]) restoreLink(join(folder, DEFAULT_DATA_DIR), { onlyInUse: true });
   if (options.kubeconfig || Deno.env.get("CONVOY_KUBECONFIG") || existsSync(local)) return options;
   return existsSync(join(root, local)) ? { ...options, kubeconfig: join(root, local) } : options;
 }

@@ -17,7 +17,7 @@ import { type BaseContext, Readiness, type ServerEndpoints, type ServerRole } fr
 import { type RunningLoops, startLoops } from "./loops.ts";
 import { selectRoles } from "./roles.ts";
 import type { RunOptions } from "./run_options.ts";
-import { createDataDirectory } from "./data_directory.ts";
+import { createDataDirectory } from "../common/data_directory.ts";
 
 /** Limit on how long startup waits for the loops to become ready. */
 const SETTLE_MS = 2_000;
@@ -59,7 +59,7 @@ export async function startProcess(
   raiseOpenFileLimit();
   const warning = findCertFileProblem(env);
   if (warning) logger.info("The CA certificates in SSL_CERT_FILE are not trusted", { warning });
-  await createDataDirectory(options.dataDir);
+  createDataDirectory(options.dataDir);
   const ctx: BaseContext<RunOptions> = { options, clock, logger, metrics: createMetrics(), signal };
   const roles = await Promise.all(selectRoles(options.roles).map(({ load }) => load()));
   const loopRoles = roles.filter((role) => "group" in role);

@@ -20,6 +20,7 @@ import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../../r
 import { UsageError } from "../../common/output.ts";
 import { KUBECONFIG_HELP } from "../common/shared.ts";
 import { requireStoreFile } from "./storage_check.ts";
+import { createDataDirectory, restoreLink } from "../../common/data_directory.ts";
 
 export interface EndpointFlags extends ConnectOptions, EtcdFlags {
   dataDir?: string;
@@ -67,7 +68,7 @@ export async function withEndpoint<T>(
     throw new UsageError(`Cannot ${verb} "${url}": --storage takes sqlite:FILE or etcd:https://HOST:PORT,…`);
   }
   if (file && verb === "back up") requireStoreFile(verb, file);
-  else if (file && !flags.dryRun) await Deno.mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  else if (file) (flags.dryRun ? restoreLink : createDataDirectory)(dirname(file));
   const isSimulated = file && flags.dryRun && !existsSync(file);
   const storage = await openStorage(isSimulated ? "sqlite::memory:" : url, {
     ...(codec && { codec }),

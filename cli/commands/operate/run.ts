@@ -10,6 +10,7 @@ import type { Print } from "../common/shared.ts";
 import { collect } from "../../common/flags.ts";
 import { describeRoles } from "../../run/roles.ts";
 import { DEFAULT_NOTIFICATION_HOSTS, IDENTITIES, TOKEN_IDENTITIES } from "../../../shared/role/mod.ts";
+import { createDataDirectory, DEFAULT_DATA_DIR, markInUse } from "../../common/data_directory.ts";
 
 const HELP: CommandHelp = {
   group: "operate",
@@ -35,7 +36,7 @@ export function addRun(program: Command, print: Print): void {
       "--kubeconfig <file>",
       "kubeconfig of the API server, or of the host cluster with the apiserver role (default: the pod's ServiceAccount)",
     )
-    .option("--data-dir <folder>", "directory for the database, certificates and source artifacts", ".convoy")
+    .option("--data-dir <folder>", "directory for the database, certificates and source artifacts", DEFAULT_DATA_DIR)
     .option(
       "--metrics-listen <host:port>",
       'listen address for /metrics, /healthz, /readyz and artifact downloads, or "none" to disable them',
@@ -138,7 +139,11 @@ export function addRun(program: Command, print: Print): void {
     );
   addAccessFlags(addKeyFlags(addEtcdFlags(command)))
     .action(async (flags: RunFlags) => {
-      const options = completeRunOptions(flags);
+      // Invalid flags create no directory.
+      completeRunOptions(flags);
+      const dataDir = createDataDirectory(flags.dataDir);
+      using _ = dataDir === flags.dataDir ? undefined : markInUse(dataDir);
+      const options = completeRunOptions({ ...flags, dataDir });
       const logger = createLogger({ format: options.logFormat, level: options.logLevel });
       const stop = stopOnSignals({ logger, timeoutMs: options.shutdownDelayMs + 10_000 });
       logFileShortages(logger);

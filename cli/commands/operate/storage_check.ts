@@ -1,3 +1,4 @@
+import { dirname } from "node:path";
 import type { Command } from "commander";
 import { quoteForShell } from "../../../shared/base/format/mod.ts";
 import { silentLogger } from "../../../shared/base/runtime/mod.ts";
@@ -12,6 +13,7 @@ import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../../r
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, serialize, UsageError } from "../../common/output.ts";
 import type { Print } from "../common/shared.ts";
+import { restoreLink } from "../../common/data_directory.ts";
 
 interface Flags extends EtcdFlags {
   storage: string;
@@ -93,6 +95,7 @@ function throwIfDamaged(report: StorageReport, options: { etcd: boolean; salvage
 /** Throws a UsageError unless the path is a file, so that a typo is not reported as a damaged store. */
 export function requireStoreFile(verb: string, file: string): void {
   const usageError = (cause: string) => new UsageError(`Cannot ${verb} the store ${file}: ${cause}`);
+  restoreLink(dirname(file));
   let info: Deno.FileInfo;
   try {
     info = Deno.statSync(file);

@@ -9,7 +9,7 @@ import { collect } from "../../common/flags.ts";
 import { whenAborted } from "../../../shared/kube/controller/mod.ts";
 import { Backoff, sleep, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { parseJsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
-import { createDataDirectory } from "../../run/data_directory.ts";
+import { createDataDirectory, DEFAULT_DATA_DIR } from "../../common/data_directory.ts";
 
 const RESTART_BACKOFF = { minMs: 500, maxMs: 30_000, jitter: 0 };
 /** The restart backoff resets after a process has run this long. */
@@ -29,10 +29,10 @@ export function addUp(program: Command, print: Print): void {
   addCommand(program, "up", HELP)
     .description("Start the processes of a deployment file, restart any that exit, and stop them on SIGTERM.")
     .requiredOption("-f, --file <file>", "deployment file, such as deploy/three-processes.yaml")
-    .option("--data-dir <folder>", "data directory, substituted for ${DATA} in the deployment file", ".convoy")
+    .option("--data-dir <folder>", "data directory, substituted for ${DATA} in the deployment file", DEFAULT_DATA_DIR)
     .option("--set <NAME=VALUE>", "value to substitute for ${NAME} in the deployment file (repeatable)", collect, [])
     .action(async (options: { file: string; dataDir: string; set: string[] }) => {
-      const variables: Record<string, string> = { DATA: await ensureDirectory(options.dataDir) };
+      const variables: Record<string, string> = { DATA: await Deno.realPath(createDataDirectory(options.dataDir)) };
       for (const s of options.set) {
         const at = s.indexOf("=");
         if (at < 1) throw new UsageError(`Cannot set "${s}": --set takes NAME=VALUE`);
@@ -51,11 +51,6 @@ export function addUp(program: Command, print: Print): void {
         for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.removeSignalListener(signal, onSignal);
       }
     });
-}
-
-async function ensureDirectory(folder: string): Promise<string> {
-  await createDataDirectory(folder);
-  return await Deno.realPath(folder);
 }
 
 /** Runs the processes until the signal aborts. Prints a JSON line whenever one starts, becomes ready or exits. */

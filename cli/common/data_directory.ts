@@ -1,0 +1,94 @@
+/**
+ * Creates the directory of `--data-dir`. In a Git checkout, `.convoy` is a symlink into the Git directory, where neither
+ * `git clean` nor the removal of a worktree reaches it.
+ * @module
+ */
+import { spawnSync } from "node:child_process";
+import * as fs from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+
+export const DEFAULT_DATA_DIR = ".convoy";
+
+/** Returns the path to use for the files, which stays valid if the symlink is deleted. */
+export function createDataDirectory(path: string): string {
+  const store = findStore(path);
+  let isLinked = false;
+  try {
+    isLinked = store !== undefined && link(path, store);
+    fs.mkdirSync(path, { recursive: true, mode: 0o700 });
+  } catch (cause) {
+    throw new Error(`Cannot create the directory ${path} (--data-dir): ${(cause as Error).message}`, { cause });
+  }
+  if (isLinked) return store!;
+  hideFromGit(path);
+  // A directory that was there before stays in place. `git clean` skips it as a nested repository.
+  if (store && fs.lstatSync(path).isDirectory()) runGit(path, "init", "--template=");
+  return path;
+}
+
+/**
+ * Creates the symlink again after `git clean`.
+ * @param onlyInUse does so only for a running server. Its user may have deleted the symlink to use another installation
+ */
+export function restoreLink(path: string, { onlyInUse = false } = {}): void {
+  const store = fs.existsSync(path) ? undefined : findStore(path);
+  if (store && fs.existsSync(store) && (!onlyInUse || isInUse(store))) link(path, store);
+}
+
+/** Tells {@link restoreLink} that a server runs, until the result is disposed. */
+export function markInUse(store: string): Disposable {
+  const directory = Deno.openSync(store);
+  directory.lockSync(false);
+  return directory;
+}
+
+function isInUse(store: string): boolean {
+  using directory = Deno.openSync(store);
+  return !directory.tryLockSync(true);
+}
+
+/** Returns the place in the Git directory for a `.convoy` in a checkout. All worktrees share it. */
+function findStore(path: string): string | undefined {
+  if (basename(path) !== DEFAULT_DATA_DIR) return undefined;
+  const folder = dirname(resolve(path));
+  const output = runGit(folder, "rev-parse", "--is-inside-work-tree", "--git-common-dir", "--show-prefix");
+  const [isInside, gitDir = "", prefix] = output.split("\n");
+  if (isInside !== "true") return undefined;
+  const name = prefix ? `convoy-${encodeURIComponent(prefix.slice(0, -1))}` : "convoy";
+  return resolve(fs.realpathSync(folder), gitDir, name);
+}
+
+/** Makes Git ignore `path`, and links it to the store. Returns false if something else is at `path`. */
+function link(path: string, store: string): boolean {
+  const exclude = join(dirname(store), "info", "exclude");
+  fs.mkdirSync(dirname(exclude), { recursive: true });
+  if (!fs.readFileSync(exclude, { encoding: "utf8", flag: "a+" }).split("\n").includes(DEFAULT_DATA_DIR)) {
+    fs.appendFileSync(exclude, `\n${DEFAULT_DATA_DIR}\n`);
+  }
+  const target = relative(fs.realpathSync(dirname(path)), store);
+  const found = fs.lstatSync(path, { throwIfNoEntry: false });
+  if (found && !(found.isSymbolicLink() && fs.readlinkSync(path) === target)) return false;
+  fs.mkdirSync(store, { recursive: true, mode: 0o700 });
+  try {
+    fs.symlinkSync(target, path);
+  } catch (error) {
+    if ((error as { code?: string }).code !== "EEXIST") throw error;
+  }
+  return true;
+}
+
+/** Keeps `git add` from committing the credentials. A directory that may have the user's own files is not hidden. */
+function hideFromGit(path: string): void {
+  try {
+    if (basename(path) !== DEFAULT_DATA_DIR && fs.readdirSync(path).length > 0) return;
+    fs.writeFileSync(join(path, ".gitignore"), "*\n", { flag: "wx", mode: 0o600 });
+  } catch {
+    // Convoy also runs with a directory that it cannot list or write.
+  }
+}
+
+/** Returns no text if git fails or is not installed. */
+function runGit(folder: string, ...args: string[]): string {
+  const { status, stdout } = spawnSync("git", ["-C", folder, ...args], { encoding: "utf8" });
+  return status === 0 ? stdout : "";
+}
