@@ -11,26 +11,21 @@ const SEARCH_MS = 15_000;
 const MAX_LISTED = 5;
 
 /**
- * Returns a warning if the last search found objects with Convoy's owner label that no Release of this hub lists. A
- * frozen Cluster needs none.
+ * Returns a warning if the last search found objects with Convoy's owner label that no Release of this hub lists.
  */
 function describeDeployed(clusters: readonly Cluster[]): string | undefined {
-  const used = clusters.filter(({ spec, status }) => status?.untracked?.count && !spec.freeze);
+  const used = clusters.filter(({ status }) => status?.untracked?.count);
   if (used.length === 0) return undefined;
   const lines = used.slice(0, MAX_LISTED).map((cluster) => {
     const { count, objects } = cluster.status!.untracked!;
     const releases = formatNames([...new Set(objects.map(({ release }) => release))].sort());
     return `  Cluster ${keyOf(cluster)} has ${formatCount(count, "object")} of ${releases}`;
   });
-  const targets = `${used.map(({ metadata }) => `cluster/${metadata.name}`).join(" ")} -n ${
-    used[0]!.metadata.namespace
-  }`;
   return [
     "warning: there are objects of Releases that this hub does not have.",
     ...lines,
-    "If this hub replaces a lost one, it deploys what is in Git, and knows no earlier rollback, pin, pause or freeze.",
-    "Restore a backup if you have one. Otherwise, to review each Release before it changes a cluster, first run:",
-    `  convoy pause ${targets} --freeze --for 24h --reason rebuild`,
+    "If this hub replaces a lost one, restore a backup if you have one. Otherwise, each Release that would change these",
+    'objects waits until you have reviewed it with "convoy sync --rebuilt -A".',
   ].join("\n");
 }
 
@@ -53,8 +48,8 @@ export async function findTakeover(client: KubeClient, set: ReleaseSet, step: nu
       (count > objects.length || objects.some(({ release }) => release.startsWith(`${namespace}/${name}-`)));
   });
   return clusters[0] &&
-    `Cluster ${clusters[0].metadata.name} already has objects of an earlier Release. Those that this ` +
-      "revision lists as added are taken over, and can change or restart";
+    `Cluster ${clusters[0].metadata.name} already has objects of an earlier Release, which this revision lists as ` +
+      'added. A Release that would change them waits for "convoy sync --rebuilt"';
 }
 
 /** Waits briefly for the search that a sync request starts. A search that takes longer gives no warning. */

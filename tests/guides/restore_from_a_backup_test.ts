@@ -39,6 +39,7 @@ Deno.test("guide: restore from a backup", async () => {
     "web/web.yaml": manifest("web", "v1"),
     "api-v1/api.yaml": manifest("api", "v1"),
     "api-v2/api.yaml": manifest("api", "v2"),
+    "shop/shop.yaml": manifest("shop", "v1"),
     "releases/api.yaml": CURRENT_API_RELEASE,
   });
   await old.addCluster("prod", guide.cluster("prod").kubeconfig());
@@ -58,13 +59,15 @@ Deno.test("guide: restore from a backup", async () => {
     await guide.sh(`export CONVOY_KUBECONFIG='${resolve(old.ready.kubeconfig!)}'`);
   });
   // After the backup, a commit changes web and a new spec changes api. The old installation is then lost.
-  guide.before("--dry-run", async () => {
+  guide.before("convoy.backup --dry-run", async () => {
     await repository.commit({ "web/web.yaml": manifest("web", "v2") });
     await old.addRelease("api", { cluster: "prod", path: "api-v2" });
     for (const name of ["web", "api"]) {
       await eventually(async () => (await readWorkload(name)).image === `${name}:v2`, { timeout: 60_000, on: "v2" });
       await old.untilRolledOut(name);
     }
+    await old.addRelease("shop", { cluster: "prod" });
+    await old.untilRolledOut("shop");
     beforeRestore = await readWorkloads();
     await oldInstallation.disposeAsync();
     await guide.sh(`export CONVOY_KUBECONFIG='${guide.env["CONVOY_KUBECONFIG"]}'`);
@@ -73,7 +76,17 @@ Deno.test("guide: restore from a backup", async () => {
     await guide.system.until("api", (api) => hasCondition(api, "Applied", "False", "RestoreBlocked"), "a block");
   });
   guide.before("convoy check", () => Promise.all(["web", "api"].map((name) => guide.system.untilRolledOut(name))));
+  // The backup does not have shop, and Git is ahead of what it runs.
+  guide.before("--rebuilt -A --dry-run", async () => {
+    await repository.commit({ "shop/shop.yaml": manifest("shop", "v2") });
+    await guide.sh("convoy sync gitrepo/apps --wait");
+    await guide.system.addRelease("shop", { cluster: "prod" });
+    await guide.system.until("shop", (shop) => hasCondition(shop, "Applied", "Unknown", "WaitingForSync"), "a wait");
+  });
+  guide.replace("--rebuilt -A --wait", "--rebuilt -A --wait --yes");
+  guide.after("--rebuilt -A --dry-run", async () => assert.equal((await readWorkload("shop")).image, "shop:v1"));
   await guide.run();
+  assert.equal((await readWorkload("shop")).image, "shop:v2");
   assert.deepEqual(await readWorkloads(), beforeRestore, "the restore must not change or recreate a workload");
 
   const commit = await repository.commit({ "web/web.yaml": manifest("web", "v3") });

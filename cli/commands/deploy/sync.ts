@@ -1,5 +1,5 @@
 import { describeImages } from "../../../shared/api/state/mod.ts";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import {
   activeRender,
   getSourceRef,
@@ -20,6 +20,7 @@ import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../../set/selection.ts";
 import { resolveRenderCommit } from "../../wait/commit.ts";
+import { syncRebuilt } from "./rebuilt_sync.ts";
 import { RootFetcher } from "./root_sync.ts";
 import { MemberFetcher, syncRepositories, syncSets } from "./set_sync.ts";
 import { formatTargetTitle, runTargetAction } from "../../common/target_action.ts";
@@ -40,6 +41,8 @@ interface SyncOptions extends ChangeOptions, SelectOptions, StepOptions {
   confirmPrune?: boolean;
   pruneHeld?: boolean;
   revision?: string;
+  rebuilt?: boolean;
+  yes?: boolean;
 }
 
 const KINDS = [...RELEASES_OR_SETS, GIT_REPOSITORIES];
@@ -53,6 +56,7 @@ const HELP: CommandHelp = {
     "Reapply the current revision of several Releases": "convoy sync -l env=prod --no-fetch",
     "Fetch, and wait until the newest commit has passed a step": "convoy sync releaseset/web --step staging --wait",
     "Fetch a repository for everything that uses it": "convoy sync gitrepo/apps",
+    "Review and continue the Releases of a hub that was rebuilt without a backup": "convoy sync --rebuilt -A",
   },
 };
 
@@ -71,16 +75,30 @@ export function addSync(program: Command, io: CommandIo): void {
     .option("--no-fetch", "reapply the current revision without fetching the source; a ReleaseSet retries a failed one")
     .option(
       "--revision <revision>",
-      "with syncPolicy Manual, with --override-freeze or after a rollback, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
+      "with syncPolicy Manual, with --override-freeze, after a rollback or on a rebuilt hub, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
     )
     .option(
       "--confirm-prune",
       "confirm a prune that exceeds spec.maxPrune or spec.hub.maxDelete, deleting the objects and their data (PruneBlocked)",
     )
     .option("--prune-held", "delete the removed objects that another Release may take over, and their data")
+    .addOption(
+      new Option(
+        "--rebuilt",
+        "list what each Release that waits to change the objects of a lost hub would change, and deploy that after a confirmation",
+      ).conflicts(["revision", "confirmPrune", "pruneHeld", "step", "output"]),
+    )
+    .option("-y, --yes", "with --rebuilt, do not ask for confirmation; required without a terminal")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: SyncOptions) => {
       const format = parseFormat(options.output, ["name", "json", "yaml"]);
+      if (options.rebuilt) {
+        if (args.length > 0) {
+          throw new UsageError("Cannot use names with --rebuilt: select with -l, or sync one Release with --revision");
+        }
+        return await syncRebuilt(parseSelection(args, options, [RELEASES], { allowAll: true }), options, io);
+      }
+      if (options.yes) throw new UsageError("Cannot use --yes without --rebuilt: no other sync asks for confirmation");
       const selection = parseSelection(args, options, KINDS);
       const kind = getSelectedKind(selection, options);
       if (kind !== RELEASES.kind) {
@@ -254,6 +272,9 @@ function findRemovingCommit({ status }: Release): string | undefined {
 /** Explains why a successful sync may not mean that the newest revision is running. */
 function* warningsFor({ metadata, spec, status }: Release, revision: string | undefined): Iterable<string> {
   if (spec.observeOnly) yield "nothing is applied while spec.observeOnly is true";
+  if (status?.overwrites && !revision) {
+    yield `it changes the objects of a lost hub only with --revision; see "convoy diff ${metadata.name}"`;
+  }
   if (revision && !isRenderName(revision)) {
     const { helm, substitute } = spec.render;
     if (

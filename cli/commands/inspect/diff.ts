@@ -160,7 +160,8 @@ export function addDiff(program: Command, { print, printError, clock }: CommandI
     });
 }
 
-async function diff(
+/** Compares two states of a Release, as `convoy diff` does. */
+export async function diff(
   convoy: ApiConnection,
   name: string,
   options: DiffOptions,

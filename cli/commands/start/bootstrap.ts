@@ -258,8 +258,5 @@ async function prepareHub(api: ApiConnection, name: string, options: BootstrapOp
   const root = await ignoreNotFound(client.get(RELEASES, { namespace, name }));
   const deployed = !root && await findDeployed(client, namespace);
   if (deployed) io.printError(deployed);
-  if (deployed && !options.dryRun && io.confirm && !await io.confirm("Deploy what is in Git now?")) {
-    throw new Error("Bootstrap was canceled, and nothing was changed");
-  }
   if (options.rbac) await applyAccess(api, buildAccess(namespace, options.allNamespaces), options, io.print);
 }

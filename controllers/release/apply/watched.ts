@@ -32,6 +32,12 @@ export function findWatched(target: Target, item: ApplyItem): { object: Unstruct
   return undefined;
 }
 
+/** Returns false if a watch shows that the object is missing or has no owner label. */
+export function mayHaveOwner(target: Target, item: ApplyItem): boolean {
+  const watched = findWatched(target, item);
+  return !watched || watched.object !== undefined;
+}
+
 /**
  * Counts a read of an object whose kind this process does not watch, as when the observer runs in another process.
  * After a burst of such reads, starts a watch to save further ones. The watch keeps no handler, so it stops after the

@@ -48,6 +48,8 @@ export class ApplyCache {
   restore: RetryState = { attempts: 0, dueAt: 0 };
   /** Inputs that were rendered and fully applied. While they stay the same, the Render is not loaded. */
   settled: { inputs: string; renderRef: string } | undefined;
+  /** The Render and generation that were found to change no object of a Release that the hub does not have. */
+  overwritesNothing: string | undefined;
   /** `Target.epoch` at the last apply. */
   epoch: number | undefined;
 

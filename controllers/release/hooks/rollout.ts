@@ -28,6 +28,9 @@ import { checkOwnership, formatOwner } from "../../../shared/cluster/apply/mod.t
 import { isContainerKind } from "../../../shared/cluster/deletion/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findReadable, hasStartedHook } from "../../../shared/release/changes/delete_hooks.ts";
+import { isRejection } from "../../../shared/release/changes/takeover.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
+import { mayHaveOwner } from "../apply/watched.ts";
 
 export interface RolloutHooks {
   all: HookState[];
@@ -142,8 +145,16 @@ export async function checkOwnershipBeforeHooks(
   if (!(isFirst || isMoving) || !hooks.some(({ phase }) => phase === "PreApply" || phase === "Sync")) return;
   const others = peers.list(release, true);
   const listed = new Set(others.flatMap((peer) => peer.entries().map(entryId)));
-  for (const item of items.filter(({ id, object }) => listed.has(id) && !isContainerKind(object))) {
-    const found = await findReadable(ctx, item);
+  // No peer lists the objects of a Release that the hub does not have.
+  const candidates = items.filter((item) =>
+    !isContainerKind(item.object) && (listed.has(item.id) || (isFirst && mayHaveOwner(ctx.target, item)))
+  );
+  const objects = await mapLimit(candidates, (item) =>
+    findReadable(ctx, item).catch((error) => {
+      if (listed.has(item.id) || !isRejection(error)) throw error;
+    }));
+  for (const [index, item] of candidates.entries()) {
+    const found = objects[index];
     if (!found || checkOwnership(found.live, release) !== "other") continue;
     const owner = formatOwner(found.live);
     const message = `${

@@ -10,6 +10,7 @@ import { findRolloutOrigin } from "../status/rollout_origin.ts";
 import type { Mode } from "./mode.ts";
 import { checkOrderIsPossible } from "../../../shared/release/gates/predecessors.ts";
 import { checkToolIsStopped } from "../../../shared/release/gates/stopped_tool.ts";
+import { recordOverwrites } from "../restore/overwrites.ts";
 import { awaitSource, checkRollout, needsFullApply } from "../restore/restore.ts";
 import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
 import { storeReviewedRender } from "../next_render.ts";
@@ -53,7 +54,12 @@ export const manageMode: Mode<Subject> = {
       objects: subject.objects,
       target: subject.cluster.target,
     });
-    const hold = invalid ?? await findFirstHold(ctx, ROLLOUT_GATES, subject) ?? await checkToolIsStopped(ctx);
+    if (invalid) return invalid;
+    // This precedes the gates, so that a user can review all Releases at once, also those that wait for others.
+    const status = await recordOverwrites(ctx, subject);
+    if (status instanceof Blocked) return status;
+    ctx.status = status;
+    const hold = await findFirstHold(ctx, ROLLOUT_GATES, subject) ?? await checkToolIsStopped(ctx);
     if (hold) return hold;
     if (subject.isProvisional && await ctx.renderer.loader.hasNewCapabilities(ctx.release, subject.cluster.target)) {
       throw new NotReadyError("The cluster's capabilities have changed since the chart was rendered", 0);

@@ -217,6 +217,7 @@ function openRollout(
   delete status.interruptedBy;
   cancelSchedule(status);
   delete status.observedSince;
+  delete status.overwrites;
   status.degradedBeforeRollout = managedEntries(inventory()).filter((entry) => entry.state === "Degraded")
     .slice(0, MAX_DEGRADED).map(entryId);
 }

@@ -47,6 +47,7 @@ export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[
       healthOutage: active.find((m) => m.healthOutage)?.healthOutage,
       driftOutage: active.find((m) => m.driftOutage)?.driftOutage,
       awaitsSync: unfinished.length > 0 && unfinished.every((m) => m.awaitsSync),
+      ...unfinished.some((m) => m.overwrites) && { overwrites: true },
       lastUpdate: updated.sort((a, b) => a.age - b.age)[0]?.lastUpdate,
     };
   });

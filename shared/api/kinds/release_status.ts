@@ -191,7 +191,14 @@ export const releaseStatus = z.object({
     valuesRevision,
     images: imageRevisions,
     renderRef: z.string().optional().describe("The approved Render, until its rollout starts."),
-  }).optional().describe("What the last sync request approves under syncPolicy Manual, or after a rollback."),
+  }).optional().describe("What the last sync request approves, if the Release needs one."),
+  overwrites: z.object({
+    renderRef: z.string().describe("Name of the Render that was compared with the cluster."),
+    count: int(1).describe("Number of objects that it would change or create."),
+    objects: atomicList(z.string()).describe("The first five of them."),
+  }).optional().describe(
+    "Set while the first rollout would change an application that is labeled for a Release which the hub does not have. It waits for a sync that names a revision.",
+  ),
   observedSince: time().optional().describe(
     "Time since which the Release has only observed its objects. Omitted once it takes them over.",
   ),

@@ -106,7 +106,15 @@ export function isHeldFromSet({ release, mode }: ReleaseState): boolean {
 
 /** Whether a Render of the source, by default the pending one, is deployed only after a sync. */
 export function needsSync(release: Pick<Release, "metadata" | "spec" | "status">, renderRef?: string): boolean {
-  return release.spec.syncPolicy === "Manual" || isRolledBack(release, renderRef);
+  return release.spec.syncPolicy === "Manual" || release.status?.overwrites !== undefined ||
+    isRolledBack(release, renderRef);
+}
+
+/** Why a new Release waits before it changes objects. It follows the words "objects of". */
+export const LOST_RELEASE = "a Release that this hub does not have, and that may have been rolled back or held";
+
+export function listOverwrites({ objects, count }: NonNullable<NonNullable<Release["status"]>["overwrites"]>): string {
+  return objects.join(", ") + (count > objects.length ? ` and ${count - objects.length} more` : "");
 }
 
 /** Whether a Render, by default the pending one, is known to have the changes that `convoy rollback` has undone. */

@@ -119,7 +119,9 @@ function explainStep(set: ReleaseSet, status: StepStatus): SetHeadline {
       cause: `To deploy it now, pin the step to revision ${queuedRevision} and then unpin it`,
     };
   }
-  if (reason === "WaitingForSync") return { summary: `${title} waits for a manual sync of its Releases` };
+  if (reason === "WaitingForSync") {
+    return { summary: `${title} waits for a manual sync of its Releases`, cause: message };
+  }
   if (reason === "Pinned" && isDeployed) return { summary: `${title} is pinned to ${nameRevision(set, revision)}` };
   if (reason === "RolledBack") {
     const verb = isDeployed ? "was rolled back" : "is rolling back";

@@ -79,7 +79,8 @@ export const ROLLOUT_GATES = {
    */
   Cycle: checkOrderIsPossible,
   /**
-   * The Release has [manual sync](docs/reference/manual-sync.md), or its source still has the changes that `convoy rollback` undid.
+   * The Release has [manual sync](docs/reference/manual-sync.md), its source still has the changes that `convoy rollback` undid, or it
+   * would change the [objects of a lost Release](docs/reference/manual-sync.md#objects-of-a-lost-release).
    * @reason WaitingForSync
    * @end Run `convoy sync NAME --revision REVISION`, or after a rollback `convoy unpin NAME --revision FIX`.
    */

@@ -13,6 +13,8 @@ import {
   findChangedImages,
   haveSameRevisions,
   isRolledBack,
+  listOverwrites,
+  LOST_RELEASE,
   needsSync,
   type Revisions,
 } from "../../api/state/mod.ts";
@@ -42,6 +44,15 @@ export async function checkApproval(
   if (isRolledBack({ ...release, status }, renderRef) || await hasRolledBackChanges(ctx, renderRef, objects)) {
     return new Blocked("WaitingForSync", describeRolledBack({ ...release, status }));
   }
+  if (status.overwrites?.renderRef === renderRef) {
+    const { name } = release.metadata;
+    return new Blocked(
+      "WaitingForSync",
+      `The cluster has objects of ${LOST_RELEASE}. Revision ${revision} would change ${
+        listOverwrites(status.overwrites)
+      }. Review it with "convoy diff ${name}", and deploy it with "convoy sync ${name} --revision ${renderRef}"`,
+    );
+  }
   if (release.spec.syncPolicy !== "Manual") return undefined;
   const images = describeImages(findChangedImages(status.source?.images, rendered.images));
   return new Blocked(
@@ -62,7 +73,7 @@ export function bindApproval(
   if (!approval || approval.request !== syncRequest) return undefined;
   const { request, target } = approval;
   // Pipelines sync after every commit, which is no request for what was rolled back.
-  if (!target && release.spec.syncPolicy !== "Manual") return undefined;
+  if (!target && (release.spec.syncPolicy !== "Manual" || status.overwrites)) return undefined;
   if (target && isRenderName(target)) return { ...status, approval: { request, renderRef: target } };
   const found = findSource();
   if (found instanceof Blocked) return { ...status, approval: { request } };

@@ -44,6 +44,7 @@ type Rollout = Pick<
   | "controllerWait"
   | "difference"
   | "awaitsSync"
+  | "overwrites"
   | "stall"
   | "stallCause"
 >;
@@ -115,7 +116,9 @@ function readRollout(state: ReleaseState, evidence: Evidence | undefined): Rollo
   const applied = state.conditions.Applied.current;
   if (spec.observeOnly) return { health: "None", cause: applied?.status === "False" ? applied : undefined };
   // The other conditions describe the previous revision, which keeps running.
-  if (applied?.reason === "WaitingForSync") return { health: "Progressing", awaitsSync: true, cause: applied };
+  if (applied?.reason === "WaitingForSync") {
+    return { health: "Progressing", awaitsSync: true, ...status?.overwrites && { overwrites: true }, cause: applied };
+  }
   const isHeldBack = reasonHas(applied?.reason, "holdsRender") && !isRollbackReason(applied?.reason) &&
     applied?.reason !== "RestoreBlocked";
   const rollout = isHeldBack && state.holds.includes("Behind") ? undefined : findRolloutResult(state);

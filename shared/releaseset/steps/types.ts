@@ -53,6 +53,8 @@ export interface RolloutState {
   driftOutage?: string | undefined;
   /** Whether the Release waits for a manual sync. It still runs its previous revision, so it is not unavailable. */
   awaitsSync?: boolean | undefined;
+  /** Whether it does so because it would change the objects of a Release that the hub does not have. */
+  overwrites?: boolean | undefined;
   /** Why the update is not running: it has failed and is being retried, or it waits for something else. */
   stall?: "Retrying" | "HeldBack" | undefined;
   stallCause?: string | undefined;

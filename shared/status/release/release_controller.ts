@@ -50,6 +50,7 @@ const OWNED_FIELDS = [
   "handledSyncRequest",
   "handledChanges",
   "approval",
+  "overwrites",
   "observedSince",
   "clusterIdentity",
   "appliedOverrides",

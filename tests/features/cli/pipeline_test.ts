@@ -261,15 +261,15 @@ Deno.test("a pipeline on GitHub", async (t) => {
     Deno.env.set("CONVOY_GIT_TOKEN", host.token!);
     const file = join(newHub.dir, "prod.kubeconfig");
     writeFileSync(file, system.cluster("prod").kubeconfig());
-    const warning = /warning: .*Cluster default\/prod has \d+ objects of .*web-prod.*rollback.*convoy pause/s;
+    const warning =
+      /warning: .*Cluster default\/prod has \d+ objects of .*web-prod.*restore a backup.*convoy sync --rebuilt/s;
     for (const name of ["alias", "prod"]) {
       const { err } = await run(`cluster add prod --target-kubeconfig ${file} --name ${name}`);
-      assert.match(err, new RegExp(`convoy pause cluster/${name} `));
+      assert.match(err, new RegExp(`Cluster default/${name} has `));
     }
     const { err } = await run("bootstrap --dry-run --no-plans");
     assert.match(err, warning);
-    assert.equal((await run(/convoy (pause .+)/.exec(err)![1]!)).code, 0);
-    assert.doesNotMatch((await run("bootstrap --dry-run --no-plans")).err, /convoy pause/);
+    assert.equal((await run(/"convoy (sync .+)"/.exec(err)![1]!)).code, 0);
     const { spec } = await system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "web" });
     await newHub.addRepository({
       url: `${host.origin}/team/apps.git`,
@@ -293,7 +293,7 @@ Deno.test("a pipeline on GitHub", async (t) => {
       const { code, err } = await run("approve web --dry-run");
       return code === 0 ? err : undefined;
     }, { timeout: 30_000 });
-    assert.match(approval, /warning: Cluster prod already has objects .* taken over/);
+    assert.match(approval, /warning: Cluster prod already has objects .* waits for "convoy sync --rebuilt"/);
     assert.deepEqual(await readValues("web"), ["next", "p"]);
     assert.doesNotMatch(await convoy("bootstrap --dry-run"), /that this hub does not have/);
   });

@@ -10,7 +10,8 @@ import {
   type SetDiff,
   type SetDiffOptions,
 } from "../../../../shared/api/preview/mod.ts";
-import { describeStep, findRevisions, findStep } from "../../../../shared/api/state/mod.ts";
+import { describeStep, findRevisions, findStep, LOST_RELEASE } from "../../../../shared/api/state/mod.ts";
+import { formatNames } from "../../../../shared/base/format/mod.ts";
 import { type ConnectOptions, withConnection } from "../../../common/connect.ts";
 import { ExitCodeError, formatRows, serialize, wrapText } from "../../../common/output.ts";
 import { resolveSetCommit } from "../../../wait/commit.ts";
@@ -36,7 +37,13 @@ export async function diffSet(name: string, options: Options, { print, printErro
       };
     }
     const { set, releases } = await awaitSetPreviews(api, key, (set) => resolveOptions(set, options));
-    return { set, diff: await collectSetDiff(set, releases, createDiffReader(api, key), resolveOptions(set, options)) };
+    const diff = await collectSetDiff(set, releases, createDiffReader(api, key), resolveOptions(set, options));
+    // Their step already has its revision, so the diff omits them.
+    const waiting = releases.filter(({ status }) => status?.overwrites).map(({ metadata }) => metadata.name);
+    if (waiting.length === 0) return { set, diff };
+    const problem = `${formatNames(waiting)} would change the objects of ${LOST_RELEASE}. ` +
+      `To see how, run "convoy sync --rebuilt --dry-run -n ${api.namespace}"`;
+    return { set, diff: { ...diff, result: "Unknown" as const, problems: [...diff.problems, problem] } };
   }).catch((error) => {
     throw new ExitCodeError(2, error);
   });

@@ -1,9 +1,10 @@
 /** Predicts the rollout from what a cluster runs now to the merged objects. @module */
 import { activeRender, goesToHub } from "../../../../shared/api/mod.ts";
-import { listFileInputs } from "../../../../shared/api/state/mod.ts";
+import { listFileInputs, LOST_RELEASE } from "../../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../../shared/base/json/mod.ts";
 import { checkOwnership, OWNER_ANNOTATION } from "../../../../shared/cluster/apply/mod.ts";
-import { getOwner } from "../../../../shared/cluster/target/mod.ts";
+import { diffPaths } from "../../../../shared/cluster/drift/mod.ts";
+import { getOwner, withOwnerLabel } from "../../../../shared/cluster/target/mod.ts";
 import { findParentWait } from "../../../../shared/hub/parent/mod.ts";
 import { keyOf, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../../shared/kube/controller/mod.ts";
@@ -92,6 +93,7 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   const results = (await withholdGuesses(ctx, rollout, preview.results)).map((result) =>
     ids.has(entryId(result.key)) && !observed ? checkClaim(ctx, result) : result
   );
+  if (!observed) findings.addHold(describeOverwrites(ctx, results.filter(({ key }) => ids.has(entryId(key)))));
   if (observed) results.push(...await previewObservedRemovals(ctx, observed, merged.shown));
 
   const edits = listOwnEdits(ctx, rollout, preview.results.filter(({ key }) => !ids.has(entryId(key))));
@@ -337,6 +339,17 @@ function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview):
   }
   const rival = peers.findRival(key);
   return rival ? { key, cause: "Conflict", error: `Release ${keyOf(rival)} renders it too` } : preview;
+}
+
+/** Describes the wait of a first rollout that changes the objects of a Release that the hub does not have. */
+function describeOverwrites({ release }: ClusterContext, results: readonly ObjectPreview[]): string | undefined {
+  if (activeRender(release.status)) return undefined;
+  const onCluster = results.filter(({ key }) => !goesToHub(release, key.group));
+  const isChanged = ({ live, desired }: ObjectPreview): boolean =>
+    !!desired && (!live || diffPaths(withOwnerLabel(live, release), withOwnerLabel(desired, release)).length > 0);
+  return onCluster.some(({ live }) => live && checkOwnership(live, release) === "former") && onCluster.some(isChanged)
+    ? `This change waits for "convoy sync --revision", because it changes the objects of ${LOST_RELEASE}`
+    : undefined;
 }
 
 /** Describes the wait for a parent that cannot render the base. */

@@ -34,7 +34,7 @@ type PreviewOptions = Pick<ApplyOptions, "impersonate" | "signal" | "manifests">
 
 /**
  * Returns what an apply would do, using only reads and dry runs. `changed` may also stand for no change. For a Release
- * that observes, it predicts the takeover.
+ * that observes or has `status.overwrites`, it predicts the takeover.
  * @throws StatusError if the apply would fail, TransportError or TargetError if the target is unreachable
  */
 export async function previewApply(
@@ -77,7 +77,7 @@ async function validateCreation(apply: Recreation): Promise<void> {
 
 async function previewUpdate(apply: Recreation, live: Unstructured): Promise<ApplyPreview> {
   const { target, resource, desired, release, options } = apply;
-  const predict = release.status?.observedSince ? predictTakeover : dryRunApply;
+  const predict = release.status?.observedSince || release.status?.overwrites ? predictTakeover : dryRunApply;
   const update = async (manifest: Unstructured): Promise<Unstructured> =>
     (await predict(target, resource, manifest, release, { ...options, live }))?.result ?? manifest;
   const changed = { kind: "changed", live, adopted: false } as const;

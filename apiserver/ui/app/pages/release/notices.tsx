@@ -43,7 +43,8 @@ const ENDING_ACTIONS: Partial<Record<Hold, string>> = {
 export function findBlock(release: Release): Notice | undefined {
   const { status, reason, message = "" } = readReleaseState(release).conditions.Applied.current ?? {};
   if (reason === "WaitingForSync") {
-    const text = release.spec.syncPolicy === "Manual" ? "The pending change needs a manual sync" : message;
+    const isRoutine = release.spec.syncPolicy === "Manual" && !release.status?.overwrites;
+    const text = isRoutine ? "The pending change needs a manual sync" : message;
     return { title: "Waiting", tone: "progress", message: text, actionId: "sync" };
   }
   if (awaitsFirstPush(release)) return { title: "Waiting", tone: "progress", message: describeFirstPush(release) };

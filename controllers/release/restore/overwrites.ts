@@ -1,0 +1,88 @@
+/**
+ * Finds what a new Release would change in the objects of a Release that the hub does not have, as after the loss of its
+ * store. Only that Release knew whether the source's version was rolled back or held.
+ * @module
+ */
+import { activeRender, goesToHub, type ReleaseStatus, SYNC_APPROVES } from "../../../shared/api/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { checkOwnership, findSkipMarker } from "../../../shared/cluster/apply/mod.ts";
+import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { findLive, isTransient } from "../../../shared/release/changes/live.ts";
+import { isRejection, listTakeoverChanges } from "../../../shared/release/changes/takeover.ts";
+import { type Blocked, Rejected } from "../../../shared/release/common/mod.ts";
+import type { ApplyItem, DesiredState } from "../../../shared/release/desired/mod.ts";
+import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
+import { findWatched, watchAfterBurst } from "../apply/watched.ts";
+import type { Uses } from "../context.ts";
+
+/** Limits the size of `status.overwrites`. */
+const MAX_OBJECTS = 5;
+
+/**
+ * Returns the status with `overwrites` for this Render, which the gate for manual syncs reads. Returns `Blocked` while the
+ * cluster fails to say who owns an object.
+ * @throws TargetError, TransportError if the target cannot be reached
+ */
+export async function recordOverwrites(
+  reconcile: Uses<"release" | "status" | "signal" | "clock" | "applyCache">,
+  { items: all, rendered: { renderRef, objects }, cluster: { target } }: DesiredState,
+): Promise<ReleaseStatus | Blocked> {
+  const ctx = { ...reconcile, target };
+  const { release, status, applyCache } = ctx;
+  const { overwrites, ...rest } = status;
+  // A converted Release that has observed takes over from its tool, and `convoy switch` has reviewed that.
+  if (activeRender(status) || (release.spec.convertedFrom && status.observedSince)) return overwrites ? rest : status;
+  if (overwrites?.renderRef === renderRef && status.approval?.renderRef === renderRef) return status;
+  const inputs = `${renderRef} ${release.metadata.generation}`;
+  if (applyCache.overwritesNothing === inputs) return rest;
+  // Objects in the hub keep their labels when their parent is deleted. Each child is checked by itself.
+  const items = all.filter(({ group, object }) => !goesToHub(release, group) && !findSkipMarker(object));
+  const isInherited = await hasFormerOwner(ctx, items);
+  if (typeof isInherited !== "boolean") return isInherited;
+  const changed = isInherited ? await listTakeoverChanges(ctx, items, objects) : [];
+  if (changed.length === 0) {
+    applyCache.overwritesNothing = inputs;
+    return rest;
+  }
+  const { approval } = status;
+  // Under manual sync, a request that names no revision can have arrived before this check.
+  const isUnnamed = approval && !overwrites &&
+    !release.metadata.annotations?.[SYNC_APPROVES]?.startsWith(`${approval.request} `);
+  return {
+    ...rest,
+    ...isUnnamed && { approval: { request: approval.request } },
+    overwrites: {
+      renderRef,
+      count: changed.length,
+      objects: changed.map(formatObjectRef).sort().slice(0, MAX_OBJECTS),
+    },
+  };
+}
+
+/** Whether an object belongs to an earlier Release of this name. That of another name is a conflict, which no sync ends. */
+async function hasFormerOwner(
+  ctx: Uses<"release" | "target" | "signal" | "clock">,
+  items: readonly ApplyItem[],
+): Promise<boolean | Blocked> {
+  const { release, target, clock } = ctx;
+  let isFound = false;
+  let failure: Blocked | undefined;
+  await forEachLimit(items, async (item) => {
+    if (isFound || !item.resource) return;
+    // The watches hold all objects with an owner label, so most installs need no request here.
+    const watched = findWatched(target, item);
+    if (watched && !watched.object) return;
+    if (!watched) watchAfterBurst(target, item, clock.monotonic());
+    try {
+      const { live } = await findLive(ctx, item, item.version) ?? {};
+      if (live && !live.metadata.deletionTimestamp && checkOwnership(live, release) === "former") isFound = true;
+    } catch (error) {
+      if (!isRejection(error)) throw error;
+      // The apply reports a lasting rejection. A custom kind can depend on a webhook that this Release installs.
+      if (error instanceof StatusError && isTransient(error) && !item.group.includes(".")) {
+        failure = new Rejected(`Cannot read ${formatObjectRef(item)}: ${error.message}`, error);
+      }
+    }
+  });
+  return isFound || (failure ?? false);
+}
