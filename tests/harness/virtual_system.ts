@@ -33,7 +33,9 @@ export type StartSystem = (options: VirtualSystemOptions) => Promise<System>;
 const FETCHERS = [GitSourceReconciler, RegistryReconciler, DependencyReconciler, LimitedFetcher];
 
 /** Starts Convoy and its target clusters. Use `await using` to stop them. Only one can exist at a time. */
-export async function startVirtualSystem(options: VirtualSystemOptions = {}): Promise<System> {
+export async function startVirtualSystem(
+  options: VirtualSystemOptions = {},
+): Promise<System & { convoy: FullInstallation }> {
   await using stack = new AsyncDisposableStack();
   const platform = stack.use(
     await startSimulatedPlatform(options.clusters ?? ["c1"], false, {
@@ -64,7 +66,7 @@ export async function startVirtualSystem(options: VirtualSystemOptions = {}): Pr
   );
   for (const [name, cluster] of clusters) await system.addCluster(name, cluster.kubeconfig());
   const started = stack.move();
-  return system;
+  return Object.assign(system, { convoy });
 }
 
 /** Starts git only if a local branch has moved. A poll in each virtual second would cost more than the scenario. */

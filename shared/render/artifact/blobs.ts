@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { systemClock } from "../../base/runtime/mod.ts";
 import { ArtifactError, isMissing } from "./error.ts";
 import { Packs } from "./packs.ts";
-import { sha256 } from "./tree.ts";
+import { sha256, type TreeEntry } from "./tree.ts";
 
 /** Reading or writing a file of up to this size takes less time than a round trip to the thread pool. */
 const SMALL_BYTES = 64 * 1024;
@@ -20,6 +20,9 @@ export interface BlobBatch {
 /** Blobs named by the SHA-256 of their content. Each has its own file, or is in a pack. */
 export class Blobs {
   readonly #packs: Packs;
+  /** The blobs that {@link verify} has read. Most are part of many artifacts. */
+  readonly #verified = new Set<string>();
+  #verifying: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly root: string, packsDir: string, private readonly tempDir: string) {
     this.#packs = new Packs(packsDir);
@@ -30,8 +33,8 @@ export class Blobs {
   }
 
   /**
-   * Stores a blob, and updates its modification time so that {@link sweep} retains it. It is not synced to the disk: a read
-   * detects the damage of a power loss, and the fetch that follows repairs all blobs of the artifact.
+   * Stores a blob, and updates its modification time so that {@link sweep} retains it. It is not synced to the disk:
+   * {@link verify} detects the damage of a power loss, and the fetch that follows repairs all blobs of the artifact.
    */
   async put(hash: string, data: Uint8Array, now: Date): Promise<void> {
     await systemClock.awaitTimeSlice!();
@@ -92,6 +95,20 @@ export class Blobs {
       if (!this.#packs.has(hash)) throw error;
       return await this.#read(hash, size);
     });
+  }
+
+  /** Whether the blobs of all entries are intact. Calls take turns, so that none repeats the reads of another. */
+  verify(entries: readonly TreeEntry[]): Promise<boolean> {
+    const result = this.#verifying.then(async () => {
+      for (const { sha256: hash, size, link } of entries) {
+        if (link !== undefined || this.#verified.has(hash)) continue;
+        await this.get(hash, size);
+        this.#verified.add(hash);
+      }
+      return true;
+    }).catch((error) => error instanceof ArtifactError ? false : Promise.reject(error));
+    this.#verifying = result.catch(() => {});
+    return result;
   }
 
   async #read(hash: string, size: number): Promise<Uint8Array> {

@@ -80,7 +80,6 @@ for (const [kind, damage] of Object.entries(DAMAGE)) {
       const { one, two, list } = setup;
       const digest = await put(one, ALL);
       damage(list("packs")[position]!);
-      await assert.rejects(read(two, digest), /will be fetched again/);
       assert.equal(await two.has(digest), false);
       await put(two, ALL);
       for (const store of [one, two]) assert.deepEqual(await read(store, digest), ALL);

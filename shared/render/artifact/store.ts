@@ -314,6 +314,9 @@ export class DiskArtifactStore implements ArtifactStore {
     if (cached) return cached;
     const removals = this.#removals;
     const tree = await this.#readTree(digest);
+    // Sources check for their artifacts at the start, so damage that a later read finds would be repaired late.
+    const isDamaged = tree && !this.#known.has(digest) && !await this.#blobs.verify(tree.entries);
+    if (isDamaged && !this.#known.has(digest)) await this.#removeTree(digest);
     // The file may have been removed after it was opened.
     if (removals !== this.#removals) return await this.#loadTree(digest);
     if (!tree) {

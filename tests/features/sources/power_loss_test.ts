@@ -1,0 +1,88 @@
+/** A power loss can empty or zero the artifacts' files, because they are not synced to the disk. */
+import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { API_VERSION, RELEASE_SETS } from "../../../shared/api/mod.ts";
+import { configMap } from "../../harness/manifests.ts";
+import { runConvoy } from "../../harness/run_convoy.ts";
+import { inGit } from "../../harness/simulated_fleet.ts";
+import { CONFIG_MAPS, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
+import { eventually } from "../../support/base/mod.ts";
+
+const NAMES = ["set", "single"];
+const forEachApp = (files: (name: string) => Record<string, string>) =>
+  Object.fromEntries(
+    NAMES.flatMap((name) => Object.entries(files(name)).map(([path, text]) => [`${name}/${path}`, text])),
+  );
+const LAYOUTS = {
+  kustomizations: (value: string) =>
+    forEachApp((name) => ({
+      "kustomization.yaml": `namespace: ${NS}
+generatorOptions: {disableNameSuffixHash: true}
+configMapGenerator: [{name: ${name}, literals: [value=${value}]}]`,
+    })),
+  charts: (value: string) =>
+    forEachApp((name) => ({
+      "Chart.yaml": `{apiVersion: v2, name: ${name}, version: ${value}.0.0}`,
+      "values.yaml": `value: "${value}"`,
+      "templates/app.yaml": configMap(name, { value: "{{ .Values.value }}" }, NS),
+    })),
+};
+/** With this many files, a fetch stores them in a pack. */
+const filler = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`unused/${i}.txt`, `${i}`]));
+
+function damage(artifacts: string) {
+  const paths = readdirSync(artifacts, { recursive: true, encoding: "utf8" })
+    .filter((path) => /^(packs|blobs)/.test(path)).map((path) => join(artifacts, path))
+    .filter((path) => statSync(path).isFile());
+  for (const [i, path] of paths.entries()) writeFileSync(path, new Uint8Array(i % 2 ? 0 : statSync(path).size));
+}
+
+const setOf = (name: string) => ({
+  apiVersion: API_VERSION,
+  kind: "ReleaseSet",
+  metadata: { name, namespace: NS },
+  spec: { clusters: { names: ["c1"] }, template: { spec: inGit(name) } },
+});
+
+for (const [layout, atVersion] of Object.entries(LAYOUTS)) {
+  Deno.test(`after a power loss, a set gets the next commit and can go back: ${layout}`, async () => {
+    await using system = await startVirtualSystem();
+    const convoy = (line: string) => runConvoy(system.ready.kubeconfig!, ...line.split(" "));
+    await system.repository.commit({ ...filler, ...atVersion("1") });
+    await system.addRepository({ interval: "1m" });
+    await system.addRelease("single");
+    await system.apply(RELEASE_SETS, setOf("set"));
+    const target = await system.cluster().client();
+    const expect = async (value: string, names = NAMES) => {
+      for (const name of names) {
+        const read = async () => Object(await target.get(CONFIG_MAPS, { namespace: NS, name }).catch(() => {})).data;
+        await eventually(async () => (await read())?.value === value, { timeout: 15_000, on: `${name} at ${value}` });
+      }
+    };
+    const commitUnrelated = async (count: number) => {
+      await system.repository.commit({ "README.md": `${count}` });
+      await convoy("sync gitrepo/apps --wait");
+    };
+    await expect("1");
+    // The set's snapshot stays at the earlier commit, so that a fetch of the repository does not restore it.
+    await commitUnrelated(-1);
+
+    system.convoy.awaitsArtifacts = true;
+    system.convoy.killProcess("manager");
+    damage(join(system.dir, "manager/artifacts"));
+    system.convoy.startProcess("manager");
+    // These evict what the set has read before the damage was noticed.
+    for (let i = 0; i < 8; i++) await commitUnrelated(i);
+    // With other settings, the set has to read the files of its snapshot again.
+    const changed = setOf("set");
+    Object.assign(changed.spec.template.spec, { render: { ignore: ["*.md"] } });
+    await system.apply(RELEASE_SETS, changed);
+    await system.repository.commit(atVersion("2"));
+    await convoy("sync gitrepo/apps");
+    await expect("2");
+    await convoy("rollback releaseset/set");
+    await expect("1", ["set"]);
+    await target.close();
+  });
+}
