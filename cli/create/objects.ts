@@ -85,8 +85,7 @@ export async function buildRelease(
     // Auto would ignore the values if the directory has no chart.
     ...(values && !chart && { type: "Helm" }),
     ...(targetNamespace && { targetNamespace }),
-    // Each upgrade would otherwise replace the passwords of a chart, and restart their readers.
-    helm: { keepGenerated: true, ...(values && { values }) },
+    ...(values && { helm: { values } }),
     restartOnConfigChange: true,
   };
   const spec = {

@@ -105,7 +105,7 @@ export async function buildTemplate(
   const render = {
     targetNamespace: separate(targetNamespace),
     restartOnConfigChange: true,
-    ...isChart && { helm: { releaseName: separate(name), keepGenerated: true, ...values.length > 0 && references } },
+    ...isChart && { helm: { releaseName: separate(name), ...values.length > 0 && references } },
     ...decryptionSecret && { decryption: { secretRef: { name: decryptionSecret } } },
   };
   return { ...spec, render };

@@ -8,6 +8,7 @@ import type { Release } from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { KubeClient, KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Progress } from "../../shared/relations/mod.ts";
+import type { RenderContent } from "../../shared/render/pipeline/mod.ts";
 import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 
 export interface Adapter {
@@ -56,6 +57,8 @@ export interface SwitchContext {
   root?: Release | undefined;
   /** Titles of all Deployers of this cluster that the command acts on, including this one. */
   selected: ReadonlySet<string>;
+  /** Reads one of a Release's Renders. */
+  readRender(release: Release, renderRef: string): Promise<RenderContent>;
   /** Connects to the Releases' target cluster. The core closes the connection. */
   connectToTarget(): Promise<KubeClient>;
 }

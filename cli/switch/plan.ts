@@ -4,6 +4,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import { getField } from "../../shared/base/json_fields/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { entryId, formatObjectRef } from "../../shared/status/inventory/mod.ts";
+import { readRender } from "../commands/common/preview/compare.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { findFollowingRoot } from "../wait/conversion.ts";
 import type { Part, Step, SwitchContext } from "./adapter.ts";
@@ -68,6 +69,7 @@ export class Planner {
         releases: members,
         root: unit.root,
         selected: new Set(all.filter((other) => other.site === site).map((other) => other.deployer.title)),
+        readRender: (release, renderRef) => readRender(this.api.client, release, renderRef),
         connectToTarget: async () => members[0] ? await this.sites.connectToTarget(members[0].release) : site.client,
       };
       return deployer[method](context);

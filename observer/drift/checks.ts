@@ -240,8 +240,10 @@ export class DriftChecks {
       const render = await getRender(client, release.metadata.namespace ?? "", renderRef);
       let rendered = findManifest(render, entry, release, resource);
       if (!rendered) return "the object is in the inventory but not in the Render";
-      if (isSecret(rendered) && runsStoredRender(release)) {
-        const completed = await withClusterValues(client, release, renderRef, render);
+      if (isSecret(rendered)) {
+        const completed = runsStoredRender(release)
+          ? await withClusterValues(client, release, renderRef, render)
+          : render;
         rendered = await keepClusterValues(rendered, completed, createValueReader(client, release, view.target));
       }
       return {

@@ -54,18 +54,20 @@ export function releaseReads(
         const release = ctx.object as unknown as Release;
         const format = negotiateFormat(ctx, ["json", "yaml"]);
         const render = findRender(release, ctx.query.get("ref") ?? "");
-        const { objects, lookedUpSecrets, secretInputs, hiddenSpans, clusterValues } = await withClusterValues(
-          client(),
-          release,
-          render.renderRef,
-          await readRender(client(), release, render),
-        );
+        const { objects, lookedUpSecrets, secretInputs, hiddenSpans, clusterValues, generatedSecrets } =
+          await withClusterValues(
+            client(),
+            release,
+            render.renderRef,
+            await readRender(client(), release, render),
+          );
         // Clients use these fields to compute and mask diffs. The objects already contain the values.
         const facts = {
           lookedUpSecrets: lookedUpSecrets ?? [],
           secretInputs: lookedUpSecrets ? true : secretInputs,
           hiddenSpans,
           clusterValues,
+          generatedSecrets,
         };
         return respondWithRender(objects, format, ctx.query.get("lookedUpSecrets") === "true" ? facts : {});
       },

@@ -122,17 +122,3 @@ Deno.test("convoy render DIR --exclude and --include skip files that are not man
     },
   );
 });
-
-Deno.test("random names in a chart's tests cause no warning", async () => {
-  const pod = (annotations: string) =>
-    `apiVersion: v1\nkind: Pod\nmetadata:\n  name: p-{{ randAlpha 5 | lower }}\n  annotations: {${annotations}}\n`;
-  const chart = { "Chart.yaml": "apiVersion: v2\nname: app\nversion: 1.0.0\n" };
-  await withFiles(
-    { ...chart, "templates/tests/t.yaml": pod("helm.sh/hook: test"), "templates/p.yaml": pod("") },
-    async (dir) => {
-      const { err } = await render(dir);
-      assert.match(err, /^warning: .*templates\/p\.yaml/);
-      assert.doesNotMatch(err, /t\.yaml/);
-    },
-  );
-});

@@ -115,7 +115,7 @@ function describeRelease(
         source: parseReference(sourceName ?? options.source!),
       }) as unknown as Release,
     describeDifferences(existing, release) {
-      // Version 0.4.0 created Releases without keepGenerated.
+      // Version 0.5.0 created Releases with keepGenerated.
       const [wanted, found] = [release, existing].map(({ spec }) =>
         releaseSpec.parse({ ...spec, render: { ...spec.render, helm: { ...spec.render.helm, keepGenerated: true } } })
       );

@@ -67,7 +67,7 @@ export async function planResume(
         advance: applyCurrent(flux, node, { change: toResumed }),
       }],
     }
-    : planHelmResume(flux, node, context);
+    : await planHelmResume(flux, node, context);
   const finish: Step = {
     description: `Restore the settings of ${title}`,
     advance: inOrder(restore(flux, target, node, context), awaitAdoption(flux, node, parents)),

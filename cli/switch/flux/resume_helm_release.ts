@@ -1,6 +1,7 @@
 /** Plans the first reconciliation of a HelmRelease after a switch. @module */
-import { activeRender } from "../../../shared/api/mod.ts";
-import { formatTitle, keyOf } from "../../../shared/kube/client/mod.ts";
+import { activeRender, type Release } from "../../../shared/api/mod.ts";
+import { CLAIMS, selectBoundClaims } from "../../../shared/cluster/deletion/mod.ts";
+import { formatTitle, keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Progress } from "../../../shared/relations/mod.ts";
 import type { Part, SwitchContext } from "../adapter.ts";
 import { type Connection, findCondition, type FluxNode, type FluxObject } from "./objects.ts";
@@ -11,7 +12,8 @@ const MAX_RELEASE_NAME = 53;
 /** The number of characters that helm-controller keeps of a longer name, before it appends a hash. */
 const SHORTENED_NAME = 40;
 
-export function planHelmResume(flux: Connection, node: FluxNode, { releases }: SwitchContext): Part {
+export async function planHelmResume(flux: Connection, node: FluxNode, context: SwitchContext): Promise<Part> {
+  const { releases } = context;
   const { title } = node;
   // helm-controller compares its spec only with Helm's record, which lacks the rollouts after the takeover.
   const force = releases.some(({ release }) => (release.status?.history?.length ?? 0) > 1);
@@ -28,14 +30,10 @@ export function planHelmResume(flux: Connection, node: FluxNode, { releases }: S
       : { pending };
   };
   const generating = releases.filter(({ release }) => force && !activeRender(release.status)?.inputs?.pure);
+  const parts = await Promise.all(generating.map(({ release }) => checkGeneratedValues(title, release, context)));
   return {
-    blockers: generating.filter(({ release }) => release.spec.render.helm?.keepGenerated).map(({ release }) =>
-      `${title} would replace the generated values that Release ${keyOf(release)} keeps, such as passwords. ` +
-      "Supply them as values to both, unless the chart looks them up, and remove spec.render.helm.keepGenerated."
-    ),
-    notes: generating.length > 0
-      ? [`${title} runs an upgrade without hooks, which generates the chart's random values again.`]
-      : [],
+    blockers: parts.flatMap(({ blockers = [] }) => blockers),
+    notes: parts.flatMap(({ notes = [] }) => notes),
     steps: [{
       description: `Resume ${title} without hooks, rollback or uninstall, and wait until it is ready`,
       advance: requestReconcile(flux, node, {
@@ -45,6 +43,39 @@ export function planHelmResume(flux: Connection, node: FluxNode, { releases }: S
       }),
     }],
   };
+}
+
+/** Names the Secrets that Helm generates again. Refuses if the Release is told to keep them, or if stored data needs one. */
+async function checkGeneratedValues(title: string, release: Release, context: SwitchContext): Promise<Part> {
+  const { generatedSecrets = [] } = await context.readRender(release, activeRender(release.status)!.renderRef);
+  const replaced = generatedSecrets.filter(({ origin }) => origin !== "Lookup");
+  const names = replaced.map(({ namespace, name }) => `Secret ${namespace}/${name}`).join(", ");
+  const notes = [
+    `${title} runs an upgrade without hooks, which generates the chart's random values again${
+      names && `, including those of ${names}`
+    }.`,
+  ];
+  if (release.spec.render.helm?.keepGenerated) {
+    const blocker =
+      `${title} would replace the generated values that Release ${keyOf(release)} keeps, such as passwords. ` +
+      "Supply them as values to both, unless the chart looks them up, and remove spec.render.helm.keepGenerated.";
+    return { notes, blockers: [blocker] };
+  }
+  const blockers: string[] = [];
+  for (
+    const { namespace, name, claims } of replaced.filter(({ origin, claims }) => origin === "Kept" && claims.length > 0)
+  ) {
+    const { items } = await (await context.connectToTarget()).list<Unstructured>(CLAIMS, { namespace });
+    const [claim] = selectBoundClaims(items.map((item) => ({ ...item, apiVersion: "v1", kind: CLAIMS.kind })), claims);
+    if (!claim) continue;
+    blockers.push(
+      `${title} would replace the generated values of Secret ${namespace}/${name}, which the data of ${
+        formatTitle(claim)
+      } may need. ` +
+        `Supply them as values to both the HelmRelease and Release ${keyOf(release)}.`,
+    );
+  }
+  return { notes, blockers };
 }
 
 /** helm-controller uninstalls a release whose name or namespaces differ from those in the status. */

@@ -1,21 +1,39 @@
 import assert from "node:assert/strict";
 import { planHelmResume } from "./resume_helm_release.ts";
 
-function plan(rollouts: number, keepGenerated: boolean, pure?: boolean) {
+async function plan(
+  { rollouts = 2, keepGenerated, pure, origin = "Kept", volumeName }: {
+    rollouts?: number;
+    keepGenerated?: boolean;
+    pure?: boolean;
+    origin?: string;
+    volumeName?: string;
+  },
+) {
   const status = { history: Array(rollouts).fill({}), renderRef: "r", renders: [{ renderRef: "r", inputs: { pure } }] };
   const release = {
     metadata: { namespace: "default", name: "web" },
     spec: { render: { helm: { keepGenerated } } },
     status,
   };
-  const args = [{}, { title: "HelmRelease shop/web" }, { releases: [{ release }] }];
-  const { blockers = [], notes = [] } = planHelmResume(...args as unknown as Parameters<typeof planHelmResume>);
-  return { blockers: blockers.length, notes: notes.length };
+  const claim = { metadata: { namespace: "shop", name: "data-db-0" }, spec: { volumeName } };
+  const context = {
+    releases: [{ release }],
+    readRender: async () => ({ generatedSecrets: [{ namespace: "shop", name: "db", origin, claims: ["data-db-*"] }] }),
+    connectToTarget: async () => ({ list: async () => ({ items: [claim] }) }),
+  };
+  const args = [{}, { title: "HelmRelease shop/web" }, context];
+  const { blockers = [], notes = [] } = await planHelmResume(...args as unknown as Parameters<typeof planHelmResume>);
+  return { blockers: blockers.length, namesSecret: notes.map((note) => note.includes("Secret shop/db")) };
 }
 
-Deno.test("the way back refuses a Helm upgrade that would replace values which the Release keeps", () => {
-  assert.deepEqual(plan(2, true), { blockers: 1, notes: 1 });
-  assert.deepEqual(plan(2, false), { blockers: 0, notes: 1 });
-  assert.deepEqual(plan(2, true, true), { blockers: 0, notes: 0 });
-  assert.deepEqual(plan(1, true), { blockers: 0, notes: 0 });
+Deno.test("the way back names the Secrets that Helm generates again, and refuses if their values are needed", async () => {
+  const bound = { volumeName: "volume" };
+  assert.deepEqual(await plan({}), { blockers: 0, namesSecret: [true] });
+  assert.deepEqual(await plan({ keepGenerated: true }), { blockers: 1, namesSecret: [true] });
+  assert.deepEqual(await plan(bound), { blockers: 1, namesSecret: [true] });
+  assert.deepEqual(await plan({ ...bound, origin: "Renewed" }), { blockers: 0, namesSecret: [true] });
+  assert.deepEqual(await plan({ ...bound, origin: "Lookup" }), { blockers: 0, namesSecret: [false] });
+  assert.deepEqual(await plan({ keepGenerated: true, pure: true }), { blockers: 0, namesSecret: [] });
+  assert.deepEqual(await plan({ keepGenerated: true, rollouts: 1 }), { blockers: 0, namesSecret: [] });
 });

@@ -99,7 +99,7 @@ export async function predict(
         ctx.findings.add(
           "Note",
           toEntryKey(secret),
-          "the chart replaces its random data, such as a password: supply fixed values or set helm.keepGenerated",
+          "the chart replaces its random data, such as a password: supply fixed values or remove helm.keepGenerated",
         );
       }
     }

@@ -253,10 +253,10 @@ async function renderMerged(
     isChanged,
     replacesUnknownChart,
     warnings: base?.job.digest === job.digest ? [] : result.notes?.filter((note) => !known.includes(note)) ?? [],
-    regenerated:
-      base && isChanged && !release.spec.render.helm?.keepGenerated && installState(release.status) === "Installed"
-        ? listRegenerated(base.shown, shown, next)
-        : [],
+    regenerated: base && isChanged && release.spec.render.helm?.keepGenerated === false &&
+        installState(release.status) === "Installed"
+      ? listRegenerated(base.shown, shown, next)
+      : [],
   };
 }
 
@@ -302,7 +302,8 @@ async function resolveMerged(
 > {
   const { release } = renderer.side;
   const state = installState(release.status);
-  const keepsValues = !isProbe && state !== "New" && (release.spec.render.helm?.keepGenerated || state !== "Installed");
+  const { keepGenerated } = release.spec.render.helm ?? {};
+  const keepsValues = !isProbe && state !== "New" && ((keepGenerated ?? !isKnownPure(job)) || state !== "Installed");
   const standIn = base && (base.real !== base.shown || base.hasSecrets) ? createStandIn(release, base) : undefined;
   const stored = new Set<Objects>();
   const load = async (renderRef: string): Promise<RenderContent | undefined> => {
@@ -318,7 +319,7 @@ async function resolveMerged(
   const deployed = active && await loadStoredObjects(active.renderRef, release, ctx.client);
   const digestBase = base?.resolved;
   const options = { release: standIn?.release ?? release, load, deployed, digestBase };
-  const { objects, rollout, action, notes, digests } = await renderer.render(
+  const { objects, rollout, action, notes, digests, chartOutput } = await renderer.render(
     job,
     keepsValues ? "Fixed" : "Fresh",
     options,
@@ -330,7 +331,21 @@ async function resolveMerged(
   const fresh = keepsValues && base?.real === base?.shown
     ? (await renderer.render(job, "Fresh", { rollout, digestBase })).objects
     : objects;
-  return { shown, fresh, next: objects, action, notes, digests };
+  const renews = keepsValues && keepGenerated === undefined && state === "Installed" &&
+    base?.job.digest !== job.digest &&
+    (fresh === objects || !equalJson(fresh, shown));
+  if (!renews) return { shown, fresh, next: objects, action, notes, digests };
+  // The fixed values stand for the deployed ones, of which an upgrade renews some.
+  const findShown = createCounterpartFinder(shown);
+  const isSame = base && equalJson(shown, base.resolved.objects) &&
+    equalJson(readChartVersion(job), readChartVersion(base.job)) &&
+    (!chartOutput || chartOutput.values === base.resolved.chartOutput?.values);
+  const generatedSource = {
+    earlier: async (one: Unstructured) => findShown(one),
+    keeps: isSame ? "AllIfValid" : "Secrets",
+  } as const;
+  const renewed = await renderer.render(job, "Renewed", { rollout, digestBase, generatedSource });
+  return { shown, fresh, next: renewed.objects, action, notes, digests };
 }
 
 /**

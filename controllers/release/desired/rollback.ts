@@ -1,9 +1,9 @@
 /** Keeps a Release at its last successful Render after `spec.remediation` has rolled it back. @module */
-import { describeRollback, type Release } from "../../../shared/api/mod.ts";
+import { activeRender, describeRollback, type Release } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
-import { Blocked, type ConnectedCluster, POLL_MS } from "../../../shared/release/common/mod.ts";
+import { Blocked, type ConnectedCluster, isReapplyRequested, POLL_MS } from "../../../shared/release/common/mod.ts";
 import { activePin, isRollbackReason } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import {
@@ -17,6 +17,7 @@ import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import { readDigest } from "../../../shared/cluster/apply/mod.ts";
 import {
   keepLiveDigests,
+  readValue,
   type RenderContent,
   RenderError,
   requireRead,
@@ -67,20 +68,49 @@ export function withoutMovedObjects({ release, peers }: Uses<"release" | "peers"
   return items.filter((item) => !claimed.has(item.id));
 }
 
+/** Selects the cluster values that may have been rotated since the source has yielded the Render. */
+async function selectStaleValues(
+  ctx: Uses<"release" | "status" | "renderer" | "syncRequest">,
+  rendered: Rendered,
+): Promise<Rendered["clusterValues"]> {
+  const { renderRef, clusterValues = [] } = rendered;
+  const { history = [], renderRef: appliedRef } = ctx.status;
+  if (history.some(({ action }, at) => action === "Rollback" && history[at - 1]?.renderRef === renderRef)) {
+    return clusterValues;
+  }
+  // The chart has just read the cluster for a new Render, and for a sync.
+  const isFresh = renderRef !== activeRender(ctx.status)?.renderRef || isReapplyRequested(ctx);
+  if (isFresh || !appliedRef || clusterValues.length === 0) return [];
+  if (renderRef === appliedRef) return clusterValues;
+  // An unfinished rollout may have yet to write the values that it changes.
+  const applied = await ctx.renderer.loadContent(ctx.release, appliedRef);
+  return clusterValues.filter((value) =>
+    readValue(rendered.objects, value) === readValue(applied?.objects ?? [], value)
+  );
+}
+
 /**
- * Returns the objects of a stored Render, with the live values of the Secret keys that its chart reads from the cluster,
- * and the live digests of the workloads whose configuration stays the same.
+ * Returns the objects of a Render, with the live values of the Secret keys that its chart has read from the cluster earlier.
+ *
+ * @param isRestored whether a pin or a rollback has selected it. Workloads whose configuration stays the same then keep
+ * their live digests
  */
 export async function keepLiveValues(
-  { release, status, client, renderer }: Uses<"release" | "status" | "client" | "renderer">,
+  ctx: Uses<"release" | "status" | "client" | "renderer" | "syncRequest">,
   rendered: Rendered,
   { target }: ConnectedCluster,
+  isRestored: boolean,
 ): Promise<readonly Unstructured[] | Blocked> {
+  const { release, status, client, renderer } = ctx;
   const read = createValueReader(client, release, target);
   const complete = async (renderRef: string, content: RenderContent): Promise<readonly Unstructured[]> =>
     await withLiveSecrets(await withClusterValues(client, release, renderRef, content), read);
   try {
+    if (!isRestored && !rendered.isLoaded) {
+      return await withLiveSecrets({ ...rendered, clusterValues: await selectStaleValues(ctx, rendered) }, read);
+    }
     const objects = await complete(rendered.renderRef, rendered);
+    if (!isRestored) return objects;
     const replacedRef = status.history?.findLast(({ renderRef }) => renderRef !== rendered.renderRef)?.renderRef;
     const replaced = replacedRef && await renderer.loadContent(release, replacedRef);
     if (!replaced || ![...objects, ...replaced.objects].some((object) => readDigest(object))) return objects;

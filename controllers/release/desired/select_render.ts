@@ -154,9 +154,9 @@ async function prepare(
     isPinned: origin.isPinned && (isFallback || activePin(release, wallTime) !== undefined),
     isSetRollback: awaitsSetRollback(release, status),
   });
-  const isStored = origin.isPinned || kind.action === "Rollback" || getSelectedRender(release) === rendered.renderRef;
+  const isRestored = origin.isPinned || kind.action === "Rollback" || getSelectedRender(release) === rendered.renderRef;
   const objects = checkRolledBack(ctx, { renderRef: rendered.renderRef }) ??
-    (isStored ? await keepLiveValues(ctx, rendered, cluster) : rendered.objects);
+    await keepLiveValues(ctx, rendered, cluster, isRestored);
   const overridden = objects instanceof Blocked ? objects : applyOverridesOrBlock(objects, release, wallTime);
   if (overridden instanceof Blocked) return overridden;
   const items = await resolveItems(

@@ -157,7 +157,8 @@ export const render = withRules(
         "Warns while the chart's files have changed without a new version, which Flux would not deploy.",
       ),
       keepGenerated: z.boolean().optional().describe(
-        "Preserves generated values (passwords, certificates, times) from the last Render, or else from the live objects.",
+        "Which generated values an upgrade keeps: all if true, and none if false. " +
+          "By default, it keeps the random values in Secrets, and renews certificates and the rest.",
       ),
     }).optional().describe("Settings for rendering a Helm chart."),
     kustomize: z.object({

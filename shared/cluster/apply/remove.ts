@@ -1,7 +1,7 @@
 /** Deletes, orphans or hands over one object of a Release. @module */
 import type { Release } from "../../api/mod.ts";
 import { isObject } from "../../base/json/mod.ts";
-import type { DeletionGuard, Denial } from "../deletion/mod.ts";
+import type { DeleteOptions, DeletionGuard, Denial } from "../deletion/mod.ts";
 import { type ObjectKey, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { confirmUnserved, OWNER_ANNOTATION, OWNER_LABEL, type Target, unconfined } from "../target/mod.ts";
 import { checkOwnership, formatOwner } from "./ownership/owner.ts";
@@ -21,7 +21,7 @@ export type RemoveOutcome =
   | { kind: "deletable" }
   | Denial;
 
-interface RemoveOptions {
+interface RemoveOptions extends Pick<DeleteOptions, "claims"> {
   guard: DeletionGuard;
   /** The object's last manifest. */
   manifest?: Unstructured | undefined;
@@ -41,7 +41,7 @@ export async function removeObject(
   resource: Resource,
   key: ObjectKey,
   release: Release,
-  { guard, manifest, dryRun, signal }: RemoveOptions,
+  { guard, manifest, claims, dryRun, signal }: RemoveOptions,
 ): Promise<RemoveOutcome> {
   let firstUid: string | undefined;
   let isRequested = false;
@@ -62,9 +62,9 @@ export async function removeObject(
     firstUid ??= uid;
     if (uid !== firstUid || isCopy(live)) return { kind: "keep", reason: "recreated by another client" };
     if (since || isRequested) return { kind: "deleting", since: since ?? "", holders: findDeletionBlockers(live) };
-    if (dryRun) return await guard.check(live, { manifest }) ?? { kind: "deletable" };
+    if (dryRun) return await guard.check(live, { manifest, claims }) ?? { kind: "deletable" };
     try {
-      const result = await guard.delete(resource, live, { manifest });
+      const result = await guard.delete(resource, live, { manifest, claims });
       if (result.kind === "deleted") return { kind: "gone" };
       if (result.kind !== "terminating") return result;
       isRequested = true;

@@ -2,6 +2,7 @@
 import { getClusterRef, getSourceRef, goesToHub, GROUP, type Release } from "../../api/mod.ts";
 import { keyOf, parseApiVersion, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { confirmUnserved, getOwner } from "../target/mod.ts";
+import { checkClaimSecret } from "./claim_secrets.ts";
 import { checkCrd, checkNamespace } from "./contents.ts";
 import { findDependents } from "./dependents.ts";
 import type { DeleteOptions, DeleteResult, DeletionCause, DeletionScope, Denial } from "./types.ts";
@@ -80,7 +81,10 @@ export class DeletionGuard {
     });
   }
 
-  async #decide(live: Unstructured, { manifest, requested = false }: DeleteOptions): Promise<Denial | Approval> {
+  async #decide(
+    live: Unstructured,
+    { manifest, claims = [], requested = false }: DeleteOptions,
+  ): Promise<Denial | Approval> {
     const { cause, release } = this.scope;
     const needed = checkHubObject(live, release, cause);
     if (needed) return needed;
@@ -97,6 +101,7 @@ export class DeletionGuard {
     const deleteData = allowsDataLoss(cause === "recreate" ? manifest : live);
     try {
       return await checkStorage(live, deleteData || requested, this.#reader, cause) ??
+        await checkClaimSecret(live, deleteData ? [] : claims, this.#reader, this.scope) ??
         await this.#checkContents(live, deleteData) ??
         await checkPodUse(live, live, this.#reader, this.scope) ??
         await this.#checkDependents(live, deleteData);

@@ -4,6 +4,7 @@
  *
  * @module
  */
+export { type ClaimUse, listClaimUses, selectBoundClaims } from "./claim_secrets.ts";
 export { DeletionGuard } from "./guard.ts";
 export { findKeepMarker, PRUNE_ANNOTATION } from "./markers.ts";
 export { dataLossWarning, isContainerKind, isStorage } from "./objects.ts";

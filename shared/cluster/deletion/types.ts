@@ -1,5 +1,6 @@
 import type { Release } from "../../api/mod.ts";
 import type { Unstructured, WriteOptions } from "../../kube/client/mod.ts";
+import type { ClaimUse } from "./claim_secrets.ts";
 import type { Target } from "../target/mod.ts";
 
 /** The operation that deletes an object. `uninstall` covers both deleting and retiring a Release. */
@@ -33,6 +34,8 @@ export interface DeletionScope {
 export interface DeleteOptions {
   /** The object's last manifest, or the new one for `recreate`. Its markers apply in addition to the live ones. */
   manifest?: Unstructured | undefined;
+  /** For a Secret with generated values: the claims that a workload has used together with it. */
+  claims?: readonly ClaimUse[] | undefined;
   /** The manifest explicitly requests this deletion. That covers the object's own data, but not other objects. */
   requested?: boolean;
   /** Keeps the object visible until its dependents are deleted. */

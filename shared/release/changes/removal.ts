@@ -8,6 +8,7 @@ import {
   wasApplied,
 } from "../../cluster/apply/mod.ts";
 import {
+  type ClaimUse,
   type DeletionCause,
   DeletionGuard,
   type DeletionScope,
@@ -16,7 +17,14 @@ import {
   type RetainedObject,
 } from "../../cluster/deletion/mod.ts";
 import { DiscoveryError, isKubeMessage, keyOf, StatusError, type Unstructured } from "../../kube/client/mod.ts";
-import { applyRank, getGroupVersionKind, loadRedactor, wasCreatedAsHook } from "../../render/pipeline/mod.ts";
+import {
+  applyRank,
+  getGroupVersionKind,
+  listGeneratedSecrets,
+  loadRedactor,
+  tryGetRender,
+  wasCreatedAsHook,
+} from "../../render/pipeline/mod.ts";
 import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
@@ -127,7 +135,8 @@ async function removeEntry(
   const redact = async (text: string): Promise<string> => (await loadRedactor(client, release, entry.renderRef))(text);
   async function attempt(): Promise<RemoveOutcome> {
     const location = await locateEntry(entry, target);
-    const options = { guard, manifest: manifests.find(entry), dryRun: !remove, signal };
+    const claims = await findClaimUses({ release, client }, entry);
+    const options = { guard, manifest: manifests.find(entry), claims, dryRun: !remove, signal };
     if (!location) return { kind: "gone" };
     const ctx = { target, signal, release, client };
     return (cause === "prune" ? await checkRollbackHold(ctx, entry, location, isRollback) : undefined) ??
@@ -153,6 +162,17 @@ async function removeEntry(
     const fix = isUser ? `; ${user} needs that permission, or change spec.serviceAccountName` : "";
     return { kind: "failed", reason: `cannot be deleted: ${await redact(error.message)}${fix}` };
   }
+}
+
+async function findClaimUses(
+  { release, client }: Uses<"release" | "client">,
+  { group, kind, namespace, name, renderRef }: ManagedEntry,
+): Promise<readonly ClaimUse[] | undefined> {
+  // An entry recovered from its owner label may have no Render.
+  const render = group === "" && kind === "Secret" && renderRef &&
+    await tryGetRender(client, release.metadata, renderRef);
+  const secrets = render ? listGeneratedSecrets(release, renderRef, render) : [];
+  return secrets.find((secret) => secret.namespace === namespace && secret.name === name)?.claims;
 }
 
 function groupForDeletion(entries: readonly ManagedEntry[]): ManagedEntry[][] {

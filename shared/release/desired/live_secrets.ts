@@ -8,6 +8,7 @@ import {
   createCounterpartFinder,
   decodeSecret,
   estimateClusterValues,
+  identifySecret,
   keepClusterValues,
   newestRender,
   type RenderContent,
@@ -43,7 +44,8 @@ export async function withClusterValues<T extends RenderContent>(
 }
 
 /**
- * Returns a reader of the live values. The newest Render supplies those that the cluster has lost.
+ * Returns a reader of the live values. The newest Render supplies those that the cluster has lost. It omits a value that
+ * the newest Render has written from its inputs, which is no rotation.
  * @param target without it, all values come from that Render
  * @throws RenderError, from the reader, if a Secret cannot be read
  */
@@ -52,8 +54,13 @@ export function createValueReader(client: KubeClient | undefined, release: Relea
   return async (secret) => {
     const newest = client && await loadNewest(client, release);
     const live = reader && requireRead(await reader.readLive(secret), `read Secret "${secret.metadata.name}"`);
-    const stored = createCounterpartFinder(newest?.objects.filter(isSecret) ?? [])(secret);
-    return new Map([...decodeSecret(stored), ...decodeSecret(live)]);
+    const stored = decodeSecret(createCounterpartFinder(newest?.objects.filter(isSecret) ?? [])(secret));
+    const isWritten = (key: string, text: string): boolean =>
+      text === stored.get(key) &&
+      newest?.clusterValues?.every((one) => one.secret !== identifySecret(secret) || one.key !== key) === true;
+    return new Map(
+      new Map([...stored, ...decodeSecret(live)]).entries().filter(([key, text]) => !isWritten(key, text)),
+    );
   };
 }
 

@@ -1,7 +1,7 @@
 /** Compares a Render with the live objects, for `convoy diff` and the `inspect` role. @module */
 import { activeRender, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
-import { createValueReader, runsStoredRender, withLiveSecrets } from "../desired/mod.ts";
+import { createValueReader, withLiveSecrets } from "../desired/mod.ts";
 import type { RenderContent, RolloutAction } from "../../render/pipeline/mod.ts";
 import { type ComparedRenders, compareRenders, previewHooks, toLocalTarget } from "../diff/mod.ts";
 import type { PreviewInput, RolloutPreview } from "./object_preview.ts";
@@ -42,9 +42,7 @@ export async function compareLive({ side, deployed, mask, withhold, ...input }: 
   const active = activeRender(release.status)?.renderRef;
   // Local files that give the active Render start no new rollout.
   const renderRef = side.renderRef ?? (active && equalJson(deployed, objects) ? active : "local");
-  const isStored = renderRef === active
-    ? runsStoredRender(release)
-    : release.status?.renders?.some((row) => row.renderRef === renderRef);
+  const isStored = release.status?.renders?.some((row) => row.renderRef === renderRef);
   const applied = isStored ? await withLiveSecrets(side, createValueReader(undefined, release, input.target)) : objects;
   const rendered = { renderRef, revision: label, objects: applied, inputs: "", rollout: 0, notes: [], mask: mask.text };
   const compare = isDrift ? compareDrift : previewRollout;

@@ -59,6 +59,8 @@ export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
   digest?: string;
   /** Whether this is the active Render, used because a newer one is blocked. */
   isFallback?: boolean;
+  /** Whether it was selected by its name, so that the chart has not read the cluster for it again. */
+  isLoaded?: boolean;
   /** Removes Secret data from messages that the target cluster returns. */
   mask: Redact;
 }
@@ -78,7 +80,9 @@ interface CachedRender {
   reads: ReadLog;
   outcome:
     | Blocked
-    | Omit<ResolvedRender, "objects" | "lookedUpSecrets" | "clusterValues"> & VersionInputs & { renderRef: string };
+    | Omit<ResolvedRender, "objects" | "lookedUpSecrets" | "clusterValues" | "generatedSecrets"> & VersionInputs & {
+      renderRef: string;
+    };
 }
 
 /**
@@ -225,7 +229,9 @@ export class Renderer {
       if (isValid) {
         if (outcome instanceof Blocked) return outcome;
         const content = await this.loadContent(release, outcome.renderRef);
-        if (content) return await this.#toRendered(release, source, inputs, { ...content, ...outcome });
+        // The charts of a kustomization have no digests, but their passwords can be rotated too.
+        const isStale = isReapplied && isActive(outcome, release, state) && content?.clusterValues?.length;
+        if (content && !isStale) return await this.#toRendered(release, source, inputs, { ...content, ...outcome });
       }
     }
     const reader = new TargetReader(release, target);
@@ -274,7 +280,7 @@ export class Renderer {
           isReapplied && await readChartRecord(this.#client, { namespace, name: active }, name, digest) === "Missing",
       });
       const resolved = withHiddenSpans(result, job, reader);
-      const { objects, lookedUpSecrets, hiddenSpans, clusterValues, outlines, ...outcome } = resolved;
+      const { objects, lookedUpSecrets, hiddenSpans, clusterValues, generatedSecrets, outlines, ...outcome } = resolved;
       const renderRef = computeRenderRef({ namespace, name }, objects);
       const secretInputs = rendersSecrets(release);
       const chartRecord = chartOutput &&
@@ -284,6 +290,8 @@ export class Renderer {
         lookedUpSecrets,
         hiddenSpans,
         clusterValues,
+        generatedSecrets,
+        valuesDigest: resolved.valuesDigest,
         outlines,
         chartRecord,
         inputs: resolved.inputs,
@@ -332,7 +340,7 @@ export class Renderer {
     }
     const mask = await this.#createMask(release, renderRef, content);
     const recorded = { renderRef, revision, valuesRevision, images, rollout, digests, chart, publicImageParts };
-    return { ...content, ...origin, ...recorded, notes: undefined, inputs: "", mask };
+    return { ...content, ...origin, ...recorded, notes: undefined, inputs: "", isLoaded: true, mask };
   }
 
   async #toRendered(

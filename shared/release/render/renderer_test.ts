@@ -98,8 +98,12 @@ class Scenario {
     return rendered;
   }
 
-  async store({ revision, objects, inputs, lookedUpSecrets, rollout, digests }: Rendered) {
-    const stored = await putRender(this.client, this.release, revision, objects, { inputs, lookedUpSecrets });
+  async store({ revision, objects, inputs, lookedUpSecrets, valuesDigest, rollout, digests }: Rendered) {
+    const stored = await putRender(this.client, this.release, revision, objects, {
+      inputs,
+      lookedUpSecrets,
+      valuesDigest,
+    });
     return { ...stored, revision, time: "2026-01-01T00:00:00Z", rollout, inputs: digests };
   }
 

@@ -1,4 +1,4 @@
-/** Finds the Secret values that a chart takes from the cluster, by rendering it with two different stand-ins for them. @module */
+/** Finds the Secret values that a chart looks up, by rendering it with two different stand-ins for them. @module */
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { isSecret } from "../../masking/mod.ts";
@@ -10,7 +10,7 @@ import { atRevision, type ChartJob } from "./job/job.ts";
 import { ignoreRenderError, type RenderedRelease, renderJob } from "./render.ts";
 import { withHelmJob } from "./repeated_lookups.ts";
 import type { RenderTools } from "./run_chart.ts";
-import { type ClusterValue, decodeSecret, identifySecret, type Span } from "./secrets/cluster_values.ts";
+import { type ClusterValue, decodeSecret, identifySecret, locateValue, type Span } from "./secrets/cluster_values.ts";
 import { secretData } from "./secrets/secret_data.ts";
 
 /** The chart's next upgrade, with placeholders for generated values. It has no data of any Secret on the cluster. */
@@ -22,16 +22,15 @@ interface Probe {
 }
 
 /** Returns undefined if the chart rejects the stand-ins. */
-export async function findClusterValues(
+export async function findLookedUpValues(
   job: ChartJob,
   { objects, outputs: [output], isDeterministic }: RenderedRelease,
   tools: RenderTools,
 ): Promise<ClusterValue[] | undefined> {
   const secrets = objects.filter(isSecret);
-  const keepsGenerated = job.settings.helm?.keepGenerated === true && !isDeterministic;
   // Some charts look their password up only in an upgrade.
   const mayLookUp = output!.lookups.length > 0 || (!job.job.isUpgrade && output!.reads.isUpgrade && !isDeterministic);
-  if (!mayLookUp && !keepsGenerated) return [];
+  if (!mayLookUp) return [];
   const first = await runProbe(job, secrets, tools, "a");
   const second = first?.hasLookups ? await runProbe(job, secrets, tools, "b") : first;
   if (!first || !second) return undefined;
@@ -43,9 +42,8 @@ export async function findClusterValues(
       const sample = probed.get(key);
       // The chart renders it only while it is missing.
       if (sample === undefined) return first.hasLookups ? [{ secret, key }] : [];
-      if (sample === other.get(key) && !(keepsGenerated && sample !== text)) return [];
-      const spans = matchFixedParts(text, first.texts.split(sample)) ?? [findDifference(text, sample)];
-      return [spans[0]![0] === 0 && spans[0]![1] === text.length ? { secret, key } : { secret, key, spans }];
+      if (sample === other.get(key)) return [];
+      return [locateValue(secret, key, text, first.texts.split(sample), findDifference(text, sample))];
     });
   });
 }
@@ -105,21 +103,6 @@ async function runProbe(
   const { generated, lookups } = rendered.outputs[0]!;
   const texts = new GeneratedTexts([...generated, ...[...standIns].map((value) => ({ call: "lookup", value }))]);
   return { find: createCounterpartFinder(rendered.objects), texts, hasLookups: lookups.length > 0 };
-}
-
-/** Returns what `text` has in place of the odd parts, if it has the even ones. */
-function matchFixedParts(text: string, parts: readonly string[]): Span[] | undefined {
-  const [head = "", ...fixed] = parts.filter((_, at) => at % 2 === 0);
-  if (fixed.length === 0 || !text.startsWith(head) || !text.endsWith(fixed.at(-1)!)) return undefined;
-  const spans: Span[] = [];
-  let start = head.length;
-  for (const [at, part] of fixed.entries()) {
-    const end = at === fixed.length - 1 ? text.length - part.length : text.indexOf(part, start);
-    if (end < start) return undefined;
-    spans.push([start, end]);
-    start = end + part.length;
-  }
-  return spans;
 }
 
 /** Returns the words of `text` from the first to the last difference. */

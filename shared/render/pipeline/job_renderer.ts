@@ -2,12 +2,14 @@
 import { type Release, type RenderRow, rendersSecrets } from "../../api/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
-import { keepCreatedObjects } from "./repeated_lookups.ts";
+import { keepCreatedObjects, keepLookupChecksums } from "./repeated_lookups.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import type { Engines, HelmOutput } from "./engine/mod.ts";
 import { describeProblem } from "./common/error.ts";
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import type { EarlierObject } from "./helm/keep_generated.ts";
+import type { KeptValues } from "./helm/preserve_values.ts";
+import type { GeneratedSecret } from "./secrets/generated_secrets.ts";
 import { addConfigDigests } from "./manifests/config_digests.ts";
 import { applyOrder } from "./manifests/order.ts";
 import { matchesReadInputs, recordReadInputs } from "./job/read_inputs.ts";
@@ -24,6 +26,10 @@ export interface RenderContent extends RenderFacts {
   inputs?: string | undefined;
   /** Unset if they are unknown, as for a chart that version 0.4.0 has rendered. */
   clusterValues?: readonly ClusterValue[] | undefined;
+  /** Unset if there are no charts with Secrets, or if version 0.5.0 or an earlier one has rendered them. */
+  generatedSecrets?: readonly GeneratedSecret[] | undefined;
+  /** The digest of the values of a chart that generates others. */
+  valuesDigest?: string | undefined;
   /** What the next conversion of a following root needs if a build fails. */
   outlines?: string | undefined;
 }
@@ -40,6 +46,12 @@ export interface ResolvedRender extends RenderContent {
   chartOutput?: HelmOutput | undefined;
   /** Set if the target cluster was checked for an existing installation. */
   action?: "Install" | "Upgrade";
+}
+
+/** Where a render takes generated values from, and which of them. */
+export interface GeneratedSource {
+  earlier: EarlierObject;
+  keeps: KeptValues;
 }
 
 export interface ResolveContext {
@@ -66,6 +78,8 @@ export interface ResolveContext {
   digestBase?: { objects: readonly Unstructured[]; isStandIn?: boolean } | undefined;
   /** Whether the job and the engines have placeholders instead of Secret data. */
   hasPlaceholders?: boolean;
+  /** Supplies the generated values, instead of the active Render and the cluster. */
+  generatedSource?: GeneratedSource | undefined;
   /** Loads a stored Render. Returns undefined if it no longer exists. */
   load(renderRef: string): Promise<RenderContent | undefined>;
 }
@@ -82,7 +96,7 @@ export class JobRenderer {
     private readonly job: RenderJob,
     private readonly context: ResolveContext,
     private readonly active: RenderContent | undefined,
-    private readonly selectEarlierSource: () => EarlierObject | undefined,
+    private readonly selectEarlierSource: () => GeneratedSource | undefined,
   ) {
     this.isPerRollout = job.type === "Helm" && job.isPerRollout;
   }
@@ -93,18 +107,32 @@ export class JobRenderer {
 
   async readLive(object: Unstructured): Promise<Unstructured | undefined> {
     const operation = `read the generated values of ${object.kind} "${object.metadata.name}"`;
-    return requireRead(await this.context.reader.readLive(object), operation);
+    const { reader } = this.context;
+    const result = await reader.readLive(object);
+    // The Release's account may get its permissions only with the install.
+    const isMissing = result.state === "Failed" && result.isForbidden &&
+      (await reader.readLive(object, { isProbe: true })).state === "NotFound";
+    return isMissing ? undefined : requireRead(result, operation);
   }
 
   /** Adds the digests: the `recorded` ones if they still apply, and otherwise those that the `rendered` chart needs. */
   async toResult(
-    { objects, lookedUpSecrets, clusterValues }: RenderContent,
+    { objects, lookedUpSecrets, clusterValues, generatedSecrets, valuesDigest }: RenderContent,
     rollout: number,
     { recorded, rendered }: { recorded?: RenderRow["inputs"]; rendered?: RenderedRelease },
   ): Promise<ResolvedRender> {
     const job = this.atRevision(rollout);
     const notes = rendered?.notes.map(describeProblem);
-    const result = { objects, lookedUpSecrets, clusterValues, rollout, inputs: job.digest, notes };
+    const result = {
+      objects,
+      lookedUpSecrets,
+      clusterValues,
+      generatedSecrets,
+      valuesDigest,
+      rollout,
+      inputs: job.digest,
+      notes,
+    };
     if (job.type !== "Helm") return result;
     const digests = {
       ...recorded,
@@ -153,20 +181,23 @@ export class JobRenderer {
   async render(rollout: number): Promise<RenderedRelease> {
     const known = await this.#findRendered(rollout);
     if (known) return known;
-    const active = this.active?.objects ?? [];
-    const { engines, reader, deployed = active, hasPlaceholders } = this.context;
-    const stored = hasPlaceholders ? [] : active;
     return await this.#renders.getOrInsertComputed(
       this.isPerRollout ? rollout : 1,
-      async (revision) => {
-        const job = this.atRevision(revision);
-        const rendered = await renderJob(job, { engines, reader, earlier: this.selectEarlierSource() });
-        const readLive: EarlierObject = (secret) => this.readLive(secret);
-        return await this.#addDigests(
-          await keepCreatedObjects(job, rendered, { deployed, stored, engines, reader, readLive }),
-        );
-      },
+      (revision) => this.renderFrom(revision, this.selectEarlierSource()),
     );
+  }
+
+  /** Like {@link render}, but with another source of generated values. The result is not cached. */
+  async renderFrom(revision: number, source: GeneratedSource | undefined): Promise<RenderedRelease> {
+    const active = this.active?.objects ?? [];
+    const { engines, reader, deployed = active, hasPlaceholders, digestBase } = this.context;
+    const stored = hasPlaceholders ? [] : active;
+    const job = this.atRevision(revision);
+    const rendered = await renderJob(job, { engines, reader, ...source });
+    const readLive: EarlierObject = (secret) => this.readLive(secret);
+    const complete = await keepCreatedObjects(job, rendered, { deployed, stored, engines, reader, readLive });
+    const base = hasPlaceholders ? [] : digestBase?.objects ?? active;
+    return await this.#addDigests(await keepLookupChecksums(job, complete, { stored: base, engines, reader }));
   }
 
   async #addDigests(rendered: RenderedRelease): Promise<RenderedRelease> {

@@ -105,7 +105,15 @@ export { definesObject, type Definition, hasTemplates, listDefinitions } from ".
 export { findWaveAnnotation, getWave } from "./annotations/waves.ts";
 export { keepLiveDigests } from "./manifests/config_digests.ts";
 export { type ConfigRead, findRead, listChangedReads, readConfigs } from "./manifests/config_readers.ts";
-export { decodeSecret, estimateClusterValues, keepClusterValues, type ValueReader } from "./secrets/cluster_values.ts";
+export {
+  decodeSecret,
+  estimateClusterValues,
+  identifySecret,
+  keepClusterValues,
+  readValue,
+  type ValueReader,
+} from "./secrets/cluster_values.ts";
+export { type GeneratedSecret, listGeneratedSecrets } from "./secrets/generated_secrets.ts";
 export { listNulls } from "./argocd/objects.ts";
 export {
   expandBuildVariables,

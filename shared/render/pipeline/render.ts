@@ -25,7 +25,8 @@ import { normalizeImageName } from "./images/image_name.ts";
 import { replaceImages } from "./images/replace_images.ts";
 import type { ChartJob, RenderJob } from "./job/job.ts";
 import { shortenJsonnetError } from "./jsonnet/jsonnet.ts";
-import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./helm/keep_generated.ts";
+import { createCounterpartFinder, type EarlierObject, type GeneratedKey, type Sample } from "./helm/keep_generated.ts";
+import { type KeptValues, preserveValues } from "./helm/preserve_values.ts";
 import { findMisplacedObjects, isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
 import { findUnmatchedPatches } from "./job/unmatched_patches.ts";
 import { finishObjects, type RenderResult } from "./manifests/manifests.ts";
@@ -58,11 +59,15 @@ export interface RenderedRelease extends Pick<RenderedObjects, "notes" | "isDete
   dependsOnTarget: boolean;
   /** Whether the chart called `lookup` for Secrets. */
   looksUpSecrets: boolean;
+  /** The keys of Secrets whose generated values later upgrades keep. */
+  keptKeys: readonly GeneratedKey[];
 }
 
 interface ReleaseTools extends RenderTools {
   /** If set, generated values are taken from the earlier version of each object. */
   earlier?: EarlierObject | undefined;
+  /** Which of them. @default "All" */
+  keeps?: KeptValues | undefined;
   /** Reproduces `helm.keepGenerated` of version 0.1.0, which took whole fields and checksums from the last Render. */
   previous?: () => Promise<readonly Unstructured[] | undefined>;
 }
@@ -102,8 +107,8 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
   const previous = job.settings.helm?.keepGenerated ? await tools.previous?.() : undefined;
   const findPrevious = previous && createCounterpartFinder(previous);
   const earlier: EarlierObject | undefined = findPrevious ? async (o) => findPrevious(o) : tools.earlier;
-  const render = async () => {
-    const rendered = await renderObjects(job, tools);
+  const render = async (replay?: RenderTools["replay"]) => {
+    const rendered = await renderObjects(job, { ...tools, replay });
     const { objects, problems } = await finish(job, rendered, tools);
     const outputs = previous ? [] : rendered.outputs;
     const checksums = Object.assign({}, ...outputs.map(({ checksums }) => checksums));
@@ -112,7 +117,12 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
   };
   const { objects, sample, notes, isDeterministic, outputs } = await render();
   const preserved = earlier && !isDeterministic
-    ? await keepGenerated(sample, (await render()).sample, earlier)
+    ? await preserveValues(sample, {
+      earlier,
+      keeps: tools.keeps ?? "All",
+      setting: job.settings.helm?.keepGenerated,
+      render: async (select) => (await render(select && outputs.map(({ generated }) => select(generated)))).sample,
+    })
     : undefined;
   for (const field of preserved?.frozen ?? []) {
     const cause = "its generated part cannot be separated from its other changes";
@@ -124,19 +134,17 @@ export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<Re
     notes: [...maskAll(job, tools, notes), ...findMissingTests(job.settings, objects)],
     outputs,
     isDeterministic,
+    keptKeys: preserved?.keys ?? [],
     looksUpSecrets: outputs.some(({ lookups }) => lookups.some(({ kind }) => kind === "Secret")),
     dependsOnTarget: Boolean(preserved?.hasEarlier || (job.type === "Helm" && outputs[0]?.lookups.length)),
   };
 }
 
 /** Whether a chart that was rendered with one `.Release.Revision` has the same objects and notes with another. */
-export function holdsForRevision({ outputs, isDeterministic }: RenderedRelease, from: number, to: number): boolean {
+export function holdsForRevision({ outputs }: RenderedRelease, from: number, to: number): boolean {
   if (from === to) return true;
-  const { reads, lookups } = outputs[0]!;
-  if (reads.revision) return false;
-  if (from > 1 && to > 1) return true;
-  // With lookups, only an upgrade warns about generated values.
-  return !reads.isUpgrade && (isDeterministic || lookups.length === 0);
+  const { reads } = outputs[0]!;
+  return !reads.revision && (!reads.isUpgrade || (from > 1 && to > 1));
 }
 
 /** See {@link runChartOffline}. @throws RenderError if the chart cannot be loaded */
@@ -186,7 +194,7 @@ async function renderChart(job: ChartJob, tools: RenderTools): Promise<RenderedO
   // The generated values of tests that do not run have no effect.
   const deployed = new Set([...objects, ...hooks].map(({ file }) => file));
   const random = output.random.filter((file) => file === "" || deployed.has(file));
-  notes.push(...chartNotes(job, { ...output, random }, tools).slice(0, MAX_PROBLEMS));
+  notes.push(...chartNotes(output, tools).slice(0, MAX_PROBLEMS));
   if (job.settings.argocd) notes.push(...findIgnoredNulls(job.job, output));
   const rendered = { objects, hooks, notes, outputs: [output], isDeterministic: random.length === 0 };
   return job.postRender && deployed.size > 0 ? await postRender(job, job.postRender, rendered, tools) : rendered;
@@ -209,7 +217,10 @@ async function postRender(
   }
   const text = [...unique.values()].map(({ object }) => stringifyJson(object)).join("\n---\n");
   const input = [...files, { path: RENDERED_OBJECTS, data: new TextEncoder().encode(text) }];
-  const built = await build(job, { files: input, path }, tools);
+  const built = await build(job, { files: input, path }, {
+    ...tools,
+    replay: tools.replay?.slice(rendered.outputs.length),
+  });
   const objects = built.objects.map((located) =>
     unique.get(objectId(located.object))?.isPrerequisite ? { ...located, isPrerequisite: true } : located
   );
@@ -259,7 +270,7 @@ async function build(
 async function inflateCharts(
   inputs: readonly EngineFile[],
   settings: RenderJob["settings"],
-  { engines, limits }: RenderTools,
+  { engines, limits, replay }: RenderTools,
 ): Promise<{ files: EngineFile[] } & Omit<RenderedObjects, "objects" | "hooks">> {
   const files: EngineFile[] = inputs.filter((file) => !isChartFile(file));
   const notes: RenderProblem[] = [];
@@ -268,7 +279,8 @@ async function inflateCharts(
   let bytes = 0;
   for (const { path, chart: { entry, file, folder, job } } of inputs.filter(isChartFile)) {
     const label = `${file}: chart ${entry.name}`;
-    const run = () => engines.helm({ ...job, sampleHooks: settings.helm?.runTests ?? false }, limits);
+    const replayed = replay && { replay: replay[outputs.length] ?? [] };
+    const run = () => engines.helm({ ...job, ...replayed, sampleHooks: settings.helm?.runTests ?? false }, limits);
     const output = stabilizeTestNames(await runHelm(label, { folder, job }, run), job);
     const documents = selectDocuments(output, entry);
     const data = new TextEncoder().encode(documents.map(({ text }) => text).join("\n---\n"));
@@ -284,7 +296,7 @@ async function inflateCharts(
       template === "" || documents.some(({ path }) => path === template)
     );
     isDeterministic &&= random.length === 0;
-    notes.push(...chartNotes({ settings, job }, { ...output, random }, { engines }, label));
+    notes.push(...chartNotes(output, { engines }, label));
   }
   return { files, notes, outputs, isDeterministic };
 }
@@ -393,21 +405,8 @@ function runHelm<T>(
     }));
 }
 
-function chartNotes(
-  job: Pick<ChartJob, "job" | "settings">,
-  { warnings, random, lookups }: HelmOutput,
-  tools: RenderTools,
-  chart = "Chart.yaml",
-): RenderProblem[] {
+function chartNotes({ warnings, lookups }: HelmOutput, tools: RenderTools, chart = "Chart.yaml"): RenderProblem[] {
   const notes = warnings.map((message) => createProblem(chart, 0, message));
-  // On an install, a chart with lookups is expected to generate the values that it will look up later.
-  const willLookUp = tools.reader !== undefined && lookups.length > 0 && !job.job.isUpgrade;
-  for (const file of job.settings.helm?.keepGenerated || willLookUp ? [] : random) {
-    const message = "generates a different value on each render (random text, a certificate or the time), " +
-      `so each upgrade changes it${job.settings.restartOnConfigChange ? " and can restart its readers" : ""}: ` +
-      "supply a fixed value or set helm.keepGenerated";
-    notes.push(createProblem(file || "a template", 0, message));
-  }
   if (!tools.reader && lookups.length > 0) {
     const shown = formatNames(lookups.map((l) => `${l.apiVersion}/${l.kind}/${l.namespace}/${l.name}`), 3);
     notes.push(createProblem(chart, 0, `lookup finds nothing without a cluster (${shown})`));

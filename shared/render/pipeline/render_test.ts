@@ -263,15 +263,14 @@ subjects: [{kind: ServiceAccount, name: app, namespace: default}, {kind: Service
     assert.equal((await render(files, "m", { targetNamespace: "shop" })).objects[0]!.metadata.namespace, "default");
   },
 
-  "warnings identify random templates and lookups": async ({ render }) => {
+  "a warning identifies lookups, and a generated value causes none": async ({ render }) => {
     const files = chart({
       "a.yaml": configMap("a", "{p: {{ randAlphaNum 9 }}}"),
       "b.yaml": configMap("b", '{p: "{{ len (lookup "v1" "Secret" "x" "y") }}"}'),
     });
     const { notes } = await render(files, "web");
-    assert.deepEqual(notes.map((n) => n.file), ["web/templates/a.yaml", "Chart.yaml"]);
-    assert.match(notes[0]!.message, /a different value on each render/);
-    assert.match(notes[1]!.message, /v1\/Secret\/x\/y/);
+    assert.deepEqual(notes.map((n) => n.file), ["Chart.yaml"]);
+    assert.match(notes[0]!.message, /v1\/Secret\/x\/y/);
   },
 
   "a chart receives the revision and capabilities, which are loaded only if the chart uses them": async (

@@ -11,12 +11,12 @@ import { getGroupVersionKind, runsToCompletion, selectManagedObjects } from "./a
 import type { HelmJob, LookupRequest, LookupResponse } from "./engine/contract.ts";
 import type { Engines } from "./engine/mod.ts";
 import type { TargetReader } from "./helm/target_reader.ts";
-import type { RenderJob } from "./job/job.ts";
+import { atRevision, type RenderJob } from "./job/job.ts";
 import { applyOrder } from "./manifests/order.ts";
 import { ignoreRenderError, type RenderedRelease, renderJob } from "./render.ts";
 import { isSecret } from "../../masking/mod.ts";
 import { secretData, withLiveValues } from "./secrets/secret_data.ts";
-import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
+import { createCounterpartFinder, type EarlierObject, keepInstallChecksums } from "./helm/keep_generated.ts";
 
 /** Whether the lookups change the objects. Those that the chart has created itself do not count as new results. */
 export function hasNewLookups(rendered: RenderedRelease | undefined, deployed: readonly Unstructured[]): boolean {
@@ -112,6 +112,26 @@ export async function keepCreatedObjects(
   }
   const looksUpSecrets = rendered.looksUpSecrets || ifMissing?.looksUpSecrets === true;
   return { ...rendered, objects, notes, looksUpSecrets };
+}
+
+/** See {@link keepInstallChecksums}. @param stored the deployed objects */
+export async function keepLookupChecksums(
+  job: RenderJob,
+  rendered: RenderedRelease,
+  { stored, engines, reader }: Pick<Installation, "stored" | "engines" | "reader">,
+): Promise<RenderedRelease> {
+  const lookups = rendered.outputs[0]?.lookups ?? [];
+  const isLookedUp = (object: Unstructured): boolean =>
+    isSecret(object) && lookups.some((lookup) => finds(lookup, object));
+  const own = stored.filter(isLookedUp);
+  if (own.length === 0 || job.settings.helm?.keepGenerated === false) return rendered;
+  const objects = await keepInstallChecksums(rendered.objects, stored, isLookedUp, async () => {
+    const install = await renderJob(atRevision(job, 1), { engines: hideFromLookups(engines, own), reader }).catch(
+      ignoreRenderError,
+    );
+    return install && { objects: install.objects, checksums: install.outputs[0]!.checksums };
+  });
+  return { ...rendered, objects: [...objects] };
 }
 
 /** A warning must not fail the render. */

@@ -11,7 +11,7 @@ import { activeRender, findReplacement, getRestoreState, type ReleaseStatus, typ
 import { unlessRejected } from "../../base/errors/mod.ts";
 import { changesExistingClaims, listClaimTemplates, RESIZE_CLAIMS, wasApplied } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { findClusterValues } from "./find_cluster_values.ts";
+import { recordSecrets } from "./record_secrets.ts";
 import { hasNewLookups, replacesMissingObject } from "./repeated_lookups.ts";
 import { findInstalledRevision, haveOtherNamespaces } from "./helm/application.ts";
 import { createProblem, describeProblem, RenderError } from "./common/error.ts";
@@ -22,11 +22,13 @@ import { selectManagedObjects } from "./annotations/hooks.ts";
 import { checkSkipped } from "./job/skipped_links.ts";
 import { applyOrder } from "./manifests/order.ts";
 import { matchesReadInputs } from "./job/read_inputs.ts";
-import { ignoreRenderError, type RenderedRelease, renderJob } from "./render.ts";
+import { hasCharts, ignoreRenderError, type RenderedRelease, renderJob } from "./render.ts";
+import { readValue } from "./secrets/cluster_values.ts";
 import { secretData, withLiveValues } from "./secrets/secret_data.ts";
 import { isSecret } from "../../masking/mod.ts";
 import {
   formatHelmRelease,
+  type GeneratedSource,
   hash,
   haveSameObjects,
   JobRenderer,
@@ -65,6 +67,7 @@ class Resolver {
   readonly #renderer: JobRenderer;
   #state: InstallState;
   #isRenamed = false;
+  #isTakeover = false;
   #repeatsLookups = false;
 
   constructor(readonly job: RenderJob, readonly context: Context, readonly active: ActiveRender | undefined) {
@@ -89,8 +92,9 @@ class Resolver {
     if (installed === undefined) return { ...await this.resolveChanged(installRevision), action: "Install" };
     const restored = state === "ClusterReplaced" ? await this.#reuseActive() : undefined;
     const revision = Math.max(installed + 1, next);
-    if (state === "New" && await this.#inheritsSecrets(revision)) {
-      this.#isRenamed = true;
+    if (state === "New" && !(await this.#renderer.render(revision)).isDeterministic) {
+      this.#isRenamed = await this.#inheritsSecrets(revision);
+      this.#isTakeover = true;
       this.#renderer.clear();
     }
     return { ...restored ?? await this.resolveChanged(revision), action: "Upgrade" };
@@ -110,10 +114,9 @@ class Resolver {
     return (job.type === "Helm" || hasHelmHooks(objects)) && haveOtherNamespaces(deployed, objects);
   }
 
-  /** Whether the chart generates values, and an earlier Release applied one of its Secrets. */
+  /** Whether an earlier Release applied one of the Secrets. */
   async #inheritsSecrets(revision: number): Promise<boolean> {
-    const { objects, isDeterministic } = await this.#renderer.render(revision);
-    for (const secret of isDeterministic ? [] : objects.filter(isSecret)) {
+    for (const secret of (await this.#renderer.render(revision)).objects.filter(isSecret)) {
       const live = await this.#renderer.readLive(secret);
       if (live && wasApplied(live)) return true;
     }
@@ -138,7 +141,13 @@ class Resolver {
   /** Returns the active Render if the inputs are the same or their change has no effect. */
   async #reuseActive(): Promise<ResolvedRender | undefined> {
     const { active } = this;
-    if (!active || await this.#wouldUndoRotation(active)) return undefined;
+    if (!active) return undefined;
+    if (await this.#wouldUndoRotation(active)) {
+      // A rotation alone renews nothing else.
+      this.#repeatsLookups = this.#isSameJob(active);
+      if (this.#repeatsLookups) this.#renderer.clear();
+      return undefined;
+    }
     const job = this.#renderer.atRevision(active.rollout);
     const recorded = active.row.inputs;
     if (this.#isSameJob(active) || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
@@ -150,12 +159,33 @@ class Resolver {
     }
     // Rendered with the same revision, because a higher revision alone is not a change.
     const rendered = await this.#renderer.tryRender(active.rollout);
-    if (!rendered || !haveSameObjects(rendered, active)) return undefined;
+    if (!rendered || !(haveSameObjects(rendered, active) || await this.#onlyRenews(rendered, active))) return undefined;
     // That render repeated the install, so it missed a change that only applies if `.Release.IsUpgrade`.
     if (job.type === "Helm" && recorded?.upgrade && recorded.source !== shorten(job.sourceDigest)) {
       if (recorded.upgrade !== hash(await this.#renderer.renderOffline(job, 2))) return undefined;
     }
     return await this.#renderer.toResult(active, active.rollout, { rendered });
+  }
+
+  /**
+   * Whether the job differs from the active Render only in the values that an upgrade would renew, such as certificates. As
+   * in Flux, a new chart version or new values are an upgrade in any case.
+   */
+  async #onlyRenews(rendered: RenderedRelease, active: ActiveRender): Promise<boolean> {
+    const { job } = this;
+    const { chart, inputs } = active.row;
+    const source = this.#selectEarlierSource();
+    if (rendered.isDeterministic || source?.keeps !== "Secrets") return false;
+    if (chart && chart.version !== readChartVersion(job)?.version) return false;
+    if (active.valuesDigest && active.valuesDigest !== digestValues(rendered)) return false;
+    // The next Render needs this digest anyway, and it spares most upgrades another render.
+    if (job.type === "Helm" && inputs?.offline && inputs.offline !== hash(await this.#renderer.renderOffline(job))) {
+      return false;
+    }
+    const kept = await this.#renderer.renderFrom(active.rollout, { ...source, keeps: "AllIfValid" }).catch(
+      ignoreRenderError,
+    );
+    return kept !== undefined && haveSameObjects(kept, active);
   }
 
   /** Renders only for the warnings, unless the stored ones are known to be those of the active Render. */
@@ -205,7 +235,7 @@ class Resolver {
 
   /** Whether applying the active Render would overwrite live Secret data that the chart would preserve in a new Render. */
   async #wouldUndoRotation({ objects, rollout }: ActiveRender): Promise<boolean> {
-    if (!this.context.isReapplied || this.job.type !== "Helm") return false;
+    if (!this.context.isReapplied || !hasCharts(this.job)) return false;
     for (const secret of selectManagedObjects(objects).filter(isSecret)) {
       const live = secretData(await this.#renderer.readLive(secret));
       const rotated = [...secretData(secret)].filter(([key, value]) => live.has(key) && live.get(key) !== value);
@@ -254,16 +284,14 @@ class Resolver {
     const stored = await this.#findStored(rendered, rollout);
     if (stored) return stored;
     const lookedUpSecrets = await this.#renderer.findLookedUpSecrets(rendered);
-    const chart = this.#renderer.atRevision(rollout);
-    const { engines, reader, hasPlaceholders } = this.context;
-    const isRecorded = chart.type === "Helm" && !hasPlaceholders && objects.some(isSecret);
-    const clusterValues = isRecorded ? await findClusterValues(chart, rendered, { engines, reader }) : undefined;
-    return await this.#renderer.toResult({ objects, lookedUpSecrets, clusterValues }, rollout, { rendered });
+    const records = await recordSecrets(this.#renderer.atRevision(rollout), rendered, this.context, this.active);
+    const valuesDigest = rendered.isDeterministic ? undefined : digestValues(rendered);
+    return await this.#renderer.toResult({ objects, lookedUpSecrets, valuesDigest, ...records }, rollout, { rendered });
   }
 
   /**
    * Finds the Render that a pin replaced or that `status.next` previews, so that its generated values are the ones deployed.
-   * A Render that depends on the cluster may be stale and is only used if it is identical.
+   * A Render that depends on the cluster may be stale and is only used if it is identical, or keeps the same values.
    */
   async #findStored(rendered: RenderedRelease, rollout: number): Promise<ResolvedRender | undefined> {
     const { next } = this.#status;
@@ -277,7 +305,7 @@ class Resolver {
       const stored = candidate && await this.context.load(candidate.renderRef);
       if (!candidate || !stored) continue;
       const isSameJob = stored.inputs === this.#renderer.atRevision(candidate.rollout).digest;
-      const isUsable = isSameJob && !rendered.dependsOnTarget;
+      const isUsable = isSameJob && (!rendered.dependsOnTarget || this.#keepsSameValues(rendered, stored));
       if (isUsable || (!this.#renderer.isPerRollout && haveSameObjects(rendered, stored))) {
         return await this.#renderer.toResult(stored, candidate.rollout, { rendered });
       }
@@ -285,24 +313,53 @@ class Resolver {
     return undefined;
   }
 
+  /** Whether the Renders of one job can differ only in values that are new in both. */
+  #keepsSameValues({ objects, outputs, keptKeys }: RenderedRelease, stored: RenderContent): boolean {
+    if (this.#selectEarlierSource()?.keeps !== "Secrets" || outputs.some(({ lookups }) => lookups.length > 0)) {
+      return false;
+    }
+    return keptKeys.every(({ value, hasEarlier }) =>
+      !hasEarlier || readValue(objects, value) === readValue(stored.objects, value)
+    );
+  }
+
+  /** Finds the last values of a Secret's keys, including those that a commit has removed and a later one restores. */
+  async #findLastData(secret: Unstructured): Promise<Record<string, string>> {
+    let data = secretData(await this.#renderer.readLive(secret));
+    for (const { renderRef } of this.#status.renders?.toReversed() ?? []) {
+      if (secretData(secret).keys().every((key) => data.has(key))) break;
+      const older = createCounterpartFinder((await this.context.load(renderRef))?.objects ?? [])(secret);
+      data = new Map([...secretData(older), ...data]);
+    }
+    return Object.fromEntries(data) as Record<string, string>;
+  }
+
   /** Selects where generated values come from. A repeated install always preserves them, because volumes may have survived. */
-  #selectEarlierSource(): EarlierObject | undefined {
+  #selectEarlierSource(): GeneratedSource | undefined {
+    const { generatedSource, release } = this.context;
+    if (generatedSource) return generatedSource;
     const state = this.#state;
+    const setting = this.job.settings.helm?.keepGenerated;
     const stored = createCounterpartFinder(this.active?.objects ?? []);
     const live: EarlierObject = (object) => this.#renderer.readLive(object);
     // After a restore, the cluster may already have the values that a lost Render generated.
-    if (["Retired", "ClusterReplaced", "Moved"].includes(state) || getRestoreState(this.context.release)) {
-      return async (object) => await live(object) ?? stored(object);
+    if (["Retired", "ClusterReplaced", "Moved"].includes(state) || getRestoreState(release)) {
+      return { earlier: async (object) => await live(object) ?? stored(object), keeps: "All" };
     }
-    if (!this.job.settings.helm?.keepGenerated && !this.#repeatsLookups) {
-      return state === "Installing" || this.#isRenamed ? live : undefined;
-    }
-    return async (object) => {
+    const earlier: EarlierObject = async (object) => {
       const previous = stored(object);
-      if (!previous) return await live(object);
-      return isSecret(object) ? withLiveValues(previous, await live(object)) : previous;
+      if (!isSecret(object)) return previous ?? await live(object);
+      const secret = previous ? withLiveValues(previous, await live(object)) : await live(object);
+      return secret && { ...secret, lastData: await this.#findLastData(object) };
     };
+    if (setting || this.#repeatsLookups) return { earlier, keeps: "All" };
+    if (state === "Installing" || this.#isRenamed) return { earlier: live, keeps: "All" };
+    return setting === false ? undefined : { earlier, keeps: this.#isTakeover ? "AllIfValid" : "Secrets" };
   }
+}
+
+function digestValues({ outputs }: RenderedRelease): string {
+  return hash(outputs.map(({ values }) => values).join());
 }
 
 function hasHelmHooks(objects: readonly Unstructured[]): boolean {

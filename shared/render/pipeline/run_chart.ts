@@ -2,7 +2,15 @@
 import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import { readCrds } from "./helm/chart.ts";
 import { type DefinedKind, definedKind } from "./annotations/crds.ts";
-import type { EngineLimits, Engines, HelmJob, HelmOutput, LookupRequest, LookupResponse } from "./engine/contract.ts";
+import type {
+  EngineLimits,
+  Engines,
+  GeneratedValue,
+  HelmJob,
+  HelmOutput,
+  LookupRequest,
+  LookupResponse,
+} from "./engine/contract.ts";
 import { EngineError, TemplateError } from "./engine/failure.ts";
 import type { ChartJob } from "./job/job.ts";
 import type { ReadResult, TargetReader } from "./helm/target_reader.ts";
@@ -20,6 +28,8 @@ export interface RenderTools {
    * template`.
    */
   reader?: TargetReader | undefined;
+  /** For each chart of the job, the results that its generators return. */
+  replay?: readonly (readonly GeneratedValue[])[] | undefined;
 }
 
 /**
@@ -30,13 +40,15 @@ export interface RenderTools {
  */
 export async function runChart(chart: ChartJob, tools: RenderTools): Promise<HelmOutput> {
   const { reader } = tools;
+  const replay = tools.replay?.[0];
+  let job: HelmJob = { ...chart.job, ...replay && { replay } };
   // Argo CD's lookups find nothing. Without keepGenerated, they may be all that preserves a password.
   if (chart.settings.argocd && chart.settings.helm?.keepGenerated) {
-    return { ...await tools.engines.helm(chart.job, tools.limits), lookups: [] };
+    return { ...await tools.engines.helm(job, tools.limits), lookups: [] };
   }
-  if (!reader) return await tools.engines.helm(chart.job, tools.limits);
+  if (!reader) return await tools.engines.helm(job, tools.limits);
   const responses = new Map<string, LookupResponse>();
-  let job: HelmJob = { ...chart.job, lookups: [] };
+  job = { ...job, lookups: [] };
   let kinds: DefinedKind[] | undefined;
   let bytes = 0;
   for (let pass = 0; pass < MAX_PASSES; pass++) {
@@ -61,7 +73,7 @@ export async function runChart(chart: ChartJob, tools: RenderTools): Promise<Hel
           "look up single objects, or lists in one namespace",
       );
     }
-    job = { ...next, lookups: [...responses.values()], replay: output.generated };
+    job = { ...next, lookups: [...responses.values()], replay: replay ?? output.generated };
   }
   throw new EngineError(
     `the chart makes more than ${MAX_LOOKUPS} lookups, or more than ${MAX_PASSES} that depend on each other: ` +

@@ -175,12 +175,12 @@ const scenarios: Record<string, (app: App) => Promise<void>> = {
     assert.deepEqual(await app.deploy("a"), ["Install", "Upgrade", "Upgrade"]);
   },
 
-  "keepGenerated keeps a rotated value": async (app) => {
+  "an upgrade keeps a generated value that was rotated": async (app) => {
     await app.create(TOKEN + STATE);
-    await app.deploy("a", { keepGenerated: true });
+    await app.deploy("a");
     const data = { t: btoa("rotated") };
     await app.run("kubectl", "patch", "secret", "token", "-p", JSON.stringify({ data }));
-    await app.deploy("b", { keepGenerated: true });
+    await app.deploy("b");
     assert.deepEqual(await app.data(SECRETS, "token"), data);
   },
 
@@ -190,11 +190,10 @@ const scenarios: Record<string, (app: App) => Promise<void>> = {
     await app.run("helm", "upgrade", "app", app.dir);
     const secrets = () => Promise.all(["db", "seed", "token"].map((name) => app.data(SECRETS, name)));
     const before = await secrets();
-    const helm = { keepGenerated: true };
-    await app.apply("b", helm, { suspend: true });
+    await app.apply("b", {}, { suspend: true });
     await app.system.until(app.name, (r) => r.status?.next !== undefined, "the preview", 90_000);
     assert.match((await app.diff("--from", "live", "--to", "next")).text, /\+ +release: true 3/);
-    assert.deepEqual(await app.deploy("b", helm), ["Upgrade"]);
+    assert.deepEqual(await app.deploy("b"), ["Upgrade"]);
     assert.deepEqual(await secrets(), before);
     assert.deepEqual(await app.data(CONFIG_MAPS, "state"), { release: "true 3", v: "b" });
     assert.deepEqual(await app.data(CONFIG_MAPS, "migrated"), { v: "b" });

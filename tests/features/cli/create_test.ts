@@ -29,9 +29,9 @@ Deno.test("create release", async (t) => {
     assert.match((await create(line)).out, /reused\nrelease "a" unchanged/);
   });
 
-  await t.step("sets keepGenerated without a warning, and accepts a Release that lacks it", async () => {
+  await t.step("accepts a Release that an earlier version has created with keepGenerated", async () => {
     assert.deepEqual((await system.release("a")).status?.warnings ?? [], []);
-    const body = { spec: { render: { helm: null } } };
+    const body = { spec: { render: { helm: { keepGenerated: true } } } };
     await system.client.patch(RELEASES, { namespace: NS, name: "a" }, { type: "merge", body });
     assert.match((await create(`a ${git} --path a --target-namespace shop --create-namespace`)).out, /"a" unchanged/);
   });
@@ -153,7 +153,7 @@ Deno.test("create release", async (t) => {
     assert.deepEqual([(release!.value as unknown as Unstructured)["spec"], others], [{
       cluster: { namespace: "p", name: "prod" },
       source: { namespace: "p", git: { repository: "apps" } },
-      render: { helm: { keepGenerated: true }, restartOnConfigChange: true },
+      render: { restartOnConfigChange: true },
     }, []]);
   });
 });

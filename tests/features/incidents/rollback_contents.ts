@@ -93,14 +93,17 @@ export class Application {
 }
 
 export function testBoth(name: string, files: Files, run: (app: Application) => Promise<void>): void {
-  for (const isSet of [false, true]) {
-    Deno.test(`${isSet ? "ReleaseSet" : "Release"}: ${name}`, async () => {
-      await using stack = new AsyncDisposableStack();
-      const prepare = async (fleet: SimulatedFleet): Promise<void> => {
-        await fleet.commit(files);
-        await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
-      };
-      await run(new Application(await startFleet(stack, ["c1", "c2"], { prepare, repeatsRenders: true }), isSet));
-    });
-  }
+  testRelease(`Release: ${name}`, files, run);
+  testRelease(`ReleaseSet: ${name}`, files, run, true);
+}
+
+export function testRelease(name: string, files: Files, run: (app: Application) => Promise<void>, isSet = false): void {
+  Deno.test(name, async () => {
+    await using stack = new AsyncDisposableStack();
+    const prepare = async (fleet: SimulatedFleet): Promise<void> => {
+      await fleet.commit(files);
+      await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...fleet.platform.sources.specs.git, interval: "5s" } });
+    };
+    await run(new Application(await startFleet(stack, ["c1", "c2"], { prepare, repeatsRenders: true }), isSet));
+  });
 }

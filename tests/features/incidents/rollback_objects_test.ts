@@ -42,7 +42,7 @@ testBoth(
   HOOKS,
   async (app) => {
     const { fleet } = app;
-    await app.create("web");
+    await app.create("web", { render: { helm: { keepGenerated: false } } });
     await app.expect("1");
     const login = await app.readSecret("login");
     await app.deploy("2");

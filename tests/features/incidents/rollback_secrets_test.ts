@@ -35,7 +35,7 @@ testBoth(
   "a rollback leaves rotated passwords and an install's key, and restores the others",
   SECRET_CHART,
   async (app) => {
-    await app.create("web");
+    await app.create("web", { render: { helm: { keepGenerated: false } } });
     await app.expect("1");
     const [key] = await readPasswords(app, "installed");
     const [first] = await readPasswords(app, "regenerated");
@@ -66,6 +66,17 @@ testBoth(
     assert.doesNotMatch(preview, /Secret.default.once/);
   },
 );
+
+testBoth("upgrades and a rollback leave an install's key and a rotated password", SECRET_CHART, async (app) => {
+  await app.create("web");
+  await app.expect("1");
+  const generated = await readPasswords(app, "installed", "regenerated");
+  await app.deploy("2");
+  await app.edit("Secret", "db", { password: "rotated" });
+  await app.deploy("3");
+  await app.rollBack("2");
+  assert.deepEqual(await readPasswords(app, "installed", "regenerated", "db"), [...generated, "rotated"]);
+});
 
 testBoth("an automatic rollback leaves a rotated password, which is no drift afterwards", {
   ...CHART,
@@ -101,14 +112,14 @@ testBoth("drift correction after a rollback restores everything but a rotated pa
   assert.deepEqual(await readPasswords(app, "db"), ["rotated"]);
 });
 
-testBoth("a rollback leaves the values of keepGenerated", {
+testBoth("a rollback leaves the generated values that Convoy keeps", {
   ...CHART,
   "web/templates/secrets.yaml": secret(
     "db",
     'password: "{{ randAlphaNum 16 }}", config: "a={{ randAlphaNum 16 }} v={{ .Values.version }} b={{ randAlphaNum 12 }}"',
   ),
 }, async (app) => {
-  await app.create("web", { render: { helm: { keepGenerated: true } } });
+  await app.create("web");
   await app.expect("1");
   const { config } = (await app.readSecret("db"))!;
   await app.edit("Secret", "db", { password: "rotated" });

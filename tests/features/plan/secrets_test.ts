@@ -144,12 +144,12 @@ Deno.test("generated values are equal in the diff, and restart Pods unless the R
       '{{ lookup "v1" "Secret" "default" "reused" | dig "data" "password" (randAlphaNum 9 | b64enc) }}',
     ...config("red"),
   });
-  for (const keepGenerated of [false, true]) {
+  for (const keepGenerated of [false, undefined, true]) {
     await deploy(system, "web", { render: { helm: { keepGenerated } } });
     const plan = await planChange(system, config("blue"));
     assertPlan(plan, "Changed", keepGenerated ? [] : ["Restart Deployment/web"]);
     const notes = plan.releases[0]!.consequences.filter(({ message }) => message?.includes("random data"));
-    assert.deepEqual(notes.map(({ object }) => object?.name), keepGenerated ? [] : ["db"]);
+    assert.deepEqual(notes.map(({ object }) => object?.name), keepGenerated === false ? ["db"] : []);
     assert.deepEqual(plan.diffs[0]!.text.match(/^[-+] .*/gm), ["-  color: red", "+  color: blue"]);
     const { data } = await (await system.cluster().client()).get<Unstructured>(CONFIG_MAPS, {
       namespace: "apps",

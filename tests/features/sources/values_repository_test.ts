@@ -194,8 +194,7 @@ Deno.test("under manual sync, the suggested command deploys the reviewed values 
   assert.match((await convoy(blue)).err, /is pending; review it/);
   const synced = await convoy(`${pink} --wait`);
   assert.deepEqual([synced.code, await readColor(system)], [0, "pink"], synced.err);
-  // The only warning is the one about the chart itself.
-  assert.doesNotMatch(synced.err, /warning(?!: web\/templates\/a\.yaml: generates a different value)/);
+  assert.doesNotMatch(synced.err, /warning/);
 
   await setValues("{}");
   await review("blue");

@@ -7,8 +7,9 @@ import type { Placeholders } from "./placeholders.ts";
 /**
  * - `Fixed`: functions such as `randAlphaNum` return the same on both sides and on every cluster.
  * - `Fresh`: they return new values, as in a rollout.
+ * - `Renewed`: like `Fresh`, but the pipeline preserves those of the caller's `generatedSource`.
  */
-export type GeneratedValues = "Fixed" | "Fresh";
+export type GeneratedValues = "Fixed" | "Fresh" | "Renewed";
 
 /** @param onGenerated called if a manifest has fresh values */
 export function withPlaceholders(
@@ -30,7 +31,7 @@ export function withPlaceholders(
       placeholders.addSnippets(output.snippets);
       if (output.random.length > 0) onGenerated();
       // With random templates, the pipeline would copy their earlier values from live objects and stored Renders.
-      return { ...output, random: [] };
+      return generated === "Renewed" ? output : { ...output, random: [] };
     },
   };
 }

@@ -1,11 +1,12 @@
 /** Finds generated values inside a longer text, such as a password in a URL, and their earlier values. @module */
 import { Buffer } from "node:buffer";
-import { isObject } from "../../../base/json/mod.ts";
+import { isObject, type JsonValue } from "../../../base/json/mod.ts";
 import type { GeneratedValue } from "../engine/contract.ts";
 import { TextIndex } from "../secrets/text_index.ts";
 
 /** Shorter values occur in a text by chance. */
 const MIN_LENGTH = 5;
+const MAX_TRIMMED_LENGTH = 200;
 const encode = (text: string): string => Buffer.from(text).toString("base64");
 const escape = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 
@@ -30,6 +31,7 @@ export class GeneratedTexts {
 
   /** Records the earlier values that one field reveals, for other fields that use the same generated value. */
   learn(text: string, earlierText: string): void {
+    if (text.length < MIN_LENGTH) this.#earlier.set(text, earlierText);
     const parts = this.split(text);
     for (let at = 1; at < parts.length; at += 2) {
       const earlier = findEarlier(parts, at, earlierText);
@@ -37,15 +39,48 @@ export class GeneratedTexts {
     }
   }
 
-  /** Replaces generated values with their earlier values. `isComplete` is false if some had none and remain new. */
+  /** Returns the earlier value of a generator's result, if a field has revealed it. */
+  recall(value: JsonValue): JsonValue | undefined {
+    if (typeof value !== "string") return undefined;
+    const encoded = this.#earlier.get(encode(value));
+    return this.#earlier.get(value) ?? this.#earlier.get(value.toLowerCase()) ??
+      this.#earlier.get(value.toUpperCase()) ??
+      (encoded && Buffer.from(encoded, "base64").toString());
+  }
+
+  /** Replaces generated values with their earlier values. `isComplete` is false if some may have one that was not found. */
   restore(text: string, earlierText: string | undefined): { text: string; isComplete: boolean } {
     const parts = this.split(text);
     const restored = parts.map((part, at) => {
       if (at % 2 === 0) return part;
-      return (earlierText === undefined ? undefined : findEarlier(parts, at, earlierText)) ?? this.#earlier.get(part);
+      if (earlierText === undefined) return this.#earlier.get(part);
+      return findEarlier(parts, at, earlierText) ?? this.#earlier.get(part);
     });
-    return { text: restored.map((part, at) => part ?? parts[at]).join(""), isComplete: !restored.includes(undefined) };
+    const result = restored.map((part, at) => part ?? parts[at]).join("");
+    const hasCandidate = (part: string): boolean =>
+      earlierText!.match(new RegExp(`[\\w+/-]{${part.replace(/=+$/, "").length},}`, "g"))?.some((word) =>
+        !result.includes(word)
+      ) ?? false;
+    // A file can gain a value. One with special characters cannot be told from the text around it.
+    const isNew = (part: string): boolean =>
+      earlierText?.includes("\n") === true && /^[\w+/=-]+$/.test(part) && !hasCandidate(part);
+    const isComplete = restored.every((part, at) => part !== undefined || isNew(parts[at]!));
+    return { text: result, isComplete };
   }
+}
+
+/** Returns the words in which two renders of a text differ. They come from generated values that a template has transformed. */
+export function findGeneratedWords(first: string, second: string): [first: GeneratedValue, second: GeneratedValue][] {
+  const [a = [], b = []] = [first, second].map((text) => text.match(/[\w+/-]+/g) ?? []);
+  if (a.length !== b.length) return [];
+  return a.flatMap((word, at) => {
+    if (word === b[at]) return [];
+    // Both can start or end with the same fixed text, as in a path.
+    const [, , value = word, , other = b[at]!] = word.length > MAX_TRIMMED_LENGTH
+      ? []
+      : /^(.{2,}[/_-]|)(.*?)([/_-].{2,}|) \1(.*)\3$/.exec(`${word} ${b[at]}`) ?? [];
+    return [[{ call: "", value }, { call: "", value: other }]];
+  });
 }
 
 /** Finds what the earlier text has in place of `parts[at]`. Returns undefined unless exactly one value fits. */

@@ -4,8 +4,10 @@ import { createHash } from "node:crypto";
 import { canonicalJson, equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { type LocatedObject, parseManifests } from "../common/documents.ts";
-import type { HelmOutput } from "../engine/contract.ts";
-import { GeneratedTexts } from "./generated_text.ts";
+import type { GeneratedValue, HelmOutput } from "../engine/contract.ts";
+import { findGeneratedWords, GeneratedTexts } from "./generated_text.ts";
+import { haveOtherCertificates } from "./renewed_values.ts";
+import { type ClusterValue, identifySecret, locateValue } from "../secrets/cluster_values.ts";
 import { hookSlots } from "../annotations/hooks.ts";
 import { TextIndex } from "../secrets/text_index.ts";
 
@@ -15,7 +17,10 @@ export interface Sample extends Pick<HelmOutput, "generated" | "checksums"> {
   objects: readonly Unstructured[];
 }
 
-/** Returns the earlier version of an object, from a Render or from the cluster. */
+/**
+ * Returns the earlier version of an object, from a Render or from the cluster. A Secret can have `lastData`, in base64, with
+ * values for the keys that this version lacks.
+ */
 export type EarlierObject = (object: Unstructured) => Promise<Unstructured | undefined>;
 
 /** A field that differs between two renders of the same input. Secret data is decoded. */
@@ -28,17 +33,39 @@ interface GeneratedField {
   set(value: JsonValue): void;
 }
 
+interface KeepOptions {
+  /** Keeps only the values in Secrets, with their copies and checksums. */
+  isLimitedToSecrets?: boolean;
+  /** Repeats the first sample with other results of its generators. */
+  replay?(replace: (generated: GeneratedValue) => JsonValue): Promise<readonly Unstructured[] | undefined>;
+}
+
+/** A key of a Secret that has a generated value. */
+export interface GeneratedKey {
+  value: ClusterValue;
+  hasEarlier: boolean;
+}
+
+export interface Preserved {
+  objects: Unstructured[];
+  /** The fields that were preserved as a whole although they also contain fixed text. */
+  frozen: string[];
+  keys: GeneratedKey[];
+  hasEarlier: boolean;
+  /** Whether each generated field has an earlier value that can take its place. */
+  isComplete: boolean;
+}
+
 /**
  * Replaces generated values with their earlier values. A field counts as generated if it differs between the two samples.
  * Fixed text around a generated value is updated, and a checksum changes if the object that it covers does.
- *
- * @returns the objects, and the fields that were preserved as a whole although they also contain fixed text
  */
 export async function keepGenerated(
   first: Sample,
   second: Sample,
   findEarlier: EarlierObject,
-): Promise<{ objects: Unstructured[]; frozen: string[]; hasEarlier: boolean }> {
+  { isLimitedToSecrets = false, replay }: KeepOptions = {},
+): Promise<Preserved> {
   const objects = structuredClone(first.objects) as Unstructured[];
   const findSecond = createCounterpartFinder(second.objects);
   const earlier = new Map<Unstructured, Unstructured | undefined>();
@@ -49,18 +76,147 @@ export async function keepGenerated(
     earlier.set(object, await findEarlier(object));
     for (const field of generatedFields(object, other, earlier.get(object))) fields.push(field);
   }
-  const texts = new GeneratedTexts(first.generated);
-  const secondTexts = new GeneratedTexts(second.generated);
-  for (const { value, earlier } of fields) {
+  const secrets = fields.filter(isSecretData);
+  const [texts, secondTexts] = indexTexts(first, second, secrets);
+  const findInput = createInputFinder(first.checksums);
+  const isChecksum = createChecksumTest(first.generated, secrets, findInput);
+  const { kept = [], fresh = [] } = Object.groupBy(
+    fields,
+    (field) =>
+      field.earlier !== undefined && !isOfOtherUser(field) &&
+        (!isLimitedToSecrets || isSecretData(field) || isChecksum(field))
+        ? "kept"
+        : "fresh",
+  );
+  for (const { value, earlier } of kept) {
     if (typeof value === "string" && typeof earlier === "string") texts.learn(value, earlier);
   }
-  const frozen = fields.filter((field) => !restoreField(field, texts, secondTexts))
+  // Only the templates know what else they derive from a preserved value, such as a hash or a nested encoding.
+  const isReplayed = (fresh.length > 0 || objects.some((object) => !findSecond(object))) &&
+    first.generated.some(({ value }) => texts.recall(value) !== undefined);
+  const findReplayed = createCounterpartFinder(
+    isReplayed && await replay?.(({ value }) => texts.recall(value) ?? value) || [],
+  );
+  for (const [object, own] of Map.groupBy(fresh, ({ object }) => object)) {
+    const changed = generatedFields(object, findReplayed(object) ?? object);
+    const derived = new Map(changed.map(({ path, second }) => [canonicalJson(path), second]));
+    for (const { path, value, set } of own) {
+      const next = derived.get(canonicalJson(path)) ?? value;
+      set(typeof next === "string" ? texts.restore(next, undefined).text : next);
+    }
+  }
+  const frozen = kept.filter((field) => !restoreField(field, texts, secondTexts))
     .map(({ object, path }) => `${object.kind} "${object.metadata.name}" ${path.join(".")}`);
-  const findInput = createInputFinder(first.checksums);
-  const candidates = [...earlier.keys()].filter(({ kind }) => kind === "Secret" || kind === "ConfigMap");
-  const findCovered = createCoverageFinder(candidates);
-  for (const field of fields) updateChecksum(field, findInput, findCovered, earlier);
-  return { objects, frozen, hasEarlier: earlier.values().some(Boolean) };
+  const findCovered = createCoverageFinder(objects.filter(isConfig), [...earlier.keys()].filter(isConfig));
+  const readEarlier: EarlierObject = async (object) => earlier.get(object) ?? await findEarlier(object);
+  for (const field of kept) await updateChecksum(field, findInput, findCovered, readEarlier);
+  return {
+    // An object with a generated name has no earlier version, but can contain a preserved value.
+    objects: objects.map((object) => !findSecond(object) && findReplayed(object) || object),
+    frozen,
+    keys: secrets.map(({ object, path: [, key], value, earlier }) => ({
+      value: locateValue(identifySecret(object), key!, `${decodeSecretData(object)[key!]}`, texts.split(`${value}`)),
+      hasEarlier: earlier !== undefined,
+    })),
+    hasEarlier: earlier.values().some(Boolean),
+    isComplete: fresh.length === 0 &&
+      !secrets.some(({ value, earlier }) => haveOtherCertificates(`${value}`, `${earlier}`)),
+  };
+}
+
+/**
+ * Restores the deployed checksums of Secrets that the chart looks up, if their data is the same. An install hashes other
+ * generated values than it deploys, so the first upgrade would otherwise restart their readers.
+ *
+ * @param renderInstall renders the chart as if those Secrets were missing
+ */
+export async function keepInstallChecksums(
+  rendered: readonly Unstructured[],
+  deployed: readonly Unstructured[],
+  lookedUp: (object: Unstructured) => boolean,
+  renderInstall: () => Promise<Pick<Sample, "objects" | "checksums"> | undefined>,
+): Promise<readonly Unstructured[]> {
+  const findDeployed = createCounterpartFinder(deployed);
+  const isHash = (value: JsonValue | undefined): boolean => typeof value === "string" && /^[0-9a-f]{8,}$/.test(value);
+  const objects = structuredClone(rendered) as Unstructured[];
+  const changed = objects.filter(({ spec }) => spec).flatMap((object) =>
+    generatedFields(object, findDeployed(object) ?? object)
+  )
+    .filter(({ value, second }) => isHash(value) && isHash(second));
+  const install = changed.length > 0 && await renderInstall();
+  if (!install) return rendered;
+  const findInstalled = createCounterpartFinder(install.objects);
+  const findInput = createInputFinder(install.checksums);
+  const secrets = objects.filter(lookedUp);
+  const findCovered = createCoverageFinder(objects.filter(isConfig), secrets);
+  for (const field of changed) {
+    const checksum = field.path.reduce(child, findInstalled(field.object) as never as JsonValue | undefined);
+    const input = checksum !== field.value && typeof checksum === "string" ? findInput(checksum) : undefined;
+    const covered = input === undefined ? [] : findCovered(input, field);
+    if (covered.some(lookedUp) && covered.every((one) => equalJson(getData(one), getData(findDeployed(one))))) {
+      field.set(field.second!);
+    }
+  }
+  return objects;
+}
+
+function isSecretData({ object, path: [section, key] }: GeneratedField): boolean {
+  return object.kind === "Secret" && (section === "data" || section === "stringData") && key !== undefined;
+}
+
+function isConfig({ kind }: Unstructured): boolean {
+  return kind === "Secret" || kind === "ConfigMap";
+}
+
+/** The result of `htpasswd` starts with a user's name. */
+function isOfOtherUser({ value, earlier }: GeneratedField): boolean {
+  const [user, earlierUser] = [value, earlier].map((text) => /^([^:\n]*):\$2a\$\S+$/.exec(`${text}`)?.[1]);
+  return user !== undefined && earlierUser !== undefined && user !== earlierUser;
+}
+
+/** Indexes the generated values of both samples, and what the templates have made of them in Secrets. */
+function indexTexts(
+  first: Sample,
+  second: Sample,
+  secrets: readonly GeneratedField[],
+): [GeneratedTexts, GeneratedTexts] {
+  const texts = new GeneratedTexts(first.generated);
+  const secondTexts = new GeneratedTexts(second.generated);
+  const words = secrets.filter((field) => first.generated.length > 0 && !isSeparable(field, texts, secondTexts))
+    .flatMap(({ value, second }) => findGeneratedWords(`${value}`, `${second}`));
+  return words.length === 0 ? [texts, secondTexts] : [
+    new GeneratedTexts([...first.generated, ...words.map(([word]) => word)]),
+    new GeneratedTexts([...second.generated, ...words.map(([, word]) => word)]),
+  ];
+}
+
+/** Whether the field differs between the samples only in generated values that can be located. */
+function isSeparable({ value, second }: GeneratedField, texts: GeneratedTexts, secondTexts: GeneratedTexts): boolean {
+  return equalJson(selectFixed(texts.split(`${value}`)), selectFixed(secondTexts.split(`${second}`)));
+}
+
+function selectFixed(parts: readonly string[]): string[] {
+  return parts.filter((_, at) => at % 2 === 0);
+}
+
+/**
+ * Returns a test for the checksum of a Secret. A chart hashes a separate render of the Secret, which shares no value with
+ * it. The hash of a value from another kind of call, such as `randAlphaNum 5`, is meant to change.
+ */
+function createChecksumTest(
+  generated: readonly GeneratedValue[],
+  secrets: readonly GeneratedField[],
+  findInput: (checksum: string) => string | undefined,
+): (field: GeneratedField) => boolean {
+  const data = secrets.map(({ value }) => value).join("\n");
+  const calls = new Map(generated.map(({ call, value }) => [value, call]));
+  const isInSecret = (call: string): boolean =>
+    generated.some((one) => one.call === call && data.includes(`${one.value}`));
+  return ({ value }) => {
+    const input = typeof value === "string" && /^\S+$/.test(value) ? findInput(value) : undefined;
+    if (input === undefined || secrets.length === 0) return false;
+    return calls.has(input) ? isInSecret(calls.get(input)!) : !/^\d{4}-\d\d-\d\d \d\d:/.test(input);
+  };
 }
 
 /** Returns a function that finds the object with the same identity. Hooks with one name are matched by their phases. */
@@ -90,7 +246,8 @@ function generatedFields(object: Unstructured, second: Unstructured, earlier?: U
   };
   visit(object as never, second as never, earlier as never, []);
   if (object.kind !== "Secret") return fields;
-  const earlierData = earlier && decodeSecretData(earlier);
+  const earlierData = earlier &&
+    { ...decodeSecretData({ data: earlier.lastData }), ...decodeSecretData(earlier) };
   return fields.map((field) => decodeSecretField(field, earlierData));
 }
 
@@ -121,8 +278,8 @@ function createItemMatcher(
 
 /** A live Secret has only `data`, whichever field its manifest uses. Latin-1 preserves binary values. */
 function decodeSecretField(field: GeneratedField, earlierData: JsonObject | undefined): GeneratedField {
-  const [section, key] = field.path;
-  if ((section !== "data" && section !== "stringData") || key === undefined) return field;
+  if (!isSecretData(field)) return field;
+  const [section, key = ""] = field.path;
   const encoding = section === "data" ? "base64" : "utf8";
   const decode = (value: JsonValue | undefined) => Buffer.from(String(value ?? ""), encoding).toString("latin1");
   const value = decode(field.value);
@@ -135,7 +292,7 @@ function decodeSecretField(field: GeneratedField, earlierData: JsonObject | unde
   };
 }
 
-function decodeSecretData({ data, stringData }: Unstructured): JsonObject {
+function decodeSecretData({ data, stringData }: Record<string, unknown>): JsonObject {
   const decode = (map: unknown, encoding: "base64" | "utf8") =>
     Object.entries(isObject(map) ? map : {})
       .map(([key, value]) => [key, Buffer.from(String(value ?? ""), encoding).toString("latin1")]);
@@ -145,19 +302,18 @@ function decodeSecretData({ data, stringData }: Unstructured): JsonObject {
 /** @returns false if the earlier value had to be used as a whole although the field has fixed text that it lacks */
 function restoreField(field: GeneratedField, texts: GeneratedTexts, secondTexts: GeneratedTexts): boolean {
   const { value, second, earlier } = field;
-  if (earlier !== undefined) field.set(earlier);
-  if (typeof value !== "string" || typeof second !== "string") return true;
-  if (earlier !== undefined && typeof earlier !== "string") return true;
-  const fixed = (parts: string[]) => parts.filter((_, at) => at % 2 === 0);
-  const fixedParts = fixed(texts.split(value));
+  field.set(earlier!);
+  if (typeof value !== "string" || typeof second !== "string" || typeof earlier !== "string") return true;
   const restored = texts.restore(value, earlier);
-  const isSeparable = equalJson(fixedParts, fixed(secondTexts.split(second)));
-  if (earlier === undefined || (isSeparable && restored.isComplete)) {
+  const isLocated = isSeparable(field, texts, secondTexts);
+  if (isLocated && restored.isComplete) {
     field.set(restored.text);
     return true;
   }
   const secondLines = new Set(second.split("\n"));
-  const expected = isSeparable ? fixedParts : value.split("\n").filter((line) => secondLines.has(line));
+  const expected = isLocated
+    ? selectFixed(texts.split(value))
+    : value.split("\n").filter((line) => secondLines.has(line));
   return expected.every((text) => earlier.includes(text));
 }
 
@@ -177,19 +333,20 @@ function createInputFinder(checksums: Sample["checksums"]): (value: string) => s
  * A chart hashes a separate render of its template, with other generated values, so the checksum cannot be recomputed.
  * Instead, a new checksum is derived from the old one when the covered objects change.
  */
-function updateChecksum(
+async function updateChecksum(
   field: GeneratedField,
   findInput: (checksum: string) => string | undefined,
   findCovered: ReturnType<typeof createCoverageFinder>,
-  earlier: ReadonlyMap<Unstructured, Unstructured | undefined>,
-): void {
+  findEarlier: EarlierObject,
+): Promise<void> {
   const { value, object } = field;
-  if (typeof value !== "string" || value.length < MIN_CHECKSUM_LENGTH || field.earlier === undefined) return;
+  if (typeof value !== "string" || value.length < MIN_CHECKSUM_LENGTH) return;
   if (object.kind === "Secret" && field.path[0] !== "metadata") return;
   const input = findInput(value);
   if (input === undefined) return;
   const covered = findCovered(input, field);
-  if (covered.every((one) => equalJson(getData(one), getData(earlier.get(one))))) return;
+  const earlier = await Promise.all(covered.map(findEarlier));
+  if (equalJson(covered.map(getData), earlier.map(getData))) return;
   const hash = createHash("sha512").update(canonicalJson([field.earlier, covered.map(getData)]));
   field.set(hash.digest("hex").slice(0, value.length));
 }
@@ -197,9 +354,12 @@ function updateChecksum(
 /**
  * Returns a function that finds the other objects that a field's checksum covers. The checksum's input can be their
  * manifests, their data or an embedded file.
+ *
+ * @param generating the objects with generated values
  */
 function createCoverageFinder(
   objects: readonly Unstructured[],
+  generating: readonly Unstructured[],
 ): (input: string, field: GeneratedField) => Unstructured[] {
   const getKey = ({ kind, metadata }: Unstructured) => `${kind}/${metadata.name}`;
   const positions = Map.groupBy(objects.keys(), (i) => getKey(objects[i]!));
@@ -210,7 +370,7 @@ function createCoverageFinder(
     const named = [...found].sort((a, b) => a - b).map((i) => objects[i]!).filter((other) => other !== object);
     // A hash outside of metadata, or the hash of a single word, may itself be a credential and must not change.
     if (named.length > 0 || !path.includes("metadata") || !/[\s:]/.test(input)) return named;
-    const others = objects.filter((other) => other !== object);
+    const others = generating.filter((other) => other !== object);
     const keyed = others.filter((other) => Object.keys(getData(other)).every((key) => input.includes(key)));
     return keyed.length > 0 ? keyed : others;
   };

@@ -7,7 +7,7 @@ import { secretData } from "./secret_data.ts";
 /** The start and the end of a part of a decoded value. */
 export type Span = readonly [number, number];
 
-/** A key of a Secret that the chart fills from the cluster, through `lookup` or `helm.keepGenerated`. Holds no data. */
+/** A key of a Secret that the chart fills from the cluster, through `lookup` or with a preserved value. Holds no data. */
 export interface ClusterValue {
   /** The result of {@link identifySecret}. */
   secret: string;
@@ -25,6 +25,41 @@ const MIN_LENGTH = 5;
 /** A chart can have several hooks with one name. */
 export function identifySecret({ metadata: { namespace = "", name, annotations } }: Unstructured): string {
   return [namespace, name, ...annotations?.["helm.sh/hook"]?.split(",") ?? []].join("/");
+}
+
+/**
+ * Describes a key whose text has the even parts, with values from the cluster between them.
+ * @param fallback the span to use if it does not. Defaults to the whole text
+ */
+export function locateValue(
+  secret: string,
+  key: string,
+  text: string,
+  parts: readonly string[],
+  fallback: Span = [0, text.length],
+): ClusterValue {
+  const spans = matchFixedParts(text, parts) ?? [fallback];
+  return spans[0]![0] === 0 && spans[0]![1] === text.length ? { secret, key } : { secret, key, spans };
+}
+
+/** Returns what `text` has in place of the odd parts, if it has the even ones. */
+function matchFixedParts(text: string, parts: readonly string[]): Span[] | undefined {
+  const [head = "", ...fixed] = parts.filter((_, at) => at % 2 === 0);
+  if (fixed.length === 0 || !text.startsWith(head) || !text.endsWith(fixed.at(-1)!)) return undefined;
+  const spans: Span[] = [];
+  let start = head.length;
+  for (const [at, part] of fixed.entries()) {
+    const end = at === fixed.length - 1 ? text.length - part.length : text.indexOf(part, start);
+    if (end < start) return undefined;
+    spans.push([start, end]);
+    start = end + part.length;
+  }
+  return spans;
+}
+
+/** Returns the decoded text that the objects have for a key. */
+export function readValue(objects: readonly Unstructured[], { secret, key }: ClusterValue): string | undefined {
+  return decodeSecret(objects.find((object) => isSecret(object) && identifySecret(object) === secret)).get(key);
 }
 
 /** Latin-1 preserves binary values. */

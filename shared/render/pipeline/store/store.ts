@@ -20,6 +20,7 @@ import {
 import type { RenderFacts } from "../../../masking/mod.ts";
 import { unlessRejected } from "../../../base/errors/mod.ts";
 import { CHART_RECORD } from "./chart_record.ts";
+import type { GeneratedSecret } from "../secrets/generated_secrets.ts";
 import type { ClusterValue } from "../secrets/cluster_values.ts";
 import { ExpiringCache } from "../../../base/runtime/mod.ts";
 
@@ -33,6 +34,10 @@ const CACHE_BYTES = 32 * 2 ** 20;
 const HIDDEN_SPANS = "convoy.kumodo.io/hidden-spans";
 /** The annotation of chunk 0 that holds `clusterValues` as JSON. */
 const CLUSTER_VALUES = "convoy.kumodo.io/cluster-values";
+/** The annotation of chunk 0 that holds `generatedSecrets` as JSON. */
+const GENERATED_SECRETS = "convoy.kumodo.io/generated-secrets";
+/** The annotation of chunk 0 that holds `valuesDigest`. */
+const VALUES_DIGEST = "convoy.kumodo.io/values-digest";
 /** The annotation of chunk 0 that holds the outlines of a conversion. */
 const OUTLINES = "convoy.kumodo.io/outlines";
 
@@ -43,11 +48,16 @@ export interface StoredRender extends RenderFacts {
   /** The digest of the job that produced the Render, if it was recorded. */
   inputs?: string | undefined;
   clusterValues?: readonly ClusterValue[] | undefined;
+  generatedSecrets?: readonly GeneratedSecret[] | undefined;
+  valuesDigest?: string | undefined;
   outlines?: string | undefined;
 }
 
-interface RenderDetails
-  extends Pick<StoredRender, "inputs" | "lookedUpSecrets" | "hiddenSpans" | "clusterValues" | "outlines"> {
+interface RenderDetails extends
+  Pick<
+    StoredRender,
+    "inputs" | "lookedUpSecrets" | "hiddenSpans" | "clusterValues" | "generatedSecrets" | "valuesDigest" | "outlines"
+  > {
   /** The result of `encodeChartRecord`. */
   chartRecord?: string | undefined;
 }
@@ -83,7 +93,8 @@ export async function putRender(
   release: Pick<Release, "metadata"> & Partial<Pick<Release, "kind" | "spec" | "status">>,
   revision: string,
   objects: readonly Unstructured[],
-  { inputs, lookedUpSecrets, hiddenSpans, chartRecord, clusterValues, outlines }: RenderDetails = {},
+  { inputs, lookedUpSecrets, hiddenSpans, chartRecord, clusterValues, generatedSecrets, valuesDigest, outlines }:
+    RenderDetails = {},
 ): Promise<{ renderRef: string; size: number; objects: number }> {
   const namespace = release.metadata.namespace ?? "";
   const text = canonicalJson(objects);
@@ -112,6 +123,8 @@ export async function putRender(
     ...hiddenSpans !== undefined && { [HIDDEN_SPANS]: hiddenSpans },
     ...chartRecord && { [CHART_RECORD]: chartRecord },
     ...clusterValues && { [CLUSTER_VALUES]: JSON.stringify(clusterValues) },
+    ...generatedSecrets && { [GENERATED_SECRETS]: JSON.stringify(generatedSecrets) },
+    ...valuesDigest && { [VALUES_DIGEST]: valuesDigest },
     ...outlines && { [OUTLINES]: outlines },
   };
   if (Object.keys(annotations).length > 0) renders[0]!.metadata.annotations = annotations;
@@ -309,10 +322,14 @@ async function readRender(
   const secrets = masked === undefined ? {} : { lookedUpSecrets: extractTexts(text, masked) };
   const hiddenSpans = first.metadata.annotations?.[HIDDEN_SPANS];
   const clusterValues = first.metadata.annotations?.[CLUSTER_VALUES];
+  const generatedSecrets = first.metadata.annotations?.[GENERATED_SECRETS];
+  const valuesDigest = first.metadata.annotations?.[VALUES_DIGEST];
   const outlines = first.metadata.annotations?.[OUTLINES];
   const recorded = {
+    ...valuesDigest && { valuesDigest },
     ...outlines && { outlines },
     ...clusterValues && { clusterValues: JSON.parse(clusterValues) as ClusterValue[] },
+    ...generatedSecrets && { generatedSecrets: JSON.parse(generatedSecrets) as GeneratedSecret[] },
     ...(hiddenSpans === undefined ? {} : { hiddenSpans }),
     ...(inputs === undefined ? {} : { inputs }),
     ...(secretInputs === undefined ? {} : { secretInputs }),

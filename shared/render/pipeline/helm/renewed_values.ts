@@ -1,0 +1,38 @@
+/** Identifies the generated values that an upgrade renews even in a Secret: certificates, times and salted hashes. @module */
+import { X509Certificate } from "node:crypto";
+import { isObject } from "../../../base/json/mod.ts";
+import type { GeneratedValue } from "../engine/contract.ts";
+
+const TIME = /^(now|ago) /;
+const SALTED = /^(bcrypt|htpasswd|encryptAES) /;
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+
+/** A certificate expires, and the text behind a salted hash may have changed. */
+export function selectRenewed(generated: readonly GeneratedValue[]): GeneratedValue[] {
+  const keys = new Set(generated.flatMap(({ value }) => isObject(value) ? [value.Key] : []));
+  return generated.filter(({ call, value }) =>
+    isObject(value) || keys.has(value) || TIME.test(call) || SALTED.test(call)
+  );
+}
+
+/** Whether two renders have salted the same text. That is then an input of the chart, and not a generated password. */
+export function saltsInput(first: readonly GeneratedValue[], second: readonly GeneratedValue[]): boolean {
+  const calls = new Set(second.map(({ call }) => call));
+  return first.some(({ call }) => SALTED.test(call) && calls.has(call));
+}
+
+/** Whether both texts have certificates, and those differ in their names or their lifetime. */
+export function haveOtherCertificates(text: string, earlier: string): boolean {
+  const [wanted, found] = [text, earlier].map((one) => one.match(CERTIFICATE)?.map(describeCertificate).join());
+  return wanted !== undefined && found !== undefined && wanted !== found;
+}
+
+function describeCertificate(pem: string): string {
+  try {
+    const { subject, issuer, subjectAltName, validFrom, validTo } = new X509Certificate(pem);
+    const days = Math.round((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000);
+    return [subject, issuer, subjectAltName, days].join("\n");
+  } catch {
+    return pem;
+  }
+}
