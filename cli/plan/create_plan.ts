@@ -5,8 +5,10 @@ import { hasReason, type KubeClient, type ObjectKey, StatusError } from "../../s
 import { type ApiConnection, type ConnectOptions, findKubeconfigFiles } from "../common/connect.ts";
 import { Checkout } from "./checkout.ts";
 import { filterByRemotes, findRepository } from "./find_repository.ts";
+import { type HubReaders, listHubReaders } from "./hub_readers.ts";
 import { readLocalFiles } from "./local_files.ts";
 import { findPushedCommit, resolveRef } from "./pushed_commit.ts";
+import { selectReadableFiles } from "./readable_files.ts";
 
 export interface ChangeOptions extends ConnectOptions {
   ref?: string;
@@ -30,10 +32,11 @@ export async function createPlan(
     ? await findRepository(client, sourceNamespace, folder, signal)
     : await getIfReadable(client, { namespace: sourceNamespace, name: repositoryName }, signal);
   const name = repositoryName ?? repository!.metadata.name;
+  const listReaders = (): Promise<HubReaders> => listHubReaders(client, namespace, repository, signal);
   const spec: Plan["spec"] = {
     source: { name, ...sourceNamespace !== namespace && { namespace: sourceNamespace } },
     ...ref === undefined
-      ? await readCheckout(await Checkout.open(folder, signal), repository, request)
+      ? await readCheckout(await Checkout.open(folder, signal), repository, request, listReaders)
       : { ref: await readRef(ref, repository, request) },
   };
   // Without dots, the name cannot be one that is reserved for pull requests.
@@ -78,6 +81,7 @@ async function readCheckout(
   checkout: Checkout,
   repository: GitRepository | undefined,
   { kubeconfig, printError }: Request,
+  listReaders: () => Promise<HubReaders>,
 ): Promise<Pick<Plan["spec"], "ref" | "files">> {
   if (repository && (await filterByRemotes(checkout, [repository])).length === 0) {
     printError(`warning: no remote of ${checkout.root} has the URL of GitRepository "${repository.metadata.name}"`);
@@ -87,6 +91,15 @@ async function readCheckout(
   const files = await readLocalFiles(checkout, ref, {
     withSubmodules: !repository || repository.spec.recurseSubmodules === true,
     credentials: await Promise.all(kubeconfigs.map((file) => Deno.realPath(file).catch(() => file))),
+    async selectUntracked(untracked, changed) {
+      const readable = await selectReadableFiles(checkout, untracked, changed, await listReaders());
+      const omitted = untracked.filter((path) => !readable.has(path));
+      if (omitted.length > 0) {
+        const count = formatCount(omitted.length, "untracked file");
+        printError(`Omitting ${count} that no Release reads: ${formatNames(omitted)}. To include one, run "git add"`);
+      }
+      return untracked.filter((path) => readable.has(path));
+    },
   });
   if (files.length === 0) return { ref };
   printError(`Including ${formatCount(files.length, "unpushed file")}: ${formatNames(files.map(({ path }) => path))}`);

@@ -1,4 +1,4 @@
-/** Reads the files in which a checkout differs from a commit, as `git add --all` would store them. @module */
+/** Reads the files in which a checkout differs from a commit, as `git add` would store them. @module */
 import { Buffer } from "node:buffer";
 import { join, relative } from "../../shared/base/paths/mod.ts";
 import { MAX_PLAN_FILES, MAX_PLAN_FILES_LENGTH, type Plan } from "../../shared/api/mod.ts";
@@ -12,6 +12,8 @@ interface LocalFileOptions {
   withSubmodules: boolean;
   /** The real paths of files that are never sent unless Git tracks them. */
   credentials: readonly string[];
+  /** Returns the untracked files to send, given the tracked ones that have changed. */
+  selectUntracked(untracked: string[], changed: string[]): Promise<string[]>;
 }
 
 interface Change {
@@ -35,7 +37,7 @@ export async function readLocalFiles(
   rejectPaths(unmerged, "it has merge conflicts", 'Resolve them, and run "git add"');
   const directory = await Deno.makeTempDir({ prefix: "convoy-plan-" });
   try {
-    const staged = await stageAll(checkout, directory, options.credentials);
+    const staged = await stageFiles(checkout, directory, commit, options);
     if (options.withSubmodules) {
       // Only a comparison with the working tree shows the uncommitted changes inside a submodule.
       const submodules = (await listChanges(staged, commit)).filter((c) => [c.mode, c.oldMode].includes(SUBMODULE));
@@ -53,7 +55,12 @@ function isFile(mode: string): boolean {
   return mode !== ABSENT && mode !== SUBMODULE;
 }
 
-async function stageAll(checkout: Checkout, directory: string, credentials: readonly string[]): Promise<Checkout> {
+async function stageFiles(
+  checkout: Checkout,
+  directory: string,
+  commit: string,
+  { credentials, selectUntracked }: LocalFileOptions,
+): Promise<Checkout> {
   const env = { GIT_INDEX_FILE: join(directory, "index"), GIT_OBJECT_DIRECTORY: join(directory, "objects") };
   await Deno.mkdir(join(directory, "objects/info"), { recursive: true });
   await Deno.writeTextFile(join(directory, "objects/info/alternates"), `${await checkout.locate("objects")}\n`);
@@ -72,8 +79,11 @@ async function stageAll(checkout: Checkout, directory: string, credentials: read
     .filter((path) =>
       !path.endsWith("/") && credentials.every((file) => relative(file, join(checkout.root, path)) !== "")
     );
-  rejectUndecodable(untracked);
-  await staged.run(["update-index", "--add", "--replace", "-z", "--stdin"], untracked.join("\0"));
+  if (untracked.length === 0) return staged;
+  const changed = (await listChanges(staged, "--cached", commit)).map(({ path }) => path);
+  const selected = await selectUntracked(untracked, changed);
+  rejectUndecodable(selected);
+  await staged.run(["update-index", "--add", "--replace", "-z", "--stdin"], selected.join("\0"));
   return staged;
 }
 

@@ -1,9 +1,10 @@
 /** Tests what `convoy plan` sends for real checkouts, and how it exits. The tests finish the Plans themselves. */
 import assert from "node:assert/strict";
 import { FOLLOWED_LABEL } from "../../common/followed_source.ts";
+import { Buffer } from "node:buffer";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { API_VERSION, GIT_REPOSITORIES, type Plan, PLANS } from "../../../shared/api/mod.ts";
+import { API_VERSION, GIT_REPOSITORIES, type Plan, PLANS, RELEASES } from "../../../shared/api/mod.ts";
 import type { PlannedRelease } from "../../../shared/api/plan/mod.ts";
 import { systemClock } from "../../../shared/base/runtime/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
@@ -95,18 +96,27 @@ test("sends every kind of local change from a subfolder, and leaves the checkout
   const clone = await fixture.clone("-c", "core.autocrlf=true", "-c", "core.splitIndex=true");
   const write = (path: string, text: string) => Deno.writeTextFile(join(clone.folder, path), text);
   await clone.commit({ committed: "1\r\n" });
-  await write("staged", "2");
-  await clone.git("add", "staged");
+  await write("staged\n1", "2");
+  await clone.git("add", "staged\n1");
   await clone.git("mv", "c", "renamed");
   await Deno.remove(join(clone.folder, "d"));
   for (const name of ["d", ".convoy"]) await Deno.mkdir(join(clone.folder, name));
   await write("web/a", "z\r\n");
-  for (const path of ["d/größe\n1", "debug.log", ".convoy/key"]) await write(path, "");
+  for (const path of ["d/größe 1", "debug.log", ".convoy/key"]) await write(path, "");
   await Deno.writeFile(join(clone.folder, "binary"), Uint8Array.of(0, 255, 13, 10));
   await Deno.symlink("../admin", join(clone.folder, "link"));
   await Deno.copyFile(fixture.kubeconfig, join(clone.folder, "kubeconfig"));
   fixture.kubeconfig = join(clone.folder, "kubeconfig");
   await TestRepository.create(clone.folder);
+  const files = ["binary", "d/größe 1", "debug.log", ".convoy/key", "kubeconfig"];
+  const kustomization = JSON.stringify({ configMapGenerator: [{ name: "all", files }] });
+  await write("kustomization.yaml", kustomization);
+  await fixture.client.create(RELEASES, {
+    apiVersion: API_VERSION,
+    kind: "Release",
+    metadata: { namespace: "default", name: "all" },
+    spec: { cluster: { name: "eu" }, source: { git: { repository: "apps", path: "." } } },
+  });
 
   const before = readTree(clone.folder);
   assert.deepEqual(await fixture.send(join(clone.folder, "db")), ["apps", await fixture.origin.head(), {
@@ -114,10 +124,11 @@ test("sends every kind of local change from a subfolder, and leaves the checkout
     c: null,
     committed: "1\n",
     d: null,
-    "d/größe\n1": "",
+    "d/größe 1": "",
+    "kustomization.yaml": Buffer.from(kustomization).toString("latin1"),
     link: "-> ../admin",
     renamed: "c\n",
-    staged: "2",
+    "staged\n1": "2",
     "web/a": "z\n",
   }]);
   assert.deepEqual(readTree(clone.folder), before);

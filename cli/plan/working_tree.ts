@@ -1,0 +1,87 @@
+/** Collects the files of a render from a checkout, as the server does from an artifact. @module */
+import { Buffer } from "node:buffer";
+import { lstatSync, readFileSync, realpathSync } from "node:fs";
+import { posix } from "node:path";
+import { unlessThrown } from "../../shared/base/errors/mod.ts";
+import { fromDiskPath, join } from "../../shared/base/paths/mod.ts";
+import {
+  type InputStore,
+  ListedFiles,
+  type ManifestFile,
+  recordSourceReads,
+  recordValuesReads,
+  type SourceFiles,
+} from "../../shared/render/pipeline/mod.ts";
+import type { Reader } from "./hub_readers.ts";
+
+const ARTIFACT = { digest: "", revision: "", lastUpdateTime: "" };
+/** The files of a directory that a render uses without naming them, unless a template has `.Files`. */
+const SOURCE_FILE = /\.(ya?ml|json|jsonnet|libsonnet|tgz|lock|helmignore)$|(^|\/)(templates|crds)\//i;
+
+export class WorkingTree {
+  readonly files: SourceFiles;
+  /** The real path of each symbolic link, and of each file behind one. */
+  readonly #targets = new Map<string, string>();
+  readonly #store: InputStore & { index(): Promise<SourceFiles> };
+  #read = new Set<string>();
+  #named = new Set<string>();
+
+  /** @param paths the tracked and the untracked files */
+  constructor(private readonly root: string, paths: readonly string[]) {
+    const toFile = (path: string): ManifestFile => ({
+      path,
+      digest: join(root, path),
+      read: async () => (this.#read.add(path), this.read(path)),
+    });
+    const plain = new ListedFiles(paths.map(toFile));
+    const files = this.files = new ListedFiles(paths.flatMap((path) => {
+      const target = this.#resolveLink(path);
+      if (target === undefined) return plain.file(path)!;
+      return plain.listFiles(target).map((file) => {
+        const linked = path + file.path.slice(target.length);
+        this.#targets.set(linked, file.path);
+        return { ...toFile(linked), ...linked !== path && { linkedAt: path } };
+      });
+    }));
+    const index: SourceFiles = {
+      file: (path) => (this.#named.add(path), files.file(path)),
+      isFolder: (path) => files.isFolder(path),
+      listFiles: (path) => files.listFiles(path),
+    };
+    this.#store = {
+      index: () => Promise.resolve(index),
+      files: (_, path = "") => Promise.resolve(files.listFiles(path)),
+      pathDigest: () => Promise.resolve(""),
+    };
+  }
+
+  /** A file that is deleted, or outside a sparse checkout, is empty. */
+  read(path: string): Buffer {
+    return unlessThrown(Error, () => readFileSync(join(this.root, path))) ?? Buffer.of();
+  }
+
+  /** Returns the files that can affect the render, with the targets of links. Call it once for each reader. */
+  async listInputs({ path, render }: Reader): Promise<string[]> {
+    const read = this.#read = new Set<string>();
+    const named = this.#named = new Set<string>();
+    if (path === undefined) await recordValuesReads(this.#store, ARTIFACT, render.helm);
+    else await recordSourceReads(this.#store, ARTIFACT, path, render);
+    const usesFiles = read.values().some((file) =>
+      /(^|\/)templates\//.test(file) && this.read(file).includes(".Files")
+    );
+    return [...read.union(named)]
+      .filter((file) => this.files.file(file) && (usesFiles || named.has(file) || SOURCE_FILE.test(file)))
+      .flatMap((file) => [file, this.#targets.get(file) ?? file]);
+  }
+
+  isLink(path: string): boolean {
+    return unlessThrown(Error, () => lstatSync(join(this.root, path)).isSymbolicLink()) ?? false;
+  }
+
+  #resolveLink(path: string): string | undefined {
+    if (!this.isLink(path)) return undefined;
+    const resolve = (name: string): string => `/${fromDiskPath(realpathSync(join(this.root, name)))}`;
+    const target = unlessThrown(Error, () => posix.relative(resolve(""), resolve(path)));
+    return target && !target.startsWith("../") ? target : undefined;
+  }
+}
