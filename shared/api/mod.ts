@@ -65,3 +65,4 @@ export * from "./queries/revision.ts";
 export * from "./requests/sync_approval.ts";
 export * from "./buckets.ts";
 export * from "./kinds/plan.ts";
+export * from "./entry_values.ts";

@@ -1,14 +1,18 @@
 /** Implements `convoy bootstrap --from`, which creates a root that follows an Argo CD or Flux repository. @module */
+import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { CHANGE_REASON } from "../../../shared/api/history/mod.ts";
 import {
   type Cluster,
   CLUSTERS,
   type ConvertSettings,
+  getEntryValuesSecret,
   HUB_CLUSTER,
   type Release,
   RELEASES,
   releaseSpec,
+  type Secret,
+  SECRETS,
 } from "../../../shared/api/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
@@ -24,9 +28,11 @@ import { describeClustersElsewhere } from "../../create/existing.ts";
 import { buildSource, type NewObject, toObject } from "../../create/objects.ts";
 import { argocd } from "../../follow/argocd.ts";
 import { type ClusterObjects, normalizePath, normalizeUrl } from "../../follow/entry.ts";
+import { extractEntryValues } from "../../follow/entry_values.ts";
 import { flux } from "../../follow/flux.ts";
 import { formatApplications } from "../../follow/outcome.ts";
 import { REDACTED_FIELDS } from "../../follow/redact.ts";
+import { cloneRepository, readRepository } from "../../follow/repository_files.ts";
 import { EntryPoints, type EntryRequest } from "../../follow/settings.ts";
 import { buildSharedSource, deriveSourceNames, planSource } from "../../follow/source.ts";
 import { connectAsUser, connectToTool, readToolObjects } from "../../follow/tool_cluster.ts";
@@ -145,7 +151,11 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
     flags: options,
     report: io.printError,
   });
-  const settings = entries.buildSettings(source.url, source.branch, source.isDefault);
+  const found = entries.buildSettings(source.url, source.branch, source.isDefault);
+  const { settings, secret } = await splitSettings(found, live, request, namespace, io);
+  const secretChanges = secret
+    ? [planWrite(client, SECRETS, secret, await ignoreNotFound(client.get(SECRETS, secret.metadata)))]
+    : [];
   const root = buildRoot({ ...request, path }, namespace, source.name, settings, io);
   // The patch leaves the fields alone that `convoy switch` writes.
   const stored = existing?.spec.render.convert;
@@ -161,7 +171,7 @@ async function follow(api: ApiConnection, request: Request, options: FromOptions
   );
   io.print(`entry point: ${entries.describe()}`);
   if (options.rbac) await applyAccess(api, buildFollowingAccess(namespace), options, io.print);
-  for (const change of [...source.changes, rootChange]) {
+  for (const change of [...source.changes, ...secretChanges, rootChange]) {
     await change.send(dryRun);
     io.print(`${change.summary}${dryRun ? " (dry run)" : ""}`);
   }
@@ -239,6 +249,29 @@ function warnAboutUnreadable({ unreadable }: ClusterObjects, io: CommandIo): voi
   );
 }
 
+/** Moves the values that the repository lacks from the settings to a Secret. */
+async function splitSettings(
+  found: ConvertSettings,
+  live: ClusterObjects,
+  { name, checkout, remote }: Request,
+  namespace: string,
+  io: CommandIo,
+): Promise<{ settings: ConvertSettings; secret?: Pick<Secret, "apiVersion" | "kind" | "metadata" | "data"> }> {
+  await using stack = new AsyncDisposableStack();
+  const { settings, values } = await extractEntryValues(found, live.objects, async () => {
+    const files = checkout ?? await cloneRepository(stack, remote, found.revisions.find((name) => name !== "HEAD"));
+    if (files) return await readRepository(files, io.clock);
+    io.printError(
+      "warning: git cannot clone the repository, so it is not known which values of the entry point are in it. " +
+        "If an application differs from the cluster, run this command in a checkout",
+    );
+  });
+  const entries = Object.entries(values).map(([key, value]) => [key, Buffer.from(value).toString("base64")]);
+  if (entries.length === 0) return { settings };
+  const metadata = { namespace, name: getEntryValuesSecret(name) };
+  return { settings, secret: { apiVersion: "v1", kind: "Secret", metadata, data: Object.fromEntries(entries) } };
+}
+
 function buildRoot(
   { name, path }: Request,
   namespace: string,
@@ -287,10 +320,16 @@ async function exportObjects(request: Request, options: FromOptions, io: Command
   if (!branch) throw new UsageError("Cannot export without the name of the branch to follow: pass --branch NAME");
   const url = git ?? (secret ? removeCredentials(remote) : toTokenUrl(remote));
   const [, name] = deriveSourceNames(url, branch);
+  // Without a checkout, the default branch is not known. The named one is then the best reading of HEAD.
+  const found = entries.buildSettings(url, branch, branch === (head ?? branch));
+  const { settings, secret: values } = await splitSettings(found, live, request, namespace, io);
+  if (values) {
+    io.printError(`warning: Secret "${values.metadata.name}" has values that are not in Git: encrypt it to commit it`);
+  }
   return serializeManifests([
     ...options.rbac ? buildFollowingAccess(namespace).map(({ object }) => object) : [],
     buildSharedSource({ namespace, name }, { url, branch, secret, hasSubmodules: tool === argocd }),
-    // Without a checkout, the default branch is not known. The named one is then the best reading of HEAD.
-    buildRoot(request, namespace, name, entries.buildSettings(url, branch, branch === (head ?? branch)), io),
+    ...values ? [values] : [],
+    buildRoot(request, namespace, name, settings, io),
   ], "yaml");
 }

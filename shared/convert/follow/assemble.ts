@@ -6,6 +6,7 @@ import { getId } from "../collector.ts";
 import type { OutputObject } from "../conversion.ts";
 import { maskCredentials } from "../credentials.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
+import { addEntryValuesSecret } from "./entry_values.ts";
 import type { Following, Root } from "./following.ts";
 import type { Outcome } from "./outcomes.ts";
 import { type Takeover, Takeovers } from "./takeover.ts";
@@ -49,7 +50,9 @@ export function assemble(following: Following, nameRelease: NameRelease): Assemb
   for (const outcome of outcomes) {
     for (const release of outcome.outputs.filter(isRelease)) {
       const inherited = listSourceNames(release).flatMap((name) => sourceNotes.get(name) ?? []);
-      add(withOrigin(withoutInstructions(release), describeOrigin(root, outcome, inherited)));
+      const converted = withOrigin(withoutInstructions(release), describeOrigin(root, outcome, inherited));
+      addEntryValuesSecret(getReleaseSpec(converted), root.name);
+      add(converted);
     }
   }
   const kept = new Set<Outcome | undefined>();

@@ -1,15 +1,19 @@
 /** Records what became of each of the other tool's objects in one conversion. @module */
 import type { ConvertedFrom, SwitchBlocker } from "../../api/mod.ts";
-import { stringifyJson } from "../../base/json/mod.ts";
+import { type JsonValue, stringifyJson } from "../../base/json/mod.ts";
 import type { Findings } from "../collector.ts";
 import type { Conversion, OutputObject, SecretOrigin } from "../conversion.ts";
 import { REDACTED } from "../credentials.ts";
 import type { Impact } from "../fields.ts";
 import { getObjectKey, type InputObject } from "../objects.ts";
+import { hasUnusableEntryValue } from "./entry_values.ts";
 
 const LACKS_CREDENTIAL =
   `it has ${REDACTED} in place of a credential of the entry point, which the root does not store: ` +
   "move that value to a Secret, or to Git if it is no credential, and run convoy bootstrap again";
+const LACKS_ENTRY_VALUE =
+  "a name, a setting or a template function needs a value of the entry point that the root keeps in a Secret: " +
+  "run convoy bootstrap again, or move that value to Git";
 
 export interface Outcome {
   from: InputObject;
@@ -37,9 +41,12 @@ export class Outcomes implements Findings {
     for (const { path, reason, impact } of [...fields.listDropped(), ...fields.notes, ...notes]) {
       if (impact !== "Minor") differences.push(path ? `${path}: ${reason}` : reason);
     }
-    if (stringifyJson(outputs).includes(REDACTED)) {
-      differences.push(LACKS_CREDENTIAL);
-      blockers.push({ reason: "Unsupported", message: LACKS_CREDENTIAL });
+    const lack = stringifyJson(outputs).includes(REDACTED)
+      ? LACKS_CREDENTIAL
+      : hasUnusableEntryValue(outputs as unknown as JsonValue) && LACKS_ENTRY_VALUE;
+    if (lack) {
+      differences.push(lack);
+      blockers.push({ reason: "Unsupported", message: lack });
     }
     this.all.set(getObjectKey(from.object), { from, outputs, differences, blockers, keptWithout, argocd });
     for (const [name, origin] of secretOrigins) this.secrets.set(name, origin);

@@ -22,6 +22,7 @@ import { type ChartValues, SecretTexts } from "../secrets/secret_texts.ts";
 import { overrideValue, resolveTargetPaths } from "../helm/target_path.ts";
 import { withoutValuesRepository } from "../helm/values_files.ts";
 import { findStaleDependencies, type StaleDependency } from "./stale_dependencies.ts";
+import { resolveEntryValues } from "../secrets/entry_values.ts";
 import { createRedactor } from "../../../masking/mod.ts";
 
 export type RenderSettings = Partial<ReleaseSpec["render"]>;
@@ -132,7 +133,8 @@ export async function prepareRender(
 ): Promise<RenderJob> {
   const secrets = new SecretTexts();
   try {
-    return await createJob(files, folder, settings, context, secrets);
+    const { settings: resolved, variables } = resolveEntryValues(settings, context.variables, secrets);
+    return await createJob(files, folder, resolved, { ...context, ...variables && { variables } }, secrets);
   } catch (error) {
     // Callers handle the subclasses by their type.
     if (!(error instanceof RenderError) || error.constructor !== RenderError) throw error;

@@ -1,0 +1,45 @@
+/** Reads the repository that a root is about to follow, from the user's checkout or from a temporary clone. @module */
+import type { JsonValue } from "../../shared/base/json/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
+import { convertRepository } from "../../shared/convert/follow/convert_repository.ts";
+import { createEngines } from "../../shared/render/pipeline/mod.ts";
+import { Checkout } from "../plan/checkout.ts";
+import { WorkingTree } from "../plan/working_tree.ts";
+import type { Repository } from "./entry_values.ts";
+
+/** Returns undefined if the user's git cannot clone it. @param stack removes the clone */
+export async function cloneRepository(
+  stack: AsyncDisposableStack,
+  url: string,
+  branch: string | undefined,
+): Promise<Checkout | undefined> {
+  const folder = await Deno.makeTempDir({ prefix: "convoy-bootstrap-" });
+  stack.defer(() => Deno.remove(folder, { recursive: true }));
+  const args = ["clone", "--quiet", "--depth=1", ...branch ? [`--branch=${branch}`] : [], "--", url, "."];
+  const clone = new Checkout(folder, new AbortController().signal);
+  return await clone.run(args).then(() => clone, () => undefined);
+}
+
+export async function readRepository(checkout: Checkout, clock: Clock): Promise<Repository> {
+  const paths = await checkout.list(["ls-files", "-z"]);
+  const tree = new WorkingTree(checkout.root, paths);
+  return {
+    findTexts(texts) {
+      const missing = new Set(texts);
+      for (const path of paths.filter((path) => !tree.isLink(path))) {
+        const data = tree.read(path);
+        for (const text of missing) if (data.includes(text)) missing.delete(text);
+      }
+      return Promise.resolve(texts.filter((text) => !missing.has(text)));
+    },
+    async convert(settings) {
+      const engines = createEngines({ workers: 1 });
+      const root = { namespace: "default", name: "root", repository: "root", settings, previous: { objects: [] } };
+      try {
+        return (await convertRepository(root, tree.files, { engines, clock })).objects as unknown as JsonValue[];
+      } finally {
+        engines.close();
+      }
+    },
+  };
+}

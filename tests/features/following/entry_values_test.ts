@@ -1,0 +1,122 @@
+/** The values of an entry point that are not in the repository are used, but not shown. */
+import assert from "node:assert/strict";
+import { CONFIG_MAPS, NAMESPACES, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
+import { runConvoy } from "../../harness/run_convoy.ts";
+import { hasCondition, NS, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
+import { create, installKind, LOCAL } from "../../support/switch/argocd.ts";
+
+const APPLICATIONS = targetResource("argoproj.io", "v1alpha1", "applications", "Application");
+const KUSTOMIZATIONS = targetResource("kustomize.toolkit.fluxcd.io", "v1", "kustomizations", "Kustomization");
+const FLUX_SOURCES = targetResource("source.toolkit.fluxcd.io", "v1", "gitrepositories", "GitRepository");
+const DATABASE = "Server=db;User Id=shop;Password=Winter-2027";
+const PRIVATE = /winter|hunter|dummy/i;
+const CHART = "apiVersion: v2\nname: chart\nversion: 1.0.0";
+
+async function start(namespace: string, kinds: Resource[]) {
+  const stack = new AsyncDisposableStack();
+  const system = stack.use(await startVirtualSystem({ clusters: ["prod"] }));
+  const client = stack.adopt(await system.cluster("prod").client(), (client) => client.close());
+  for (const name of [namespace, "team-blue"]) await create(client, NAMESPACES, { name });
+  for (const kind of kinds) await installKind(client, kind);
+  async function convoy(line: string, code = 0): Promise<string> {
+    const result = await runConvoy(system.ready.kubeconfig!, ...line.split(" "));
+    const output = `${result.out}\n${result.err}`;
+    assert.equal(result.code, code, output);
+    assert.doesNotMatch(output, PRIVATE);
+    return output;
+  }
+  return {
+    system,
+    client,
+    convoy,
+    /** Checks that the applications match the cluster, and that no Release shows a private value. */
+    async bootstrap(tool: string): Promise<Release[]> {
+      const output = await convoy(`bootstrap --from ${tool} --cluster prod --git ${system.repository.url}`);
+      assert.match(output, /match the cluster: (\d) of \1\n/);
+      const { items } = await system.client.list<Release>(RELEASES, { namespace: NS });
+      assert.doesNotMatch(JSON.stringify(items), PRIVATE);
+      return items;
+    },
+    async plan(files: Record<string, string>): Promise<string> {
+      await system.repository.commitToBranch("change", files);
+      return await convoy("plan --ref change -o markdown", 1);
+    },
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
+}
+
+Deno.test("the inline values of Argo CD's entry point reach a child, but neither a spec nor a plan", async () => {
+  await using t = await start("argocd", [APPLICATIONS]);
+  const repoURL = t.system.repository.url;
+  await t.system.repository.commit({
+    "root/Chart.yaml": CHART,
+    "root/templates/web.yaml": `{{ if eq .Values.stage "production" }}
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: "web-{{ .Values.team }}", namespace: argocd}
+spec:
+  project: default
+  destination: {server: "${LOCAL}", namespace: "team-{{ .Values.team }}"}
+  source:
+    repoURL: ${repoURL}
+    path: web
+    helm:
+      valuesObject:
+        data:
+          database: {{ .Values.database | quote }}
+          encoded: {{ .Values.word | b64enc }}
+          embedded: "jdbc:{{ .Values.word }}"
+          lines: {{ .Values.lines | quote }}
+          literal: "\${HOME}"
+{{ end }}`,
+    "web/Chart.yaml": CHART,
+    "web/values.yaml": "data: {image: one}",
+    "web/templates/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\ndata: {{ toJson .Values.data }}",
+  });
+  const lines = 'dummy: "a"\n  # dummy-b\n';
+  const helm = {
+    values: `database: "${DATABASE}"\nstage: production\nteam: blue\nlines: ${JSON.stringify(lines)}`,
+    parameters: [{ name: "word", value: "hunter" }],
+  };
+  const metadata = { namespace: "argocd", name: "root" };
+  const spec = { project: "default", source: { repoURL, path: "root", helm }, destination: { server: LOCAL } };
+  await create(t.client, APPLICATIONS, metadata, { spec });
+  const data = { database: DATABASE, encoded: btoa("hunter"), embedded: "jdbc:hunter", lines, literal: "${HOME}" };
+  await create(t.client, CONFIG_MAPS, { namespace: "team-blue", name: "web" }, { data: { ...data, image: "one" } });
+
+  const child = (await t.bootstrap("argocd")).find(({ spec }) => spec.convertedFrom?.name === "web-blue")!;
+  assert.equal(child.spec.render.targetNamespace, "team-blue");
+  assert.equal(child.spec.convertedFrom!.blockers, undefined);
+  assert.match(await t.plan({ "web/values.yaml": "data: {image: two}" }), /team-blue[^]*\+ +image: two/);
+
+  // The next run updates the Secret, which the child reads.
+  const body = { spec: { source: { helm: { parameters: [{ name: "word", value: "hunter-2" }] } } } };
+  await t.client.patch<KubeObject>(APPLICATIONS, metadata, { type: "merge", body });
+  await t.convoy(`bootstrap --from argocd --cluster prod --git ${repoURL} --no-wait`);
+  await t.system.until(child.metadata.name, (release) => hasCondition(release, "InSync", "False"), "the difference");
+});
+
+Deno.test("the variables and patches of Flux's entry point are used, but not shown", async () => {
+  await using t = await start("flux-system", [KUSTOMIZATIONS, FLUX_SOURCES]);
+  const metadata = { namespace: "flux-system", name: "flux-system" };
+  const manifest = (image: string) =>
+    `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web, namespace: team-blue}\ndata: {a: "\${DB}", image: ${image}}`;
+  await t.system.repository.commit({ "prod/web.yaml": manifest("one") });
+  await create(t.client, FLUX_SOURCES, metadata, { spec: { url: t.system.repository.url, ref: { branch: "main" } } });
+  const patch = JSON.stringify([{ op: "add", path: "/data/b", value: "dummy: #1" }]);
+  await create(t.client, KUSTOMIZATIONS, metadata, {
+    spec: {
+      path: "./prod",
+      prune: true,
+      sourceRef: { kind: "GitRepository", name: "flux-system" },
+      postBuild: { substitute: { DB: DATABASE } },
+      patches: [{ target: { kind: "ConfigMap" }, patch }],
+    },
+  });
+  const data = { a: DATABASE, b: "dummy: #1", image: "one" };
+  await create(t.client, CONFIG_MAPS, { namespace: "team-blue", name: "web" }, { data });
+  await t.bootstrap("flux");
+  assert.match(await t.plan({ "prod/web.yaml": manifest("two") }), /\+ +image: two/);
+});
