@@ -64,19 +64,37 @@ testRelease("the password stays if its workload was removed long before", databa
   assert.deepEqual([await listSecrets(app), await readPassword(app)], ["db", password]);
 });
 
-testRelease("the password of a Render of an earlier version of Convoy stays", databaseChart(RANDOM), async (app) => {
+/** Installs the chart, and removes from its Render what version 0.5.0 has not recorded. */
+async function installWithoutRecords(app: Application): Promise<string> {
   const { convoy } = app.fleet;
   const password = await install(app);
   for (const { metadata } of (await convoy.client.list<Render>(RENDERS, { namespace })).items) {
-    const annotations = { "convoy.kumodo.io/cluster-values": "[]", "convoy.kumodo.io/generated-secrets": null };
+    const annotations = {
+      "convoy.kumodo.io/cluster-values": "[]",
+      "convoy.kumodo.io/generated-secrets": null,
+      "convoy.kumodo.io/values-digest": null,
+    };
     await convoy.client.patch(RENDERS, metadata, { type: "merge", body: { metadata: { annotations } } });
   }
   convoy.killProcess("manager");
   convoy.startProcess("manager");
+  return password;
+}
+
+testRelease("the password of a Render of an earlier version of Convoy stays", databaseChart(RANDOM), async (app) => {
+  const password = await installWithoutRecords(app);
   await deployWith(app, "2", "noDatabase");
   assert.equal(await readPassword(app, "session"), undefined);
   await app.deploy("3");
   assert.equal(await readPassword(app), password);
+});
+
+testBoth("the first upgrade of such a Render keeps the password and the Pods", databaseChart(RANDOM), async (app) => {
+  const before = [await installWithoutRecords(app), (await readDatabase(app))!.spec];
+  await app.deploy("2");
+  assert.deepEqual([await readPassword(app), (await readDatabase(app))!.spec], before);
+  await app.rollBack("1");
+  assert.deepEqual([await readPassword(app), (await readDatabase(app))!.spec], before);
 });
 
 testRelease("a chart of a kustomization keeps its password", {
