@@ -101,7 +101,7 @@ function addEventHandlers(
     const owners = findOwningSets(sets, release);
     enqueueAll(owners);
     // A deleted set is enqueued so that the data which it pinned is deleted with its last Release.
-    const key = owners.length === 0 && release.spec.pinnedInputs?.references && owningSetKey(release);
+    const key = owners.length === 0 && owningSetKey(release);
     if (key) enqueue.addAfter(key, CLEANUP_DELAY_MS);
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };

@@ -8,6 +8,7 @@ import {
   type GitRepository,
   type GrantLister,
   listSourceUses,
+  ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   type ReleaseSet,
   sourceObjectKey,
@@ -82,8 +83,22 @@ export function listSnapshots(repositories: Informer<GitRepository>, set: Releas
   ];
 }
 
+/** Lists the snapshots that a deleted set has left. Those in its own namespace count once it has no Release left. */
+export function listAbandonedSnapshots(
+  { repositories, releases }: { repositories: Informer<GitRepository>; releases: Informer<Release> },
+  setKey: string,
+): GitRepository[] {
+  const [namespace, name = ""] = setKey.split("/");
+  const label = `${namespace}/${setLabel(name)}`;
+  const own = releases.byIndex(BY_SET, label).length > 0 ? [] : repositories.byIndex(BY_LABEL, label);
+  return [
+    ...own.filter(({ metadata }) => metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]),
+    ...listSharedSnapshots(repositories, setKey),
+  ];
+}
+
 /** Lists a set's snapshots in other namespaces. */
-export function listSharedSnapshots(repositories: Informer<GitRepository>, setKey: string): GitRepository[] {
+function listSharedSnapshots(repositories: Informer<GitRepository>, setKey: string): GitRepository[] {
   return repositories.byIndex(BY_OWNER, setKey);
 }
 

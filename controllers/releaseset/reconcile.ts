@@ -7,7 +7,7 @@ import { haveRelisted, RELIST_POLL_MS } from "../common/mod.ts";
 import { decide, type Decision } from "./decide.ts";
 import type { SetDeps } from "./deps.ts";
 import { execute } from "./execute.ts";
-import { listSharedSnapshots, listSnapshots } from "./indexes.ts";
+import { listAbandonedSnapshots, listSnapshots } from "./indexes.ts";
 import { load, type Pass, SetCaches } from "./load.ts";
 import { StepCycles } from "./observe/step_cycles.ts";
 import { report, writeStatus } from "./report.ts";
@@ -91,12 +91,12 @@ export class ReleaseSetReconciler {
     return { after };
   }
 
-  /** Releases outlive their set, so that deleting a set never removes workloads from the clusters. */
+  /** Deleting a set leaves its Releases. Only a parent that prunes the set deletes them too. */
   async #forget(key: string, signal: AbortSignal): Promise<Action> {
-    const { client, checks, repositories } = this.deps;
+    const { client, checks } = this.deps;
     this.#caches.forget(key);
     checks.forget(key);
-    await deleteAbandonedSnapshots(client, key, listSharedSnapshots(repositories, key), signal);
+    await deleteAbandonedSnapshots(client, key, listAbandonedSnapshots(this.deps, key), signal);
     await deleteAbandonedReferences(client, key, signal);
     return { await: "change" };
   }

@@ -2,6 +2,7 @@ import { describeImages } from "../../../shared/api/state/mod.ts";
 import { type Command, Option } from "commander";
 import {
   activeRender,
+  describeSetRemoval,
   getSourceRef,
   GIT_REPOSITORIES,
   isRenderName,
@@ -79,7 +80,7 @@ export function addSync(program: Command, io: CommandIo): void {
     )
     .option(
       "--confirm-prune",
-      "confirm a prune that exceeds spec.maxPrune or spec.hub.maxDelete, deleting the objects and their data (PruneBlocked)",
+      "confirm a prune that removes a ReleaseSet or exceeds spec.maxPrune or spec.hub.maxDelete, deleting the objects and their data (PruneBlocked)",
     )
     .option("--prune-held", "delete the removed objects that another Release may take over, and their data")
     .addOption(
@@ -151,6 +152,9 @@ export function addSync(program: Command, io: CommandIo): void {
               io.printError,
             );
             for (const warning of warningsFor(requested, revision)) io.printError(`warning: ${prefix}${warning}`);
+            for (const set of options.confirmPrune && requested.status?.unconfirmedSets || []) {
+              io.printError(`note: ${prefix}${describeSetRemoval(set)}`);
+            }
             if (options.dryRun && format === "name") await printRequestPreview(api, requested, io);
             if (options.dryRun && pendingFetchRequest(requested)) {
               io.printError(`warning: ${prefix}a dry run fetches nothing, so a sync may find a newer revision`);

@@ -227,6 +227,7 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
     owner: keyOf(release),
     base: merged === undefined ? undefined : before,
     merged,
+    ...prediction.orphanedReleases?.has(id) && { keepsObjects: true },
     holds: [...new Set([...inheritedHolds, ...own])].sort(),
   };
 }

@@ -6,7 +6,7 @@ import { isPlaceholder } from "../predict/converted.ts";
 import type { Prediction } from "../predict/types.ts";
 import { getSubjectRelease, PlanLimitError, type PlanLimits, type Subject } from "./types.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
-import { explainDeletion, type UnformattedDiff } from "../../../shared/release/diff/mod.ts";
+import type { UnformattedDiff } from "../../../shared/release/diff/mod.ts";
 
 interface SharedDiff {
   /** The key of the Release whose context lines it has. */
@@ -53,7 +53,7 @@ export class ReportBuilder {
   addRelease(subject: Subject, exists: boolean, prediction: Partial<Prediction>): void {
     const { metadata: { namespace = "", name, labels }, spec } = getSubjectRelease(subject);
     const { charts = [], holds = [], notChecked = [], renderRef } = prediction;
-    const consequences = [subject.consequence ?? [], prediction.consequences ?? []].flat().map(explainDeletion);
+    const consequences = [subject.consequence ?? [], prediction.consequences ?? []].flat();
     const removal = isPlaceholder(getSubjectRelease(subject)) ? "Update" : "Uninstall";
     const action = !subject.merged ? removal : exists ? "Update" : "Install";
     const isListed = prediction.isChanged || action !== "Update" || subject.consequence !== undefined;

@@ -45,7 +45,7 @@ export class SubjectSelector {
       view.objects<Release>("live", "Release").values(),
       ({ metadata }) => `${metadata.namespace}/${metadata.labels?.[RELEASE_SET] ?? ""}`,
     );
-    // The Releases of a deleted set stay as they are.
+    // The parent of a removed set decides about its Releases.
     for (const [key, set] of view.objects<ReleaseSet>("merged", "ReleaseSet")) {
       const { namespace, name, deletionTimestamp } = set.metadata;
       if (deletionTimestamp) continue;
@@ -82,7 +82,8 @@ export class SubjectSelector {
       readsChangedRepository(this.ctx.change, merged!);
     if (!isTouched) return undefined;
     const inputs = [base, merged, obstacle?.message, consequence?.message, ...subject.holds, ...lifted, ...edits];
-    const isKept = !merged && base?.spec.convertedFrom?.keptWithout && isKeptByTool(base, listRemaining(view, key));
+    const isKept = !merged && base && (view.findEdit("Release", key)?.keepsObjects ||
+      (base.spec.convertedFrom?.keptWithout && isKeptByTool(base, listRemaining(view, key))));
     return this.#subjects.get(key, [...inputs, isKept], () => ({
       ...subject,
       ...isKept && { base: { ...base, spec: { ...base.spec, deletionPolicy: "Orphan" } } },

@@ -60,6 +60,8 @@ export interface Edit extends Record<PlanSide, Unstructured | null | undefined> 
   owner: string;
   /** The key of another Release that owns the object now. The edit counts only if that Release gives it up. */
   takenFrom?: string | undefined;
+  /** Whether it deletes a Release without uninstalling it. */
+  keepsObjects?: true;
   /** What the edit waits for. */
   holds: string[];
 }

@@ -96,6 +96,8 @@ export interface Prediction {
   isRolloutHeld?: boolean;
   /** The IDs of the manifests that a parent withholds, and of those that wait for them. */
   heldObjects?: ReadonlySet<string>;
+  /** The IDs of the Releases that a parent deletes without uninstalling them. */
+  orphanedReleases?: Set<string>;
   charts?: ChangedVersion[];
   diff?: UnformattedDiff | undefined;
   renderRef?: string | undefined;

@@ -1,4 +1,5 @@
 /** Cached progress of pruning and deletion. @module */
+import type { SetRemoval } from "../../../shared/api/mod.ts";
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import type { Blocked } from "../../../shared/release/common/mod.ts";
 
@@ -30,6 +31,7 @@ export interface PruneResult {
   /** See `status.deferredPrune`. */
   deferred?: string | undefined;
   heldBy?: string[] | undefined;
+  unconfirmedSets?: SetRemoval[] | undefined;
   /** Set if nothing can be deleted until a user confirms the prune or changes the source. */
   blocked?: Blocked | undefined;
   /** Requeue delay in ms. */

@@ -31,6 +31,7 @@ import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../../shared/hub/source_use/mod.ts";
 import { createManifestFinder, loadStoredObjects } from "../../../shared/hub/mod.ts";
 import { findNewOwners } from "../../../shared/release/changes/handover.ts";
+import { isRemovedWithSet } from "../../../shared/release/changes/removed_sets.ts";
 import { locateEntry } from "../../../shared/release/changes/live.ts";
 
 export type HandoverContext = Uses<"release" | "client" | "peers" | "target" | "events" | "signal">;
@@ -128,7 +129,8 @@ export async function awaitPendingHandovers(
   await forEachLimit(conflicts, async ({ item, owner }) => {
     const other = others.get(owner) ?? await findGivingParent(ctx, owner, item);
     const isTemporary = other
-      ? peers.awaitsPrune(other.release) || await willHandOverEarly(ctx, item, other) ||
+      ? peers.awaitsPrune(other.release) || await isRemovedWithSet(ctx, other.release) ||
+        await willHandOverEarly(ctx, item, other) ||
         willHandOver(item.id, other, peers.sourceOverlap(release, other.release), rendered)
       : await hasLeftOwner(ctx, item, owner);
     if (!isTemporary) return;

@@ -27,6 +27,7 @@ import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { handOver } from "./handover.ts";
 import { findContent, type RemoveContext, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
 import { orphanChildren, orphanEntries, removeEntries } from "./remove.ts";
+import { deleteSets } from "./removed_sets.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
 import {
@@ -51,7 +52,18 @@ const MIN_POLL_MS = 500;
 
 export type PruneContext =
   & RemoveContext
-  & Uses<"events" | "status" | "now" | "rendered" | "objects" | "artifacts" | "metrics" | "pruneCache" | "inventory">;
+  & Uses<
+    | "events"
+    | "status"
+    | "now"
+    | "rendered"
+    | "objects"
+    | "artifacts"
+    | "metrics"
+    | "pruneCache"
+    | "inventory"
+    | "writer"
+  >;
 
 /**
  * Deletes the stale objects, or orphans them with `spec.prune: false`. Call only when `nextStep` asks for it.
@@ -166,11 +178,15 @@ async function pruneEntries(
     isRollback: isRollingBack(ctx),
   };
   const limit = await checkPruneLimit(ctx, changes, options, entries);
-  const harmless = entries.filter((entry) => keepsObjects(changes.get(entry)));
+  const deletedSets = !limit && await deleteSets(ctx, changes, options);
+  if (deletedSets) return deletedSets;
+  const orphans = entries.filter((entry) => keepsObjects(changes.get(entry)));
+  const unlimited = entries.filter((entry) => entry.removedSet || keepsObjects(changes.get(entry)));
+  const hold = limit && { blocked: limit.blocked, unconfirmedSets: limit.unconfirmedSets };
   const waits = describeWaits(limit?.changes ?? new Map());
-  if (limit && harmless.length === 0) return { removed: new Set(), ...waits, blocked: limit.blocked };
-  await orphanChildren(ctx, harmless);
-  const { done, orphaned, pending, held, failed } = await removeEntries(ctx, limit ? harmless : entries, options);
+  if (limit && unlimited.length === 0) return { removed: new Set(), ...waits, ...hold };
+  await orphanChildren(ctx, orphans);
+  const { done, orphaned, pending, held, failed } = await removeEntries(ctx, limit ? unlimited : entries, options);
   const deleted = done.filter((entry) => !orphaned.has(entry)).map(formatObjectRef);
   objectCounter(metrics).inc({ result: "pruned" }, deleted.length);
   if (deleted.length > 0) {
@@ -192,7 +208,7 @@ async function pruneEntries(
     removed: new Set(done.map(entryId)),
     pending: [...pending, ...waits.pending],
     held: [...held, ...waits.held],
-    ...limit && { blocked: limit.blocked },
+    ...hold,
     requeueAfter,
   };
 }

@@ -1,5 +1,5 @@
 /** Executes the steps that {@link ./plan.ts nextStep} returns until there is something to wait for. @module */
-import { GROUP, type InventoryEntry, isReleaseSet, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { GROUP, type InventoryEntry, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { entryId, entryKey, formatObjectRef, hookId } from "../../../shared/status/inventory/mod.ts";
 import { isRejected } from "../apply/apply.ts";
 import { recheckHealth } from "../apply/recheck_health.ts";
@@ -15,6 +15,7 @@ import { startHooks } from "../hooks/start.ts";
 import { pruneBlockers } from "../prune/blockers/prune_blockers.ts";
 import { awaitPendingHandovers, dropEntries } from "../prune/handover.ts";
 import { prune, type StaleObjects } from "../prune/prune.ts";
+import { pruneSetsEarly } from "../prune/removed_sets.ts";
 import { findPruneBystanders } from "./bystanders.ts";
 import { nextStep, type ObjectState, type RolloutState, type Step } from "./plan.ts";
 import { discountRepair, findUnusableHealth } from "./usable_health.ts";
@@ -61,7 +62,6 @@ export async function executePlan(
   // The applications of a following root do not wait for each other, as under the other tool.
   const isFollowing = ctx.release.spec.render.convert !== undefined;
   const pruning = {
-    prunesOnlySets: stale.entries.every(isReleaseSet),
     prunesDespiteRefusals: isFollowing,
     isBystander: findPruneBystanders(ctx, stale.entries),
   };
@@ -90,6 +90,9 @@ export async function executePlan(
       await dropEntries(ctx, pruned.removed);
     } else {
       if (next.do === "wait" && next.for !== "hooks") {
+        if (next.for === "health" && !unconfirmed && next.objects.some((o) => o.group === GROUP)) {
+          pruned ??= await pruneSetsEarly(ctx, items, stale);
+        }
         // A renamed child needs its predecessor to be deleted, also while another manifest holds the wave.
         const children = state.objects.filter((o) => o.group === GROUP && o.sent === "accepted" && !o.isHealthy);
         const awaited = [...next.objects, ...next.for === "objects" ? children : []];

@@ -47,7 +47,7 @@ export async function reconcileRollout(
   ctx: RolloutContext,
   desired: DesiredState,
   withheld: Withheld,
-): Promise<RolloutResult | Blocked> {
+): Promise<RolloutResult & Pick<PruneResult, "unconfirmedSets"> | Blocked> {
   const { release, status, now, applyCache: cache, rendered: { renderRef, revision } } = ctx;
   const { items, objects, plan, inputs, source } = desired;
   const isRetryDue = selectObjects(ctx, desired);
@@ -138,7 +138,7 @@ export async function reconcileRollout(
     await runFailureHooks(withHooks, (batch) => startHooksInNamespaces(withHooks, items, batch));
     result.awaitsFailureHooks = nextHookStep("OnFailure", hookStates(withHooks))?.do === "wait";
   }
-  return result;
+  return { ...result, unconfirmedSets: pruned?.unconfirmedSets };
 }
 
 /** Returns the commit after which the rollout is named. Later commits with the same objects are not at fault. */

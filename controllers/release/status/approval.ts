@@ -1,4 +1,4 @@
-/** Tracks which Render a sync request approves. See docs/reference/manual-sync.md. @module */
+/** Tracks what a sync request approves. See docs/reference/manual-sync.md. @module */
 import { haveSameImages, haveSameRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
@@ -16,6 +16,8 @@ export function spendApproval({ status }: StatusBuilder): void {
 export function recordApproval(builder: StatusBuilder, outcome: Outcome): void {
   const { blocked, sourceRender, approvalCandidate: candidate } = outcome;
   const { release, status } = builder;
+  // A confirmation covers only the sets that the Applied condition of this reconcile lists.
+  status.unconfirmedSets = outcome.rollout?.unconfirmedSets;
   if (!blocked || release.spec.observeOnly || reasonHas(blocked.reason, "endsApproval")) return spendApproval(builder);
   const { next, approval } = status;
   if (approval?.revision === undefined) return;

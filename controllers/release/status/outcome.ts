@@ -3,6 +3,7 @@ import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import type { Blocked } from "../../../shared/release/common/mod.ts";
 import type { Attempt } from "../desired/select_render.ts";
 import type { ActionProgress } from "../lifecycle/progress.ts";
+import type { PruneResult } from "../caches/prune_cache.ts";
 import type { RolloutResult } from "../rollout/result.ts";
 
 /** At least one of `blocked`, `rollout` and `checkpoint` is set. */
@@ -11,7 +12,7 @@ export interface Outcome extends Attempt {
   blocked?: Blocked | undefined;
   /** The result of `recordStart`, if an apply was started or continued. */
   started?: ReleaseStatus;
-  rollout?: RolloutResult;
+  rollout?: RolloutResult & Pick<PruneResult, "unconfirmedSets">;
   retirement?: "InProgress" | "Done";
   action?: ActionProgress | undefined;
   /** Set while the steps are still running: what they are about to do. */

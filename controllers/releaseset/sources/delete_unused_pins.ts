@@ -9,7 +9,8 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
-import { ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { setLabel } from "../../../shared/hub/mod.ts";
+import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { inParallel } from "../../../shared/base/runtime/mod.ts";
 import type { SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
 import { listMembers, listRepositoryReleases, listSnapshots } from "../indexes.ts";
@@ -51,9 +52,8 @@ function listReferences(releases: Iterable<Release>): Set<string> {
 }
 
 /**
- * Deletes the Git snapshots that a deleted set has left in other namespaces, where the set's user may lack the
- * permission to delete them.
- * Deletes those that no Release references. Reads from the API server, because a cache may lag after a restore.
+ * Deletes the Git snapshots that a deleted set has left, and that no Release references.
+ * Reads from the API server, because a cache may lag after a restore.
  */
 export async function deleteAbandonedSnapshots(
   client: KubeClient,
@@ -62,7 +62,10 @@ export async function deleteAbandonedSnapshots(
   signal: AbortSignal,
 ): Promise<void> {
   const [namespace = "", name = ""] = setKey.split("/");
-  if (snapshots.length === 0 || await ignoreNotFound(client.get(RELEASE_SETS, { namespace, name }, { signal }))) return;
+  if (snapshots.length === 0) return;
+  // The key can come from the label of a Release, which truncates a long name.
+  const sets = await client.list(RELEASE_SETS, { namespace, signal });
+  if (sets.items.some(({ metadata }) => setLabel(metadata.name) === setLabel(name))) return;
   const { items } = await client.list<Release>(RELEASES, { namespace, signal });
   const referenced = new Set(items.flatMap(listSourceUses).map(sourceObjectKey));
   for (const snapshot of snapshots) {

@@ -5,4 +5,4 @@ export { isObserved, monitoredEntries } from "../queries/monitored_entries.ts";
 export * from "../resources.ts";
 export { HUB_CLUSTER, isHubOnly } from "../hub_cluster.ts";
 export { getPullRequests, PULL_REQUESTS_LISTED } from "../queries/pull_requests.ts";
-export { explainDeletedSets, isReleaseSet } from "../queries/deleted_sets.ts";
+export { describeSetRemoval } from "../queries/deleted_sets.ts";

@@ -83,6 +83,10 @@ const entry = z.object({
   stale: z.boolean().optional().describe(
     "Whether the object was removed from the render. It awaits pruning, or is protected from it.",
   ),
+  removedSet: z.string().optional().describe(
+    "For a Release that a parent prunes without having applied it, the name of the removed ReleaseSet that it belonged to.",
+  ),
+  keepsObjects: z.boolean().optional().describe("Whether the objects of such a Release stay on their cluster."),
   state: z.enum(healthStates).optional().describe("Health of the object."),
   message: z.string().optional().describe("Explanation of the health state."),
   cause: z.string().optional().describe("Why the Pods of an unhealthy workload are failing. The message includes it."),

@@ -230,6 +230,12 @@ export const releaseStatus = z.object({
   heldBy: atomicList(z.string()).optional().describe(
     "The first 10 Releases and ReleaseSets that those objects wait for, as KIND NAMESPACE/NAME.",
   ),
+  unconfirmedSets: atomicList(z.object({
+    set: z.string().describe("The ReleaseSet, as NAMESPACE/NAME."),
+    uninstalled: int(0).describe("Number of its Releases that are uninstalled."),
+    releases: atomicList(z.string()).describe("The first 20 of them."),
+    orphaned: int(0).describe("Number of its Releases that are deleted, and whose objects stay."),
+  })).optional().describe("The removed ReleaseSets whose Releases a confirmation of the blocked prune deletes."),
   degradedBeforeRollout: atomicList(z.string()).optional().describe(
     "Objects that were already degraded and that this rollout has not changed. They fail it only at its timeout.",
   ),

@@ -1,29 +1,20 @@
-/** Says what the deletion of a ReleaseSet leaves behind, for plans, prune confirmations and the web UI. @module */
-import { RELEASE_SET } from "../metadata_keys.ts";
+/** Describes the removal of a ReleaseSet from its parent, for plans, prune confirmations and the web UI. @module */
+import { formatCount, formatNames } from "../../base/format/mod.ts";
+import type { ReleaseStatus } from "../kinds/release_status.ts";
 import { GROUP, RELEASE_SETS } from "../resources.ts";
 
-/** The label of a set with a longer name has a digest. */
-const MAX_LABEL = 63;
+export type SetRemoval = NonNullable<ReleaseStatus["unconfirmedSets"]>[number];
 
-interface DeletedObject {
-  group?: string | undefined;
-  kind: string;
-  namespace?: string | undefined;
-  name: string;
-}
-
-export function isReleaseSet({ group, kind }: DeletedObject): boolean {
+export function isReleaseSet({ group, kind }: { group?: string | undefined; kind: string }): boolean {
   return group === GROUP && kind === RELEASE_SETS.kind;
 }
 
-/** Returns undefined if none of the objects is a ReleaseSet. */
-export function explainDeletedSets(objects: readonly DeletedObject[]): string | undefined {
-  const [set, ...others] = objects.filter(isReleaseSet);
-  if (!set) return undefined;
-  const label = others.length === 0 && set.name.length <= MAX_LABEL ? set.name : "NAME";
-  const namespace = set.namespace && others.every(({ namespace }) => namespace === set.namespace)
-    ? ` -n ${set.namespace}`
-    : "";
-  return "The Releases of a deleted ReleaseSet stay, and their applications keep running. To uninstall them " +
-    `afterwards, run "convoy delete${namespace} -l ${RELEASE_SET}=${label}"`;
+/** Returns a sentence without its period. */
+export function describeSetRemoval({ set, releases, uninstalled, orphaned }: SetRemoval): string {
+  const effects = [
+    orphaned > 0 && `deletes ${formatCount(orphaned, "Release")} whose objects stay`,
+    uninstalled > 0 &&
+    `uninstalls ${formatCount(uninstalled, "Release")}: ${formatNames(releases, releases.length, uninstalled)}`,
+  ];
+  return `Removing ReleaseSet ${set} ${effects.filter(Boolean).join(", and ")}`;
 }

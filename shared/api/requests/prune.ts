@@ -17,24 +17,32 @@ export function pruneToken({ renders }: Pick<ReleaseStatus, "renders">): string 
 export const PRUNE_REQUESTS = ["confirm", "held"] as const;
 export type PruneRequest = typeof PRUNE_REQUESTS[number];
 
-function formatRequest(status: ReleaseStatus, request: PruneRequest): string {
-  return `${pruneToken(status)}${request === "held" ? " held" : ""}`;
+/** The confirmation to delete the Releases of the removed ReleaseSet `NAMESPACE/NAME`. */
+type SetRequest = `set ${string}`;
+
+function formatRequest(status: ReleaseStatus, request: PruneRequest | SetRequest): string {
+  return `${pruneToken(status)}${request === "confirm" ? "" : ` ${request}`}`;
 }
 
 /** Whether a user has made the request for the current rollout. */
 export function hasPruneRequest(
   { metadata }: Pick<Release, "metadata">,
   status: ReleaseStatus,
-  request: PruneRequest,
+  request: PruneRequest | SetRequest,
 ): boolean {
   const listed = metadata.annotations?.[PRUNE_CONFIRMED]?.split(",") ?? [];
   return pruneToken(status) !== undefined && listed.includes(formatRequest(status, request));
 }
 
-/** Returns the new value of {@link PRUNE_CONFIRMED}. */
+/** Returns the new value of {@link PRUNE_CONFIRMED}. A confirmation covers only the sets that the status lists. */
 export function addPruneRequest(release: Release, request: PruneRequest): string {
   const { status = {} } = release;
-  return PRUNE_REQUESTS.filter((one) => one === request || hasPruneRequest(release, status, one)).map((one) =>
-    formatRequest(status, one)
-  ).join();
+  const listed = release.metadata.annotations?.[PRUNE_CONFIRMED]?.split(",") ?? [];
+  const sets = request === "confirm" ? status.unconfirmedSets ?? [] : [];
+  const requests = new Set([
+    ...listed.filter((one) => one.startsWith(formatRequest(status, "confirm"))),
+    formatRequest(status, request),
+    ...sets.map(({ set }) => formatRequest(status, `set ${set}`)),
+  ]);
+  return [...requests].sort().join();
 }

@@ -6,9 +6,20 @@ import { isOrphaned } from "../common/mod.ts";
 
 const MAX_HOLDERS = 10;
 
+/** The Releases that are deleted with a removed ReleaseSet. It is unset for any other object, and once the set is gone. */
+interface WithMembers {
+  members?: readonly SetMember[] | undefined;
+}
+
+export interface SetMember {
+  /** What the parent adds to its inventory to prune the Release. */
+  entry: ManagedEntry;
+  release: Release;
+}
+
 export type ObjectChange =
   /** With `keepsObjects`, it is a Release whose own objects stay on their cluster. */
-  | { action: "Delete"; keepsObjects?: true }
+  | { action: "Delete"; keepsObjects?: true } & WithMembers
   /** The object stays, and no Release manages it any longer. */
   | { action: "Keep"; reason: "PruneDisabled" | "Orphan" | "InHub" | "Protected"; message: string }
   | { action: "HandOver"; to: string }
@@ -24,7 +35,7 @@ export type ObjectChange =
     heldBy?: string;
     /** Whether a user can release the object. */
     isDoubt?: boolean;
-  }
+  } & WithMembers
   | { action: "Unknown"; message: string };
 
 export type ChangeSet = Map<ManagedEntry, ObjectChange>;
@@ -38,6 +49,10 @@ export function toDoubt({ metadata: { namespace, name } }: Release, heldBy: stri
 
 export function keepsObjects(change: ObjectChange | undefined): boolean {
   return change?.action === "Delete" && change.keepsObjects === true;
+}
+
+export function getMembers(change: ObjectChange | undefined): readonly SetMember[] | undefined {
+  return change?.action === "Delete" || change?.action === "Wait" ? change.members : undefined;
 }
 
 /** Returns the value for `status.heldBy`. */

@@ -1,6 +1,5 @@
 /** Implements `spec.hub.maxDelete`, which keeps one commit from uninstalling the Releases that a Release manages. @module */
 import {
-  explainDeletedSets,
   goesToHub,
   GROUP,
   hasPruneRequest,
@@ -39,13 +38,13 @@ export function isFleetObject(release: Release, { group = "", kind }: EntryKey):
   return goesToHub(release, group) && FLEET_KINDS.has(`${group}/${kind}`);
 }
 
-/** Omits the applications that another tool deploys, whose removal deletes nothing on a cluster. It reads the live specs. */
+/** Omits the sets that observe and the applications that another tool deploys, whose removal deletes nothing on a cluster. It reads the live specs. */
 export async function omitObserving<T extends EntryKey>(
-  { release, client }: Uses<"release" | "client">,
+  { client }: Uses<"client">,
   entries: readonly T[],
 ): Promise<T[]> {
   const isObserving = await mapLimit(entries, async (entry) => {
-    if (isReleaseSet(entry) && release.spec.render.convert) {
+    if (isReleaseSet(entry)) {
       return (await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, entry)))?.spec.template.spec.observeOnly === true;
     }
     const child = entry.kind === "Release" ? await ifReadable(client.get<Release>(RELEASES, entry)) : undefined;
@@ -68,14 +67,11 @@ export function checkFleetLimit(
   const total = before.filter((key) => isFleetObject(release, key)).length;
   if (!isOverLimit(affected.length, total, max) || isConfirmed(release, status)) return undefined;
   const names = formatAffected(affected);
-  const sets = affected.filter((key) => !key.effect && isReleaseSet(key));
-  const risk = sets.length < affected.length ? ", which can uninstall their applications" : "";
-  const kept = sets.length > 0 ? `. ${explainDeletedSets(sets)}` : "";
   return new Blocked(
     "PruneBlocked",
     `${rendered.revision} would ${change} ${formatCount(affected.length, "object")} in the hub, more than ` +
       `spec.hub.maxDelete: ${max} allows: ${names}. Restore them in the source, or ` +
-      `run "convoy sync ${release.metadata.name} --confirm-prune" to proceed${risk}${kept}`,
+      `run "convoy sync ${release.metadata.name} --confirm-prune" to proceed, which can uninstall their applications`,
   );
 }
 

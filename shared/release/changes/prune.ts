@@ -1,5 +1,5 @@
 /** Decides what happens to the objects that were removed from a Render. @module */
-import { hasPruneRequest, RELEASE_SET } from "../../api/mod.ts";
+import { describeSetRemoval, hasPruneRequest, RELEASE_SET, type SetRemoval } from "../../api/mod.ts";
 import { removeHashSuffix } from "../../render/inputs/mod.ts";
 import { loadLastManifests, sha256 } from "../../hub/mod.ts";
 import { waitForEarlierSteps } from "./earlier_steps.ts";
@@ -24,6 +24,7 @@ import { decideHandovers } from "./handover.ts";
 import { waitForUnfinishedSets } from "./unfinished_sets.ts";
 import type { HandoverInputs } from "./unrendered.ts";
 import { decideConvertedChildren } from "./converted_children.ts";
+import { decideRemovedSets, listUnconfirmedSets } from "./removed_sets.ts";
 import { waitForObservers } from "./observers.ts";
 import { waitForPausedChildren } from "./paused_children.ts";
 
@@ -86,28 +87,65 @@ export async function decidePrune(
   // A Namespace or a CRD waits with its contents.
   const decide = (entry: ManagedEntry): ObjectChange | undefined =>
     handovers.get(entry) ?? handovers.get(findContent(entry, waiting)!);
-  return new Map(stale.map((entry) => [entry, decide(entry) ?? { action: "Delete" }]));
+  return await decideRemovedSets(ctx, new Map(stale.map((entry) => [entry, decide(entry) ?? { action: "Delete" }])));
 }
 
 function isUndecided(change: ObjectChange | undefined): boolean {
   return !change || (change.action === "Wait" && change.reason === "NotReadYet");
 }
 
+export interface PruneLimit {
+  /** Set if the prune needs a confirmation. */
+  blocked?: Blocked | undefined;
+  /** The value for `status.unconfirmedSets`. */
+  unconfirmedSets?: SetRemoval[] | undefined;
+  changes: ChangeSet;
+}
+
+type LimitContext = RemoveContext & Uses<"status" | "rendered" | "inventory">;
+
 /**
- * Returns the hold if deleting the entries may exceed `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed.
- * It has `blocked` if it needs that confirmation.
+ * Returns the hold if deleting the entries has not been confirmed, and deletes the Releases of a set or may exceed
+ * `spec.maxPrune` or `spec.hub.maxDelete`.
  */
 export async function checkPruneLimit(
-  ctx: RemoveContext & Uses<"status" | "rendered" | "inventory">,
+  ctx: LimitContext,
   decided: ChangeSet,
   options: RemoveOptions,
-  entries: readonly ManagedEntry[] = selectEntries(decided, "Delete"),
-): Promise<{ blocked?: Blocked; changes: ChangeSet } | undefined> {
+  all: readonly ManagedEntry[] = selectEntries(decided, "Delete"),
+): Promise<PruneLimit | undefined> {
+  // The Releases of a removed set have passed the limit together with it.
+  const entries = all.filter(({ removedSet }) => !removedSet);
+  const limit = await checkCounts(ctx, decided, options, entries);
+  const unconfirmed = listUnconfirmedSets(ctx, decided);
+  if (unconfirmed.size === 0) return limit;
+  const deleted = await selectUnprotected(ctx, entries.filter((entry) => !keepsObjects(decided.get(entry))), options);
+  const unconfirmedSets = deleted.flatMap((entry) => unconfirmed.get(entry) ?? []);
+  if (unconfirmedSets.length === 0) return limit;
+  const command = `"convoy sync ${ctx.release.metadata.name} --confirm-prune"`;
+  const cause = limit?.blocked?.message ??
+    `${ctx.rendered.revision} would delete ${formatList(deleted.map(formatObjectRef))}. The removal of a ReleaseSet ` +
+      `always needs a confirmation: restore it in the source, or run ${command}`;
+  return {
+    blocked: new Blocked("PruneBlocked", `${cause}. ${formatList(unconfirmedSets.map(describeSetRemoval), 10)}`),
+    unconfirmedSets,
+    changes: limit?.blocked ? limit.changes : new Map(
+      deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: `waits for ${command}` }]),
+    ),
+  };
+}
+
+async function checkCounts(
+  ctx: LimitContext,
+  decided: ChangeSet,
+  options: RemoveOptions,
+  entries: readonly ManagedEntry[],
+): Promise<PruneLimit | undefined> {
   const { release, status, rendered } = ctx;
   const { maxPrune } = release.spec;
   // Deletions that are only delayed count too, or a commit could pass the limit in parts.
   const delayed = [...decided].flatMap(([entry, change]) =>
-    change.action === "Wait" && ["MayBeClaimed", "NotReadYet"].includes(change.reason) ? entry : []
+    change.action === "Wait" && ["MayBeClaimed", "NotReadYet"].includes(change.reason) && !entry.removedSet ? entry : []
   );
   const before = Math.max(options.manifests.count, entries.length + delayed.length);
   const isFleet = (entry: ManagedEntry): boolean => isFleetObject(release, entry);
@@ -119,7 +157,12 @@ export async function checkPruneLimit(
     deleted.map((entry) => [entry, { action: "Wait", reason: "Limit", message: wait }]),
   );
   const counted = deleted.some(isFleet) ? await omitObserving(ctx, [...deleted, ...delayed].filter(isFleet)) : [];
-  const fleet = checkFleetLimit(ctx, "delete", counted, managedEntries(ctx.inventory()));
+  const fleet = checkFleetLimit(
+    ctx,
+    "delete",
+    counted,
+    managedEntries(ctx.inventory()).filter((one) => !one.removedSet),
+  );
   if (fleet) return { blocked: fleet, changes };
   if (deleted.length === 0 || !isOverLimit(deleted.length + delayed.length, before, maxPrune)) return undefined;
   if (!isOverLimit(deleted.length, before, maxPrune)) {

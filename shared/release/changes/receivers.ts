@@ -112,7 +112,7 @@ async function findOutlook(ctx: Removal, peer: Peer): Promise<Outlook | undefine
   if (set && await isBeingRemoved(peers, set)) return undefined;
   // The parent may be waiting for this rollout, which therefore must not wait for the peer.
   const awaitsParent = overlap !== "remote" && mayAwaitParent(other, overlap);
-  if (overlap === "object" && !awaitsParent && !isStuck(other)) {
+  if (overlap === "object" && !awaitsParent && !isStuck(other) && !peers.isLeftFixed(other)) {
     return { content: { type: "Queued" }, reason: "NotReadYet" };
   }
   const reason = awaitsParent || isStuck(other) ? getDelayReason(other) : "OtherRevision";

@@ -1,5 +1,5 @@
 /** The rules for versions and consequences that plans and approvals share. @module */
-import { explainDeletedSets, GROUP, type ReleaseVersion } from "../../api/mod.ts";
+import { GROUP, isReleaseSet, type ReleaseVersion } from "../../api/mod.ts";
 import type { ChangedVersion, Consequence, PlanObject } from "../../api/plan/mod.ts";
 import { listImageChanges } from "../../api/preview/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
@@ -37,11 +37,9 @@ export function listImageConsequences(changes: readonly ObjectChange[]): Consequ
   );
 }
 
-/** Says what a deletion does not do, where a reviewer would assume otherwise. */
-export function explainDeletion(consequence: Consequence): Consequence {
-  const { type, object } = consequence;
-  const message = type === "Delete" && object ? explainDeletedSets([object]) : undefined;
-  return message ? { ...consequence, message } : consequence;
+/** Two Renders do not show the Releases of a removed ReleaseSet. */
+export function describeDeletion(object: PlanObject): Consequence {
+  return { type: "Delete", object, ...isReleaseSet(object) && { message: "with the Releases that it selects" } };
 }
 
 /**

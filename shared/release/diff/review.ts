@@ -8,7 +8,7 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import { isHook } from "../../render/pipeline/mod.ts";
 import { entryId, type EntryKey, entryKey, toEntryKey } from "../../status/inventory/mod.ts";
 import type { ComparedRenders } from "./compare_renders.ts";
-import { explainDeletion, listChartChanges, listImageConsequences, predictRestart } from "./consequences.ts";
+import { describeDeletion, listChartChanges, listImageConsequences, predictRestart } from "./consequences.ts";
 import { toReportDiff } from "./report_diff.ts";
 
 /** An added object that another Release has now. */
@@ -79,7 +79,7 @@ function* listEffects(release: Release, content: ComparedRenders, options: Revie
     const from = options.takeovers?.get(entryId(key))?.manifest ?? before.get(id);
     const to = after.get(id);
     if (!from || decided.has(entryId(key))) continue;
-    if (!to) yield explainDeletion({ type: "Delete", object: key });
+    if (!to) yield describeDeletion(key);
     else if (options.comparedWith === "Cluster") yield* predictRestart({ key, live: from, desired: to });
     else if (change.to && !findSkipMarker(to, to)) {
       const [live, desired] = [from, to].map((object) => tryOverrides(object, release, options.now));

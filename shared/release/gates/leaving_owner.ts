@@ -1,5 +1,7 @@
 /** Holds a Release back while objects move between it and a ReleaseSet or a parent that is not ready for that. @module */
 import { findRestoringParent } from "../changes/restored_objects.ts";
+import { isRemovedWithSet } from "../changes/removed_sets.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
 import { findParentWait } from "../../hub/parent/mod.ts";
 import { describeSuccessorWait, findSuccessorWait } from "../changes/successors.ts";
 import { entryKey, managedEntries } from "../../status/inventory/mod.ts";
@@ -33,6 +35,12 @@ export async function checkLeavingOwners(
     const key = set && set !== sets.findSet(release) && entries().map(entryKey).find(find);
     if (!key) continue;
     const conflict = `${formatObjectRef(key)} belongs to Release ${keyOf(owner)}, which`;
+    if (await isRemovedWithSet(ctx, owner)) {
+      const message = `${conflict} hands it over when Release ${
+        getOwner(set)!.release
+      } prunes ReleaseSet ${set.metadata.name}`;
+      return new Blocked("WaitingForDependency", message, FAST_POLL_MS);
+    }
     // The status of the set may not show yet that the cluster has left.
     const cluster = clusters.get(clusterKey(owner));
     if (cluster && !selectsCluster(set.spec.clusters, cluster)) {

@@ -33,6 +33,8 @@ export interface ObjectPreview {
   desired?: Unstructured | undefined;
   /** `Keep` and `HandOver` apply to an object that is removed from the Render, but not deleted. */
   effect?: "Delete" | "Keep" | "HandOver" | "Recreate";
+  /** Whether it is a Release that is deleted, and whose own objects stay on their cluster. */
+  keepsObjects?: boolean | undefined;
   /** Why the object is not deleted. */
   reason?: string;
   /** The key of the Release to which the object belongs, if that is the conflict. */

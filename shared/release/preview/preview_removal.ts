@@ -1,6 +1,13 @@
 /** Asks for every step of a prune or an uninstall at once, where the controller asks for one at a time. @module */
 import { isRollingBack } from "../changes/rollback_hold.ts";
-import { type ChangeSet, decideUninstall, describeWaits, explainKept, selectEntries } from "../changes/change_set.ts";
+import {
+  type ChangeSet,
+  decideUninstall,
+  describeWaits,
+  explainKept,
+  getMembers,
+  selectEntries,
+} from "../changes/change_set.ts";
 import { withoutPosition } from "../changes/successors.ts";
 import { type ObjectPreview, type ObjectsInput, orUnknown, previewDeletion, unlessBlocked } from "./object_preview.ts";
 import type { ApplyItem, DesiredState } from "../desired/mod.ts";
@@ -67,6 +74,11 @@ export async function previewPrune(
   const limit = await checkPruneLimit(ctx, changes, options);
   await addProtections(ctx, changes, options);
   const holds = describeWaits(changes).held;
+  const listed = new Set(stale.map(entryId));
+  const members = [...changes.values()].flatMap((change) => getMembers(change) ?? []);
+  for (const { entry } of members.filter((one) => !listed.has(entryId(one.entry)))) {
+    changes.set(entry, { action: "Delete" });
+  }
   if (limit) holds.push(...limit.blocked ? [limit.blocked.message] : describeWaits(limit.changes).held);
   if (selectEntries(changes, "Delete").length > 0) holds.push(...describeEditedSets(input, items));
   return { changes: new Map([...changes, ...limit?.changes ?? []]), holds };
@@ -147,6 +159,12 @@ export function toObjectPreviews(
           reason,
           note: `will not be deleted: ${reason}`,
         };
+      }
+      // The parent has no manifest of such a Release, and does not own it until the removal is confirmed.
+      if (entry.removedSet) {
+        const effect = entry.keepsObjects ? "its objects stay" : "uninstalled";
+        const note = `is deleted with ReleaseSet ${entry.removedSet}, and ${effect}`;
+        return { effect: "Delete", note, keepsObjects: entry.keepsObjects };
       }
       const deletion = await previewDeletion(ctx, entry, sendsDryRuns);
       return deletion.live && change.action === "Wait" ? { ...deletion, note: change.message } : deletion;

@@ -22,7 +22,16 @@ import {
 import { entryId, type EntryKey, entryKey, isObserved, type ManagedEntry } from "./entries.ts";
 
 const MANAGER = "convoy-release-inventory";
-const ROW_FIELDS = ["version", "renderRef", "observedRenderRef", "wave", "unchanged", "stale"] as const;
+const ROW_FIELDS = [
+  "version",
+  "renderRef",
+  "observedRenderRef",
+  "wave",
+  "unchanged",
+  "stale",
+  "removedSet",
+  "keepsObjects",
+] as const;
 
 export const OWNERSHIP: Ownership = {
   manager: MANAGER,
@@ -37,10 +46,12 @@ export interface MembershipEntry extends EntryKey {
   wave: number;
   unchanged?: boolean | undefined;
   stale?: boolean | undefined;
+  removedSet?: string | undefined;
+  keepsObjects?: boolean | undefined;
 }
 
 export function toMembershipEntry(entry: ManagedEntry): MembershipEntry {
-  const { version = "", renderRef, wave = 0, unchanged, stale } = entry;
+  const { version = "", renderRef, wave = 0, unchanged, stale, removedSet, keepsObjects } = entry;
   return {
     ...entryKey(entry),
     version,
@@ -48,6 +59,8 @@ export function toMembershipEntry(entry: ManagedEntry): MembershipEntry {
     wave,
     ...(unchanged ? { unchanged } : {}),
     ...(stale ? { stale } : {}),
+    ...(removedSet ? { removedSet } : {}),
+    ...(keepsObjects ? { keepsObjects } : {}),
   };
 }
 

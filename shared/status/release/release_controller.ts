@@ -66,6 +66,7 @@ const OWNED_FIELDS = [
   "unpruned",
   "deferredPrune",
   "heldBy",
+  "unconfirmedSets",
   "unapplied",
   "otherPaths",
   "freeze",

@@ -1,6 +1,6 @@
 /** A child that waits as designed neither fails its parent nor delays other applications. */
 import assert from "node:assert/strict";
-import { API_VERSION, NOTIFICATIONS, RELEASE_SET, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
+import { API_VERSION, NOTIFICATIONS, RELEASE_SET, RELEASE_SETS, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
@@ -278,6 +278,9 @@ Deno.test("the Releases of a deleted set hold no commit status until another set
   await using system = await start(set("web", "v1"), { flags: { notificationHosts: receiver.url } });
   await addNotification(system, receiver);
   const removal = await system.repository.commit({ "hub/web.yaml": null });
+  await convoy(system, "sync fleet");
+  await untilMatch(() => convoy(system, "status fleet"), /PruneBlocked/);
+  await system.client.delete(RELEASE_SETS, { namespace: NS, name: "web" });
   await convoy(system, "sync fleet --wait");
   await untilMatch(() => listStatuses(receiver, removal).at(-1), /^success: Rolled out to 1 Release/);
 
@@ -328,8 +331,9 @@ Deno.test("a stuck step is named before a later approval, and does not keep a re
     () => convoy(system, "status fleet"),
     new RegExp(`Step 1 is still rolling out .*, so .*${fix.slice(0, 7)}.* is queued`),
   );
+  await untilMatch(() => convoy(system, "status fleet"), /PruneBlocked/);
+  await convoy(system, "sync fleet --confirm-prune");
   await untilMatch(() => convoy(system, "events fleet"), /Deleted 1 object: ReleaseSet\S* default\/db/);
-  assert.equal(await readVersion(system, "prod", "db"), "v1");
   const status = await convoy(system, "status releaseset/web");
   assert.match(status, /State: +Progressing: Step 1 is still rolling out .* is queued/);
   assert.match(status, /convoy approve web/);

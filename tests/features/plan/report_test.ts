@@ -136,17 +136,13 @@ Deno.test("a set of a published chart has the same report in its plan and its ap
     }
   });
 
-  await t.step("removing the set leaves its applications running", async () => {
+  await t.step("removing the set lists the Releases that it uninstalls", async () => {
     const text = await plan(system, { "hub/web.yaml": null });
-    assert.match(text, /^Objects in the hub change: 1 deletion\.[^]*default\/web: .*applications keep running/);
+    assert.match(text, /Removing ReleaseSet default\/web uninstalls \d Releases?: web-c1/);
     await mergeChange(system);
     await run(system, "sync fleet --wait", 1);
-    const blocked = (await system.release("fleet")).status!.conditions!.find(({ type }) => type === "Applied")!.message;
-    const [, uninstall] = /to proceed\. .*applications keep running.*run "convoy (delete .*?)"/.exec(blocked)!;
     await run(system, "sync fleet --confirm-prune --wait");
     assert.deepEqual((await system.client.list(RELEASE_SETS)).items, []);
-    assert.equal((await system.release("web-c1")).metadata.deletionTimestamp, undefined);
-    await run(system, `${uninstall} --yes --wait`);
     await assert.rejects(system.release("web-c1"), /not found/);
   });
 });

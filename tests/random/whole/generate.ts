@@ -39,6 +39,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   relay: 0.06,
   neighbor: 0.2,
   followed: 0.1,
+  shaped: 0.08,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {

@@ -17,6 +17,7 @@ import { applyInputs } from "./actions/changes.ts";
 import { GRANT } from "./actions/fleet.ts";
 import { installFollowing } from "./actions/follow.ts";
 import { installRelay } from "./actions/relay.ts";
+import { installShapeParents } from "./actions/shapes.ts";
 import { buildListing, installPreviews } from "./install_previews.ts";
 import type { App, Content } from "./model/app.ts";
 import { STAGES } from "./model/cluster.ts";
@@ -135,7 +136,7 @@ export async function install(world: World): Promise<void> {
       "--path",
       "hub",
       "--no-wait",
-      ...world.has("relay") ? ["--all-namespaces"] : [],
+      ...world.has("relay") || world.has("shaped") ? ["--all-namespaces"] : [],
     ]);
     if (code !== 0) throw new Error(err);
   }
@@ -148,6 +149,7 @@ export async function install(world: World): Promise<void> {
   for (const app of apps.filter((app) => app.has("annex"))) await installAnnex(world, app);
   for (const app of apps.filter((app) => app.has("relay"))) await installRelay(world, app);
   for (const app of apps.filter((app) => app.has("followed"))) await installFollowing(world, app);
+  for (const app of apps.filter((app) => app.has("shaped"))) await installShapeParents(world, app);
   // A later cluster wave waits for a broken Release on purpose.
   for (const name of new Set(apps.flatMap((app) => app.has("neighbor") && !world.has("wave") ? app.clusters : []))) {
     const source = { git: { repository: SOURCE, path: "neighbor" } };

@@ -2,6 +2,7 @@
 import type { StorageEvent } from "../../../apiserver/storage/mod.ts";
 import { checkFollowing } from "./actions/follow.ts";
 import { checkRelayStatus } from "./actions/relay.ts";
+import { checkShapes } from "./actions/shapes.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { type FinishedSpan, setSpanSink } from "../../../shared/base/tracing/mod.ts";
 import { checkClaims, type Claim } from "./checks/claims.ts";
@@ -200,6 +201,7 @@ export class Oracle {
       if (world.readSet(app) && (isLast || world.step % 4 === 0)) await probeSet(world, app);
     }
     await checkFollowing(world);
+    await checkShapes(world);
     if (isLast || world.step % 8 === 0) await checkSubresources(world);
     for (const [index, release] of probed.entries()) {
       // These reads are expensive, so the Releases take turns, except while they have something to show.

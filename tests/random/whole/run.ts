@@ -8,6 +8,7 @@ import { generateApps, generateFeatureApp, generateFeatureSteps, generateSteps, 
 import { install, prepareCluster } from "./install.ts";
 import { App, type Trait, TRAITS } from "./model/app.ts";
 import { PREVIEW } from "./model/pull_requests.ts";
+import { SHAPE_CLUSTERS } from "./model/shapes.ts";
 import { Oracle } from "./oracle.ts";
 import { FullInstallation, type Tamper } from "../../harness/full_installation.ts";
 import type { Platform } from "../../harness/platform/platform.ts";
@@ -73,7 +74,8 @@ async function run(
 ): Promise<RunResult> {
   const apps = createApps(declarations);
   const script = [...declarations];
-  const clusters = [...new Set(apps.flatMap((app) => app.clusters))].sort();
+  const clusters = [...new Set(apps.flatMap((app) => [...app.clusters, ...app.has("shaped") ? SHAPE_CLUSTERS : []]))]
+    .sort();
   if (apps.some((app) => app.has("previews"))) clusters.push(PREVIEW);
   await using platform = await (options.startPlatform?.() ??
     startSimulatedPlatform(clusters, apps.some((app) => !app.isInGit || app.has("tagged"))));

@@ -119,7 +119,7 @@ export class World {
   }
 
   get hasRoot(): boolean {
-    return (["child", "sibling", "relay", "followed"] as const).some((trait) => this.has(trait));
+    return (["child", "sibling", "relay", "followed", "shaped"] as const).some((trait) => this.has(trait));
   }
 
   /** Whether any application has the trait. */

@@ -14,7 +14,7 @@ import {
   StatusError,
   type Unstructured,
 } from "../../../../shared/kube/client/mod.ts";
-import type { EntryKey } from "../../../../shared/status/inventory/mod.ts";
+import { entryId, type EntryKey } from "../../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../../shared/hub/mod.ts";
 import { findLive, isTransient } from "../../../../shared/release/changes/live.ts";
 import type { ObjectPreview } from "../../../../shared/release/preview/object_preview.ts";
@@ -95,6 +95,7 @@ export async function reportPreviews(ctx: ReportContext, previews: readonly Chec
   for (const preview of previews) {
     const { key, effect, note } = preview;
     await reportWarnings(ctx, preview);
+    if (preview.keepsObjects) (findings.prediction.orphanedReleases ??= new Set()).add(entryId(key));
     if (preview.limitation) findings.addGap("Limitation", key, preview.limitation);
     else if (preview.error || preview.cause) await reportFailure(ctx, preview, deleted);
     else if (effect === "Delete" && release.spec.convertedFrom && peers.findRenderer(key)?.spec.observeOnly) {

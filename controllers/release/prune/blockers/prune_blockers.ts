@@ -5,20 +5,27 @@
  * @module
  */
 import { findBlockingChildren } from "./children.ts";
+import { isReleaseSet } from "../../../../shared/api/mod.ts";
 import { desiredObject, impersonation, sendApply } from "../../../../shared/cluster/apply/mod.ts";
 import { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
-import { checkPruneLimit, decidePrune, findPruneObstacle } from "../../../../shared/release/changes/prune.ts";
+import {
+  checkPruneLimit,
+  decidePrune,
+  findPruneObstacle,
+  type PruneLimit,
+} from "../../../../shared/release/changes/prune.ts";
 import { formatList } from "../../../../shared/base/format/mod.ts";
-import { type Blocked, POLL_MS, requeueDelay } from "../../../../shared/release/common/mod.ts";
+import { POLL_MS, requeueDelay } from "../../../../shared/release/common/mod.ts";
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../../../shared/release/desired/mod.ts";
 import { loadLastManifests } from "../../../../shared/hub/mod.ts";
 import type { PruneContext, StaleObjects } from "../prune.ts";
 import { locateEntry } from "../../../../shared/release/changes/live.ts";
 import { previewRemoval, type RemoveOptions } from "../../../../shared/release/changes/removal.ts";
-import { removeEntries } from "../remove.ts";
+import { orphanChildren, removeEntries } from "../remove.ts";
+import { deleteSets } from "../removed_sets.ts";
 import { findQuotaBlockers } from "./quota.ts";
 import { findValueHolders } from "../../../../shared/release/changes/rejections.ts";
 import { findWorkloadBlockers, isWorkload } from "./workloads.ts";
@@ -51,7 +58,8 @@ export async function pruneBlockers(
   const blocked = await findBlockingChildren(ctx, candidates, entries);
   const workloads = entries.filter(isWorkload);
   // No watch reports that a child has claimed an object.
-  const hasRemovedChild = ctx.release.spec.hub && entries.some(({ kind }) => kind === "Release");
+  const hasRemovedChild = ctx.release.spec.hub &&
+    entries.some(({ kind }) => kind === "Release" || kind === "ReleaseSet");
   let requeueAfter = hasRemovedChild ? requeueDelay(pruneCache.blockerPolls++, POLL_MS) : undefined;
   for (const item of candidates) {
     const isStarting = applyCache.isAccepted(item.id) && isWorkload(item) && workloads.length > 0;
@@ -70,7 +78,14 @@ export async function pruneBlockers(
   if (blocked.size === 0 && requeueAfter === undefined) return undefined;
   const { notes, limit } = blocked.size > 0 ? await removeBlockers(ctx, items, entries, blocked) : { notes: [] };
   const pending = notes.length > 0 ? notes : stale.entries.map(formatObjectRef);
-  return { blocked: limit, removed: new Set(), pending, held: [], requeueAfter };
+  return {
+    blocked: limit?.blocked,
+    unconfirmedSets: limit?.unconfirmedSets,
+    removed: new Set(),
+    pending,
+    held: [],
+    requeueAfter,
+  };
 }
 
 async function findApplyBlockers(
@@ -137,7 +152,7 @@ async function removeBlockers(
   items: readonly ApplyItem[],
   stale: readonly ManagedEntry[],
   blocked: ReadonlyMap<ApplyItem, ManagedEntry[]>,
-): Promise<{ notes: string[]; limit?: Blocked | undefined }> {
+): Promise<{ notes: string[]; limit?: PruneLimit }> {
   const { release, client, events, applyCache } = ctx;
   const notes: string[] = [];
   const options: RemoveOptions = {
@@ -147,7 +162,10 @@ async function removeBlockers(
   };
   const changes = await decidePrune(ctx, stale);
   const limit = await checkPruneLimit(ctx, changes, options);
-  if (limit) return { notes, limit: limit.blocked };
+  if (limit) return { notes, limit };
+  // A set that uses up a quota must not go without its Releases.
+  const sets = [...blocked.values()].flat().some(isReleaseSet) && await deleteSets(ctx, changes, options);
+  if (sets) return { notes: sets.pending };
   for (const [item, blockers] of blocked) {
     const names = formatList(blockers.map(formatObjectRef));
     const conflict = `${names} blocks ${formatObjectRef(item)}`;
@@ -159,6 +177,7 @@ async function removeBlockers(
     let note = `${conflict} and is pruned first`;
     if (claim) note = `${conflict}, but ${"message" in claim ? claim.message : explainKept(claim)}`;
     if (denials.length === 0 && !claim) {
+      await orphanChildren(ctx, blockers.filter((entry) => entry.keepsObjects));
       const { failed, pending } = await removeEntries(ctx, blockers, options);
       note = [note, ...pending].join("; ");
       if (failed) denials.push(...pending);

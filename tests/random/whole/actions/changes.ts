@@ -56,6 +56,7 @@ function edit(world: World, app: App, content: Content, word: string): Content {
       ...(app.revisions.at(-2) ?? app.head).value,
       directory: content.directory,
       relayed: content.relayed,
+      shape: content.shape,
       followed: content.followed,
       ...content.settings && { settings: content.settings },
     };

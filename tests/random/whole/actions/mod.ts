@@ -18,6 +18,7 @@ import { RELAY } from "./relay.ts";
 import { REQUESTS } from "./requests.ts";
 import { SETUP } from "./setup.ts";
 import { RESOURCE_QUOTAS } from "./resource_quotas.ts";
+import { SHAPE_ACTIONS } from "./shapes.ts";
 import { SHARING } from "./sharing.ts";
 import { SWITCH } from "./switch.ts";
 
@@ -26,6 +27,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...CLUSTER_ACTIONS,
   ...FLEET,
   ...RELAY,
+  ...SHAPE_ACTIONS,
   ...FOLLOW,
   ...SETS,
   ...MEMBERS,

@@ -78,7 +78,7 @@ export const SETUP: Record<string, Action> = {
     async run(world) {
       if (!world.hasRoot) return;
       const { url } = world.platform.sources.specs.git as { url: string };
-      const root = world.has("relay") ? " --root root" : "";
+      const root = world.has("relay") || world.has("shaped") ? " --root root" : "";
       const commands = {
         [`bootstrap root --git ${url} --branch main --path hub --no-wait`]: [],
         "bootstrap root --no-plans": ["access", "root", "source"].map((name) => `hub/convoy-${name}.yaml`),

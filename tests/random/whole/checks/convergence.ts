@@ -2,6 +2,7 @@
 import { findCondition } from "../../../../shared/kube/controller/mod.ts";
 import { listUnconvergedFollowers } from "../actions/follow.ts";
 import { ACTIONS } from "../actions/mod.ts";
+import { listUnconvergedShapes } from "../actions/shapes.ts";
 import { formatObjects } from "../model/expected.ts";
 import { isMutated, type ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
@@ -85,7 +86,8 @@ function listViolations(world: World): Violation[] {
 /** Lets each action end what it started, as a user would, until all Releases run their newest version. */
 export async function converge(world: World, runStep: (words: readonly string[]) => Promise<void>): Promise<void> {
   for (const end of world.faults.values()) end();
-  const listOthers = (): Violation[] => [...listUnconvergedEnvironments(world), ...listUnconvergedFollowers(world)];
+  const listOthers = (): Violation[] =>
+    [listUnconvergedEnvironments, listUnconvergedFollowers, listUnconvergedShapes].flatMap((list) => list(world));
   const isConverged = (): boolean =>
     world.releases.every((release) => !findProblem(world, release)) && listOthers().length === 0;
   const end = world.now + LIMIT_MS + world.apps.filter((app) => app.has("set")).length * STEPS_MS;

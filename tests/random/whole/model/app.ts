@@ -1,4 +1,5 @@
 /** The applications of a script, and what the oracle knows about their sources and inputs. @module */
+import type { Shape } from "./shapes.ts";
 import type { Followed } from "./followed.ts";
 
 /** The optional properties of an application. A script lists them after the application's name. */
@@ -71,6 +72,7 @@ export const TRAITS = {
   annex: "has two more Releases, between which a commit can move an object",
   followed: "shares its branch with an Argo CD repository, or with kustomize a Flux one, that a root follows",
   relay: "has nested parents, whose set gets commits only through an optional ConfigMap",
+  shaped: "has two more parents, whose set a commit can rename, move, split, replace with Releases or remove",
   previews: "is in a repository whose labeled pull requests get environments on another cluster",
   prefiltered: "is in such a repository, which lists only the labeled pull requests",
   limited: "is in an installation that limits the hosts of sources",
@@ -167,6 +169,7 @@ export interface Content {
   setting?: string | undefined;
   /** The value in the optional ConfigMap of the relay. */
   relayed?: string | undefined;
+  shape?: Shape | undefined;
   followed?: Followed | undefined;
   hasExtra: boolean;
   /** The replicas of a second Deployment, which only unmerged branches have. */
@@ -263,9 +266,9 @@ export class App {
     if (traits.has("tested")) traits.add("hook").add("helm");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");
     if (traits.has("prefiltered")) traits.add("previews");
-    exclude("chart", "oci", "annex", "neighbor", "relay", "followed");
-    exclude("oci", "neighbor", "annex", "relay", "followed");
-    exclude("tenant", "relay", "followed");
+    exclude("chart", "oci", "annex", "neighbor", "relay", "followed", "shaped");
+    exclude("oci", "neighbor", "annex", "relay", "followed", "shaped");
+    exclude("tenant", "relay", "followed", "shaped");
     exclude("helm", "kustomize", "jsonnet");
     exclude("kustomize", "jsonnet");
     exclude("set", "c2", "manual", "observe");

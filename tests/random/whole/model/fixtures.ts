@@ -6,6 +6,7 @@ import { type App, type Content, type Draft, getFolder, type Settings } from "./
 import { DEFECT_TAGS } from "./expected.ts";
 import { buildFollowed } from "./followed.ts";
 import { buildRelay } from "./relay.ts";
+import { buildShape } from "./shapes.ts";
 import { buildSetSpec } from "./set_spec.ts";
 
 export type Files = Record<string, string>;
@@ -225,6 +226,7 @@ export function buildRepository(apps: readonly App[], draft: Partial<Draft>): Fi
     if (app.has("neighbor")) Object.assign(files, BROKEN_CHART);
     if (app.has("followed")) Object.assign(files, buildFollowed(app, content.followed));
     if (app.has("relay")) Object.assign(files, buildRelay(app, content, SOURCE));
+    if (app.has("shaped")) Object.assign(files, buildShape(app, content, SOURCE));
     if (app.has("filed")) files[`items/${app.name}/excluded/Chart.yaml`] = json({ name: "excluded" });
     const { settings, setting } = content;
     const input = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: `${app.name}-input` }, data: { setting } };

@@ -3,8 +3,7 @@ import { CommitList } from "../common/commit_list.tsx";
 import { ReturningSecrets } from "../common/returning_secrets.tsx";
 import {
   activeRender,
-  explainDeletedSets,
-  isReleaseSet,
+  describeSetRemoval,
   type RenderRow,
   rollbackRender,
 } from "../../../../../shared/api/browser/mod.ts";
@@ -162,26 +161,25 @@ function syncPending(release: Release): Action | undefined {
 }
 
 function confirmPrune(release: Release, active: RenderRow, entries: InventoryEntry[] | undefined): Action {
+  const limit = release.spec.hub ? "spec.hub.maxDelete or spec.maxPrune" : "spec.maxPrune";
   const pruned = (entries ?? []).filter((entry) => entry.renderRef !== active.renderRef);
   const items = pruned.map(formatObject);
-  const kept = explainDeletedSets(pruned);
-  const deletesData = !kept || !pruned.every(isReleaseSet);
-  const limit = release.spec.hub ? "spec.hub.maxDelete or spec.maxPrune" : "spec.maxPrune";
+  const sets = (release.status?.unconfirmedSets ?? []).map((set) => `${describeSetRemoval(set)}.`);
+  const cause = sets.length > 0 ? "needs a confirmation" : `is more than ${limit} allows`;
   return {
     id: "prune",
     label: "Confirm prune",
     style: "danger",
     access: access(release, "create", "sync"),
-    basis: [active.renderRef, items],
+    basis: [active.renderRef, items, sets],
     preview: () => ({
       summary: entries
-        ? `${describeRender(release, active)} no longer contains these objects, which is more than ${limit} allows.`
+        ? `${describeRender(release, active)} no longer contains these objects, which ${cause}.`
         : findCondition(release, "Applied")!.message,
       warning: warnings(
         release,
-        deletesData &&
-          "The objects and any data in them are deleted permanently, unless they are protected from pruning.",
-        kept !== undefined && `${kept}.`,
+        ...sets,
+        "The objects and any data in them are deleted permanently, unless they are protected from pruning.",
       ),
       list: { title: `Objects to prune from ${release.spec.cluster.name}, unless protected`, items },
     }),

@@ -1,0 +1,111 @@
+/**
+ * Decides the removal of a ReleaseSet from its parent. After a confirmation, the parent adds the set's Releases to its
+ * inventory as stale entries and deletes the set. It then prunes them like removed children, so each waits for its
+ * successors, and a set that returns in the meantime gets the remaining ones back.
+ * @module
+ */
+import {
+  hasPruneRequest,
+  isReleaseSet,
+  type Release,
+  RELEASE_SETS,
+  type ReleaseSet,
+  type SetRemoval,
+} from "../../api/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { ifReadable, keyOf } from "../../kube/client/mod.ts";
+import { getChildId } from "../../relations/mod.ts";
+import { entryId, type ManagedEntry } from "../../status/inventory/mod.ts";
+import type { Uses } from "../context.ts";
+import { type ChangeSet, getMembers, type ObjectChange, selectEntries } from "./change_set.ts";
+import { listLabeled, listSetMembers } from "./set_members.ts";
+
+const MAX_LISTED_RELEASES = 20;
+
+type Context = Uses<"release" | "client" | "objects">;
+
+/** Completes the decisions about the removed sets, and about the Releases that the parent has taken over from them. */
+export async function decideRemovedSets(ctx: Context, changes: ChangeSet): Promise<ChangeSet> {
+  const { release, client } = ctx;
+  if (!release.spec.hub) return changes;
+  const related = [...changes.keys()].filter((entry) => entry.removedSet !== undefined || isReleaseSet(entry));
+  for (const group of Map.groupBy(related, (one) => `${one.namespace}/${one.removedSet ?? one.name}`).values()) {
+    const { namespace = "", removedSet, name: first } = group[0]!;
+    const name = removedSet ?? first;
+    const entry = group.find(isReleaseSet);
+    const taken = group.filter((one) => one !== entry);
+    const live = await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }));
+    const set = live?.metadata.deletionTimestamp ? undefined : live;
+    const isRemoved = set && entry && getOwner(set)?.release === keyOf(release);
+    if (isRemoved) changes.set(entry, await decideSet(ctx, set, entry, changes.get(entry)!));
+    if (taken.length === 0) continue;
+
+    const change = entry && changes.get(entry);
+    const labeled = new Map((await listLabeled(ctx, namespace, name)).map((one) => [one.metadata.name, one]));
+    for (const member of taken) {
+      const stored = labeled.get(member.name);
+      if (stored?.metadata.deletionTimestamp) continue;
+      if (!stored || (set && !isRemoved)) {
+        const message = `it is no longer removed with ReleaseSet ${namespace}/${name}`;
+        changes.set(member, { action: "Keep", reason: "Protected", message });
+      } else if (change?.action === "Wait") changes.set(member, { ...change, members: undefined });
+      else if (set) changes.set(member, { action: "Wait", reason: "NotReadYet", message: "waits for its ReleaseSet" });
+      else if (member.keepsObjects && changes.get(member)!.action === "Delete") {
+        changes.set(member, { action: "Delete", keepsObjects: true });
+      }
+    }
+    // The commit that has removed the set has no result while the set's entry remains.
+    const remaining = taken.filter((one) => labeled.has(one.name)).map((one) => changes.get(one)!);
+    if (!set && change?.action === "Delete" && remaining.length > 0) {
+      const isHeld = remaining.every((one) => one.action === "Wait" && one.reason !== "NotReadYet");
+      changes.set(entry!, {
+        action: "Wait",
+        reason: isHeld ? "Claimed" : "NotReadYet",
+        message: "waits for its Releases",
+      });
+    }
+  }
+  return changes;
+}
+
+async function decideSet(
+  ctx: Context,
+  set: ReleaseSet,
+  entry: ManagedEntry,
+  change: ObjectChange,
+): Promise<ObjectChange> {
+  if (change.action !== "Delete" && (change.action !== "Wait" || change.reason === "Claimed")) return change;
+  const members = await listSetMembers(ctx, set, entry);
+  if (!set.spec.suspend || members.every((one) => one.entry.keepsObjects)) return { ...change, members };
+  const target = `releaseset/${entry.name} -n ${entry.namespace}`;
+  const message = `waits because it is paused. To go on with its uninstall, run "convoy unpause ${target}". ` +
+    `To keep its Releases, run "kubectl delete ${target}"`;
+  return { action: "Wait", reason: "Paused", message, members };
+}
+
+/** Returns what is to be confirmed about each set. Only Releases that observe are deleted without a confirmation. */
+export function listUnconfirmedSets(
+  { release, status }: Uses<"release" | "status">,
+  changes: ChangeSet,
+): Map<ManagedEntry, SetRemoval> {
+  const removals = new Map<ManagedEntry, SetRemoval>();
+  for (const entry of selectEntries(changes, "Delete")) {
+    const members = getMembers(changes.get(entry)) ?? [];
+    const set = keyOf({ metadata: entry });
+    if (members.every((one) => one.release.spec.observeOnly) || hasPruneRequest(release, status, `set ${set}`)) {
+      continue;
+    }
+    const names = members.flatMap((one) => one.entry.keepsObjects ? [] : [one.entry.name]).sort();
+    const releases = names.slice(0, MAX_LISTED_RELEASES);
+    removals.set(entry, { set, uninstalled: names.length, releases, orphaned: members.length - names.length });
+  }
+  return removals;
+}
+
+/** Whether a parent is about to delete the Release, because it has removed the Release's set. */
+export async function isRemovedWithSet({ peers }: Uses<"peers">, release: Release): Promise<boolean> {
+  const set = peers.sets?.findSet(release);
+  const entries = await peers.readEntries(getOwner(set ?? release)?.release);
+  const id = getChildId(set ?? release);
+  return entries.some((entry) => (set ? entry.stale : entry.removedSet) && entryId(entry) === id);
+}

@@ -1,0 +1,63 @@
+/** Decides which Releases are deleted with a ReleaseSet that its parent removes, and which of them keep their objects. @module */
+import {
+  type Cluster,
+  clusterKey,
+  CLUSTERS,
+  type Release,
+  RELEASE_SET,
+  RELEASES,
+  type ReleaseSet,
+  SET_ITEM,
+  SET_REVISION,
+} from "../../api/mod.ts";
+import { selectsCluster } from "../../api/releaseset/mod.ts";
+import { findKeepMarker, unlessForbidden } from "../../cluster/deletion/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { createManifestFinder, setLabel } from "../../hub/mod.ts";
+import { keyOf } from "../../kube/client/mod.ts";
+import { wouldKeepObjects } from "../../releaseset/removal/protections.ts";
+import { loadRevision } from "../../releaseset/resolve/mod.ts";
+import { type ManagedEntry, toEntryKey } from "../../status/inventory/mod.ts";
+import { isOrphaned } from "../common/mod.ts";
+import type { Uses } from "../context.ts";
+import type { SetMember } from "./change_set.ts";
+
+/** Reads the Releases with the label of a set from the API server, because a shard caches only its own. */
+export async function listLabeled({ client }: Uses<"client">, namespace: string, set: string): Promise<Release[]> {
+  const options = { namespace, labelSelector: `${RELEASE_SET}=${setLabel(set)}` };
+  return (await unlessForbidden(client.list<Release>(RELEASES, options)))?.items ?? [];
+}
+
+/** Returns the Releases that the set has written and still selects, unless a manifest has taken them over. */
+export async function listSetMembers(
+  ctx: Uses<"release" | "client" | "objects">,
+  set: ReleaseSet,
+  { renderRef, version, wave }: ManagedEntry,
+): Promise<SetMember[]> {
+  const { release: parent, client } = ctx;
+  const { metadata: { namespace = "", name }, spec, status } = set;
+  const scope = { namespace: spec.clusters.namespace ?? namespace };
+  // The user of a dry run may be unable to read the Clusters that a Grant shares.
+  const listed = await unlessForbidden(client.list<Cluster>(CLUSTERS, scope));
+  const clusters = new Map(listed?.items.map((cluster) => [keyOf(cluster), cluster]));
+  const { releases: unmatched = [], count = 0 } = status?.unmatched ?? {};
+  const mayLackItems = spec.items !== undefined && count > unmatched.length;
+  const needsRevision = mayLackItems || spec.overrides?.some(({ configMap }) => configMap?.as === "Spec");
+  const revision = needsRevision ? await unlessForbidden(loadRevision(client, set, status?.revision ?? "")) : undefined;
+  const findManifest = createManifestFinder(ctx.objects, parent);
+  return (await listLabeled(ctx, namespace, name)).flatMap((release): SetMember[] => {
+    const { metadata } = release;
+    const key = toEntryKey(release);
+    const owner = getOwner(release)?.release ?? keyOf(parent);
+    if (!metadata.annotations?.[SET_REVISION] || owner !== keyOf(parent) || findManifest(key)) return [];
+    if (findKeepMarker(release, "prune") || unmatched.includes(metadata.name)) return [];
+    const cluster = clusters.get(clusterKey(release));
+    if (listed && !(cluster && selectsCluster(spec.clusters, cluster))) return [];
+    const desired = cluster &&
+      revision?.resolveCluster(cluster).find(({ item }) => item === metadata.labels?.[SET_ITEM])?.content;
+    if (mayLackItems && !desired) return [];
+    const built = desired && "digest" in desired ? desired.spec : undefined;
+    const keepsObjects = isOrphaned(release) || wouldKeepObjects(set, release, cluster, built);
+    return [{ release, entry: { ...key, renderRef, version, wave, stale: true, removedSet: name, keepsObjects } }];
+  });
+}

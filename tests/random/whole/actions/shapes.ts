@@ -1,0 +1,100 @@
+/** Commits that rename, move, split, replace or remove a ReleaseSet. Only a confirmed removal deletes its objects. @module */
+import { CONFIG_MAPS, RELEASES } from "../../../../shared/api/mod.ts";
+import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
+import type { App } from "../model/app.ts";
+import { SOURCE } from "../model/fixtures.ts";
+import { listShapedReleases, nameShaped, type Shape, SHAPE_CLUSTERS, SHAPE_PARENTS, SHAPES } from "../model/shapes.ts";
+import { listTrueConditions, readAppliedReason } from "../reporters.ts";
+import type { Violation } from "../violation.ts";
+import type { World } from "../world.ts";
+import { type Action, onApp } from "./action.ts";
+import { publishDraft } from "./changes.ts";
+
+interface Observation {
+  /** The UID of the application's ConfigMap on each cluster. */
+  uids: (string | undefined)[];
+  isConfirmed: boolean;
+}
+
+const observations = new WeakMap<App, Observation>();
+const getObservation = (app: App): Observation => observations.getOrInsert(app, { uids: [], isConfirmed: false });
+const listShaped = (world: World): App[] => world.apps.filter((app) => app.has("shaped"));
+const listParents = (app: App): string[] => SHAPE_PARENTS.map((parent) => `${nameShaped(app)}-${parent}`);
+const listBlocked = (world: World, app: App): string[] =>
+  listParents(app).filter((name) => readAppliedReason(world.readRelease({ name })) === "PruneBlocked");
+
+export async function installShapeParents(world: World, app: App): Promise<void> {
+  for (const parent of SHAPE_PARENTS) {
+    await world.create(RELEASES, `${nameShaped(app)}-${parent}`, {
+      cluster: { name: "convoy-hub" },
+      hub: { scope: "Fleet", maxDelete: "100%" },
+      source: { git: { repository: SOURCE, path: `${nameShaped(app)}/${parent}` } },
+    });
+  }
+}
+
+export const SHAPE_ACTIONS: Record<string, Action> = {
+  /** `reshape APP SHAPE` */
+  reshape: onApp({
+    weight: 20,
+    followers: ["confirmshape", "confirmshape", "reshape", "kill"],
+    suits: (app) => app.has("shaped"),
+    vary: (random) => [random.pick(Object.keys(SHAPES))],
+    async run(world, app, [shape]) {
+      if (!app.has("shaped")) return;
+      const contents = new Map([[app, { ...app.head.value, shape: shape as Shape }]]);
+      await publishDraft(world, { contents, values: new Map() }, false);
+    },
+  }),
+
+  /** Confirms the prune of each parent that asks for it. */
+  confirmshape: onApp({
+    weight: 20,
+    followers: ["kill", "reshape", "network"],
+    suits: (app, world) => listBlocked(world, app).length > 0,
+    async run(world, app) {
+      for (const name of listBlocked(world, app)) {
+        await world.run(["sync", name, "--confirm-prune"], () => {
+          getObservation(app).isConfirmed = true;
+          world.count("confirmed removals of sets");
+        });
+      }
+    },
+    finish: (world) =>
+      world.apps.filter((app) => listBlocked(world, app).length > 0).map(({ name }) => ["confirmshape", name]),
+  }),
+};
+
+export async function checkShapes(world: World): Promise<void> {
+  for (const app of listShaped(world)) {
+    const observation = getObservation(app);
+    const had = (shape: Shape): boolean => app.revisions.some(({ value }) => value.shape === shape);
+    // The limit of the parents allows the removal of a Release.
+    const mayUninstall = had("none") && (observation.isConfirmed || had("releases"));
+    const key = { namespace: "default", name: nameShaped(app) };
+    for (const [index, cluster] of SHAPE_CLUSTERS.entries()) {
+      const live = await ignoreNotFound(world.platform.clusters[cluster]!.client.get(CONFIG_MAPS, key));
+      const before = observation.uids[index];
+      observation.uids[index] = live?.metadata.uid;
+      if (!before || before === live?.metadata.uid) continue;
+      if (mayUninstall) world.count("uninstalls of a removed set");
+      else world.report({ rule: "root/shape", message: `The ConfigMap ${key.name} was deleted on ${cluster}` });
+    }
+  }
+}
+
+/** In the end, only the Releases of the newest commit remain, and the parents have nothing left to prune. */
+export function listUnconvergedShapes(world: World): Violation[] {
+  return listShaped(world).flatMap((app) => {
+    const expected = [...listParents(app), ...listShapedReleases(app, app.head.value.shape ?? "set")].sort();
+    const found = [...world.stored.keys()].filter((key) => key.startsWith(`releases/${nameShaped(app)}-`)).map(
+      (key) => {
+        const release = world.readRelease({ name: key.split("/")[1]! })!;
+        const isDone = listTrueConditions(release).includes("RolloutSucceeded") && !release.status!.unpruned;
+        return release.metadata.name + (isDone ? "" : ` (${JSON.stringify(release.status?.conditions)})`);
+      },
+    ).sort();
+    if (found.join() === expected.join()) return [];
+    return { rule: "convergence/shape", message: `The Releases are {${found}} instead of {${expected}}` };
+  });
+}
