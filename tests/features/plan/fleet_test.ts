@@ -300,7 +300,10 @@ Deno.test("a plan follows a new set, its overrides and values, and the labels of
   await expectPlan(system, overrides("typo: 1"), ["Update fleet", "Update web-c2, Reject all"]);
   await mergeAsPlanned(system, overrides(JSON.stringify(variables("o"))), ["Update fleet", "Update web-c2"]);
   await untilDeployed(system, "a=o", "c2");
-  await expectPlan(system, { "hub/web.yaml": null }, ["Update fleet, Delete web, held"]);
+  await expectPlan(system, { "hub/web.yaml": null }, [
+    "Update fleet, Delete web, Delete web-c2, held",
+    "Uninstall web-c2, Delete a, held",
+  ]);
 });
 
 Deno.test("a plan covers a new chart version, a values repository and a source that moves to another tag", async () => {
