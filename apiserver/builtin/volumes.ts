@@ -1,6 +1,7 @@
 /** Defaulting and validation for PersistentVolume, PersistentVolumeClaim, StorageClass and CSIDriver. @module */
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import { getString } from "../../shared/base/json_fields/mod.ts";
+import { parseQuantity } from "../../shared/cluster/drift/mod.ts";
 import { type KindStrategy, required } from "../generic/mod.ts";
 import {
   asObject,
@@ -78,6 +79,14 @@ export const persistentVolumeClaim: KindStrategy = {
           "spec",
           "spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims",
         ));
+      }
+      const [next, previous, capacity] = [
+        objectAt(spec, "resources", "requests"),
+        objectAt(oldSpec, "resources", "requests"),
+        objectAt(old, "status", "capacity"),
+      ].map((resources) => parseQuantity(resources?.storage) ?? 0n);
+      if (next! < previous! && next! <= capacity!) {
+        errors.push(forbidden("spec.resources.requests.storage", "field can not be less than status.capacity"));
       }
     }
     return errors;

@@ -9,7 +9,7 @@ const PVC_PROTECTION = "kubernetes.io/pvc-protection";
 const PV_PROTECTION = "kubernetes.io/pv-protection";
 const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
 
-/** Binds a claim `delays.bind` after its creation or, with WaitForFirstConsumer, after its first pod appears. */
+/** Binds a claim `delays.bind` after its creation or, with WaitForFirstConsumer, after its first pod appears. It grows at once. */
 export const claims: SimController = {
   resource: RESOURCES.PersistentVolumeClaim,
   async reconcile(object, ctx) {
@@ -19,14 +19,16 @@ export const claims: SimController = {
       }
       return undefined;
     }
-    if (getString(object, "status", "phase") === "Bound") return undefined;
     const spec = getObject(object, "spec");
+    const storage = getObject(spec, "resources", "requests")["storage"] ?? "1Gi";
+    const isBound = getString(object, "status", "phase") === "Bound";
+    if (isBound && getString(object, "status", "capacity", "storage") === storage) return undefined;
     const volumeName = getString(spec, "volumeName");
-    if (volumeName) {
+    if (isBound || volumeName) {
       await ctx.store.writeStatus(RESOURCES.PersistentVolumeClaim, object, {
         phase: "Bound",
         accessModes: spec["accessModes"] ?? [],
-        capacity: { storage: getObject(spec, "resources", "requests")["storage"] ?? "1Gi" },
+        capacity: { storage },
       });
       return undefined;
     }

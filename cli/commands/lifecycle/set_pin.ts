@@ -21,6 +21,7 @@ import {
   isHeldFromSet,
   isNewerRevision,
   listActivePins,
+  listKeptFieldsWarnings,
   listSteps,
   planRollback,
   readReleaseState,
@@ -209,8 +210,8 @@ async function storePins(
   });
   return {
     set,
-    wait: async (options) => ({
-      set: await poll(async (signal) => {
+    async wait(options) {
+      const deployed = await poll(async (signal) => {
         const current = await rereadSet(client, set, signal);
         const progress = evaluatePins(current, pins, options.clock.now());
         if ("done" in progress) return await checkSetHealth(client, current, pins.map(({ step }) => step)) ?? progress;
@@ -220,12 +221,24 @@ async function storePins(
       }, {
         ...options,
         timeoutMessage: `${formatSet(set)} has stored the pin, but did not deploy it`,
-      }),
-      summary: " and rolled out",
-    }),
+      });
+      await warnIfFieldsKept(deployed, pins, context);
+      return { set: deployed, summary: " and rolled out" };
+    },
     describe: (title, waited = "") =>
       [`${title} ${dryRun ? "would be pinned (dry run)" : `is pinned${waited}`}`, ...lines.flat()].join("\n"),
   };
+}
+
+async function warnIfFieldsKept(set: ReleaseSet, pins: readonly StepPin[], context: SetRequestContext): Promise<void> {
+  const members = await ignoreForbidden(listMembers(context.client, set)) ?? [];
+  const kept = members.filter((release) => pins.some(({ step }) => step === findReleaseStep(set, release)))
+    .flatMap(({ spec, status }) =>
+      listKeptFieldsWarnings(status).map((text) => ({ text, cluster: spec.cluster.name }))
+    );
+  for (const [text, rows] of Map.groupBy(kept, ({ text }) => text)) {
+    context.report(`warning: on ${formatNames(rows.map(({ cluster }) => cluster), MAX_NAMES)}, ${text}`);
+  }
 }
 
 /** Says what happens when the pin expires, and warns if it rolls back across a gap in the set's history. */

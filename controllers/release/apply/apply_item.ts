@@ -8,6 +8,8 @@ import {
   getLive,
   impersonation,
   isSuspendable,
+  listKeptFields,
+  type Past,
 } from "../../../shared/cluster/apply/mod.ts";
 import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
@@ -34,6 +36,7 @@ export interface ApplyContext {
   isNew?(item: ApplyItem): boolean;
   /** Returns the object from a watch cache, which can also save the read. */
   findCached?(item: ApplyItem): Unstructured | undefined;
+  findPast?(item: ApplyItem): Past | undefined;
   findOperatorWait?(item: ApplyItem): Promise<OperatorWait | undefined>;
   /** Whether to leave the remaining items unsent. */
   shouldYield?(): boolean;
@@ -82,6 +85,7 @@ export async function applyItem(
       manifests: ctx.manifests,
       absent: ctx.isNew?.(item) ?? false,
       cached: ctx.findCached?.(item),
+      past: ctx.findPast?.(item),
       onRecreate: async () => await ctx.onRecreate?.(item),
     });
     switch (outcome.kind) {
@@ -115,7 +119,8 @@ function acceptOutcome(item: ApplyItem, outcome: AcceptedOutcome, ctx: ApplyCont
     return { state: "failed", detail: `it cannot be suspended until ${skipped.marker} is removed` };
   }
   ctx.onAccepted?.(item, { ...outcome, warnings: warnings.map(ctx.mask), removedFields: removedFields.map(ctx.mask) });
-  return { state: "accepted", change: outcome.adopted ? "adopted" : outcome.kind, modified: isModified(outcome) };
+  const change = outcome.adopted ? "adopted" : outcome.kind;
+  return { state: "accepted", change, modified: isModified(outcome), kept: listKeptFields(outcome.object) };
 }
 
 function isRunning({ spec }: Unstructured): boolean {

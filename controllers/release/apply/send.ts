@@ -12,6 +12,7 @@ import { applyItems } from "./apply.ts";
 import { ApplyEvents } from "./apply_events.ts";
 import { isModified } from "./apply_item.ts";
 import { findExpiredJobs } from "../../../shared/release/changes/finished_jobs.ts";
+import { findPast } from "../../../shared/release/changes/past.ts";
 import { createOperatorWaits } from "./operator_secrets.ts";
 import { createHealthContext } from "./recheck_health.ts";
 import { type ReplicasContext, restoreReplicas, saveReplicas } from "./replicas.ts";
@@ -20,6 +21,7 @@ import { findWatched, watchAfterBurst } from "./watched.ts";
 
 export type SendContext =
   & ReplicasContext
+  & Uses<"client">
   & Uses<"status" | "now" | "wallTime" | "clock" | "metrics" | "events" | "checkpoint" | "healthRules" | "heartbeats">;
 
 /**
@@ -56,6 +58,7 @@ export async function sendObjects(
       mask: rendered.mask,
       isNew,
       findOperatorWait: createOperatorWaits(ctx),
+      findPast: (item) => findPast(ctx, rendered.renderRef, item),
       shouldYield: () => accepted.length > 0 && ctx.clock.monotonic() >= deadline,
       findCached(item) {
         const watched = findWatched(target, item);

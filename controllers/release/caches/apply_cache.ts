@@ -5,8 +5,8 @@ import type { WithheldObject } from "../../../shared/release/gates/withheld.ts";
 import { isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 
 export type ApplyResult =
-  /** `modified`: the apply created the object or changed its generation. */
-  | { state: "accepted"; change: "created" | "changed" | "unchanged" | "adopted"; modified?: boolean }
+  /** `modified`: the apply created the object or changed its generation. `kept`: the fields that cannot go back. */
+  | { state: "accepted"; change: "created" | "changed" | "unchanged" | "adopted"; modified?: boolean; kept?: string[] }
   | { state: "waiting"; detail: string }
   /** `isTransient`: the target responded with 429 or 5xx. `isUnserved`: it does not serve the object's kind. */
   | { state: "failed"; detail: string; isTransient?: boolean; isUnserved?: boolean }

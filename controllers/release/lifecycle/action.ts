@@ -4,7 +4,7 @@ import { isSuspendable } from "../../../shared/cluster/apply/mod.ts";
 import { type Blocked, isActionRunning, isHealthyOrSuspended } from "../../../shared/release/common/mod.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { appliedStatus } from "../../../shared/api/state/mod.ts";
+import { appliedStatus, isKeptFieldsWarning, withKeptFieldsWarnings } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { RolloutResult } from "../rollout/result.ts";
@@ -36,7 +36,7 @@ export async function reconcileAction(
  */
 export function evaluateAction(
   { release, status }: Uses<"release" | "status">,
-  { applied, verdict, entries, healthOutage, unapplied }: RolloutResult,
+  { applied, verdict, entries, healthOutage, unapplied, kept }: RolloutResult,
   blocked: Blocked | undefined,
 ): ActionProgress | undefined {
   const { lifecycle, history } = status;
@@ -50,9 +50,10 @@ export function evaluateAction(
   }
   if (lifecycle.action === "Rollback") {
     if (verdict.status === "Unknown") return waitingFor(verdict.message);
-    return verdict.status === "True"
-      ? { done: `${verdict.message} at ${history?.at(-1)?.revision}` }
-      : { failed: verdict.message };
+    if (verdict.status !== "True") return { failed: verdict.message };
+    const exceptions = kept ? withKeptFieldsWarnings(status.warnings ?? [], kept).filter(isKeptFieldsWarning) : [];
+    const suffix = exceptions.length > 0 ? `, but ${formatList(exceptions)}` : "";
+    return { done: `${verdict.message} at ${history?.at(-1)?.revision}${suffix}` };
   }
   // Only the workloads that a suspension changes count. Other objects may have been unhealthy before.
   const isSuspend = lifecycle.action === "Suspend";

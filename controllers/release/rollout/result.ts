@@ -7,15 +7,27 @@ import {
   type ReleaseInventory,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
-import { entryId, type EntryKey, entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import {
+  entryId,
+  type EntryKey,
+  entryKey,
+  formatObjectRef,
+  managedEntries,
+} from "../../../shared/status/inventory/mod.ts";
 import {
   earliestRequeue,
   isHealthyOrSuspended,
   isRolloutSucceeded,
   rolloutStatus,
 } from "../../../shared/release/common/mod.ts";
-import { type AppliedReason, appliedStatus, MAX_UNAPPLIED } from "../../../shared/api/state/mod.ts";
+import {
+  type AppliedReason,
+  appliedStatus,
+  listKeptFieldsWarnings,
+  MAX_UNAPPLIED,
+} from "../../../shared/api/state/mod.ts";
 import { isRejected, type Rejection } from "../apply/apply.ts";
+import type { ApplyResult } from "../caches/apply_cache.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
 import { findRolloutBystanders } from "./bystanders.ts";
@@ -45,6 +57,8 @@ export interface RolloutResult {
   unapplied?: ReleaseStatus["unapplied"];
   /** The new `status.unpruned`. */
   unpruned?: string | undefined;
+  /** The fields that each object keeps, if it was sent. Unset if no object keeps or kept one. */
+  kept?: ReadonlyMap<string, readonly string[] | undefined> | undefined;
   deferredPrune?: string | undefined;
   heldBy?: string[] | undefined;
   /** The IDs of the objects that the target has refused. */
@@ -136,7 +150,19 @@ export function toRolloutResult(
   if (isDeleting && applied.reason === "Applied") result.applied = { reason: "Progressing", message: applied.message };
   const requeueAfter = earliestRequeue(result.requeueAfter, verdict.requeueAfter);
   const unpruned = pruning?.held.length ? formatList(pruning.held) : undefined;
-  return { ...result, unpruned, waves, verdict, requeueAfter, healthOutage: ctx.healthOutage };
+  const kept = collectKeptFields(ctx, entries);
+  return { ...result, unpruned, kept, waves, verdict, requeueAfter, healthOutage: ctx.healthOutage };
+}
+
+function collectKeptFields(
+  { status, applyCache: { results } }: Uses<"status" | "applyCache">,
+  entries: readonly RolloutEntry[],
+): RolloutResult["kept"] {
+  const readKept = (result: ApplyResult | undefined) => result?.state === "accepted" ? result.kept : undefined;
+  const hasAny = listKeptFieldsWarnings(status).length > 0 ||
+    results.values().some((result) => readKept(result)?.length);
+  if (!hasAny) return undefined;
+  return new Map(entries.map((entry) => [formatObjectRef(entry), readKept(results.get(entryId(entry)))]));
 }
 
 /** A wait for a confirmation does not fail the rollout before its timeout. */

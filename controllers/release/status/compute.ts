@@ -36,7 +36,13 @@ import type { Outcome } from "./outcome.ts";
 import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
 import { recordRunningVersion } from "./versions.ts";
-import { recordReferences, repeatsFailure, withFailedPolls } from "../../../shared/api/state/mod.ts";
+import {
+  listKeptFieldsWarnings,
+  recordReferences,
+  repeatsFailure,
+  withFailedPolls,
+  withKeptFieldsWarnings,
+} from "../../../shared/api/state/mod.ts";
 import { pickSubmodules } from "../../../shared/release/render/submodules.ts";
 
 /** Limits the size of `status.warnings`. */
@@ -121,7 +127,8 @@ function recordSource(
   if (sourceRender && release.spec.convertedFrom && !status.observedSince) {
     status.admittedGeneration = release.metadata.generation;
   }
-  const warnings = withFailedPolls(notes ?? status.warnings, outcome.failedPolls);
+  const renewed = notes && [...new Set([...listKeptFieldsWarnings(status), ...notes])];
+  const warnings = withFailedPolls(renewed ?? status.warnings, outcome.failedPolls);
   if (status.warnings || warnings.length > 0) {
     status.warnings = warnings.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));
   }
@@ -178,6 +185,9 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   status.waves = waves;
   status.unapplied = rollout.unapplied;
   status.unpruned = rollout.unpruned;
+  if (rollout.kept) {
+    status.warnings = withKeptFieldsWarnings(status.warnings ?? [], rollout.kept).slice(0, MAX_WARNINGS);
+  }
   status.deferredPrune = rollout.deferredPrune;
   status.heldBy = rollout.heldBy;
   if (status.history?.at(-1)?.hooksPending && !rollout.hooksPending) {

@@ -10,6 +10,7 @@ export * from "./designed_wait.ts";
 export * from "./evidence.ts";
 export * from "./expiry.ts";
 export * from "./failed_polls.ts";
+export * from "./kept_fields.ts";
 export * from "./failures.ts";
 export * from "./first_push.ts";
 export * from "./freeze.ts";

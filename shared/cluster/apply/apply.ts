@@ -21,6 +21,8 @@ import { findPlaceholders } from "./preserve/preserved.ts";
 import { deleteForRecreation, immutableFields, isRecreationFutile, withLiveFields } from "./write/recreate.ts";
 import { explainRejection, isSafeWarning } from "./common/errors.ts";
 import { changeOwnership, getLive, type Impersonation, objectKey, withLivePreconditions } from "./write/requests.ts";
+import { isRefusal, keepIrreversibleFields } from "./write/irreversible.ts";
+import type { Past } from "./write/past.ts";
 import { isSettled } from "./write/settled.ts";
 import { createObject, updateObject, type WriteContext } from "./write/write.ts";
 
@@ -40,6 +42,8 @@ export interface ApplyOptions {
   cached?: Unstructured | undefined;
   /** All manifests of the Release, which show the autoscalers that it adds or removes. */
   manifests?: readonly Unstructured[] | undefined;
+  /** Lets a return to an earlier version keep the fields that the cluster cannot change back. */
+  past?: Past | undefined;
   /**
    * Awaited before the live object is deleted for recreation. It must persist enough for another process to apply the
    * object if this one crashes. If it throws, the object is not deleted.
@@ -131,6 +135,8 @@ class Apply {
   #needsReapply = false;
   /** Immutable fields that admission rewrites on creation. Their live values are sent. */
   #rewrittenFields: readonly string[] | undefined;
+  /** The manifest for an update, once it has been marked with the fields that cannot go back. */
+  #marked: Unstructured | undefined;
 
   constructor(
     readonly target: Target,
@@ -168,7 +174,7 @@ class Apply {
         // The server merges before it checks preconditions, so an unread object can also cause a 500.
         const mayBeStale = error.code === 409 || error.code === 422 || error.code === 500 && !live ||
           this.#isUnconfirmed && error.code !== 429;
-        if (!mayBeStale && !fields) throw error;
+        if (!mayBeStale && !fields && !(live && this.options.past && isRefusal(error))) throw error;
         if (this.#isUnconfirmed) this.#before = undefined;
         this.#isUnconfirmed = false;
         const latest = await this.#read();
@@ -177,6 +183,12 @@ class Apply {
           continue;
         }
         if (!live || !latest || live.metadata.uid !== latest.metadata.uid || this.#deleted) throw error;
+        const dryRun = (manifest: Unstructured): Promise<unknown> => this.#dryRunUpdate(manifest, latest);
+        if (!this.#marked && (this.#marked = await keepIrreversibleFields(this, latest, error, dryRun))) {
+          live = latest;
+          attempt = 0;
+          continue;
+        }
         if (!fields || this.#rewrittenFields) throw error;
         if (await isRecreationFutile(this, latest, fields)) this.#rewrittenFields = fields;
         else if (await deleteForRecreation(this, latest, error, fields)) {
@@ -221,7 +233,8 @@ class Apply {
     this.#autoscaled = await findAutoscaledPaths(this.target, this.release, this.desired, live, this.options);
     const policy = this.#policy(live);
     const { object: latest } = await this.#updateOwnership(live, policy);
-    const desired = this.#rewrittenFields ? withLiveFields(this.desired, latest, this.#rewrittenFields) : this.desired;
+    const manifest = this.#marked ?? this.desired;
+    const desired = this.#rewrittenFields ? withLiveFields(manifest, latest, this.#rewrittenFields) : manifest;
     // A placeholder may have been filled in while ownership changed.
     const latestPolicy = latest === live ? policy : this.#policy(latest);
     const { body, usesLive } = withoutIgnoredPaths(desired, latest, latestPolicy);
@@ -247,6 +260,13 @@ class Apply {
     return (tookOver || this.#needsReapply) && attempt < MAX_ATTEMPTS
       ? await this.#update(object, attempt + 1)
       : object;
+  }
+
+  #dryRunUpdate(manifest: Unstructured, live: Unstructured): Promise<unknown> {
+    const policy = this.#policy(live);
+    const { onWarning: _, ...options } = this.#context.options;
+    const context = { ...this.#context, options: { ...options, dryRun: true } };
+    return updateObject(context, withoutIgnoredPaths(manifest, live, policy).body, live, policy.ignore);
   }
 
   async #updateOwnership(

@@ -6,7 +6,8 @@
  * 1. Skip the object if an annotation excludes it (`annotations.ts`).
  * 2. Decide which fields to adopt and which to preserve (`policy.ts`, `autoscaled.ts`), and edit `managedFields` (`ownership.ts`).
  * 3. Omit the preserved fields (`ignored_paths.ts`), and stop if nothing would change (`settled.ts`).
- * 4. Write the object (`write.ts`). An immutable change may lead to recreation (`recreate.ts`).
+ * 4. Write the object (`write.ts`). An immutable change may lead to recreation (`recreate.ts`). A return to an earlier
+ *    version keeps the fields that cannot go back (`irreversible.ts`).
  *
  * `preview.ts` adds the checks for creation and recreation to the dry run.
  *
@@ -22,6 +23,8 @@ export {
   wasLabeledManually,
 } from "./ownership/attribution.ts";
 export { DIGEST_ANNOTATION, hasAlias, readDigest, withAlias, withDigest } from "./preserve/config_digest.ts";
+export { listKeptFields } from "./preserve/kept_fields.ts";
+export type { Past } from "./write/past.ts";
 export { resolveIgnoreRules } from "./preserve/policy.ts";
 export { dependsOnAutoscalers, isAutoscaler, isScaleTarget, scalesToZero } from "./preserve/autoscaled.ts";
 export { desiredObject, getDefaultNamespace, resolveObjectNamespace } from "./common/desired.ts";

@@ -1,7 +1,7 @@
 /** Finds the problems that remain after a successful rollout. @module */
 import type { Release, ReleaseSet } from "../../api/mod.ts";
-import { hasOnlyOldFaults, listConditions, mayRecover } from "../../api/state/mod.ts";
-import { formatNames } from "../../base/format/mod.ts";
+import { hasOnlyOldFaults, listConditions, listKeptFieldsWarnings, mayRecover } from "../../api/state/mod.ts";
+import { formatList, formatNames } from "../../base/format/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import type { Progress } from "./observation.ts";
@@ -23,7 +23,9 @@ export function listMemberWarnings(members: readonly Release[]): string[] {
 function describeMemberProblem(release: Release): string | undefined {
   if (describeCurrentProblem(release, "Healthy")) return "were last reported as not healthy";
   if (findCondition(listConditions(release), "RolloutSucceeded")?.status === "False") return "have a failed rollout";
-  return release.status?.unpruned ? "have removed objects that are not pruned" : undefined;
+  if (release.status?.unpruned) return "have removed objects that are not pruned";
+  const kept = listKeptFieldsWarnings(release.status);
+  return kept.length > 0 ? `differ from their Render (${formatList(kept)})` : undefined;
 }
 
 /** A rollout's result is final, so it does not show a later failure or drift. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { goesToHub } from "../../api/mod.ts";
+import { describeKeptFields } from "../../api/state/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import {
   type ApplyPreview,
@@ -14,6 +15,7 @@ import {
   ignoresDrift,
   impersonation,
   isAutoscaler,
+  listKeptFields,
   OWNER_LABEL,
   previewApply,
   previewNamespace,
@@ -47,6 +49,7 @@ import {
   findLegacySyncHooks,
   resolveItems,
 } from "../desired/mod.ts";
+import { findPast } from "../changes/past.ts";
 import { findUntracked } from "../changes/untracked.ts";
 import { findUnchangedManifests } from "../changes/unchanged_manifests.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
@@ -240,7 +243,8 @@ async function dryRunItem(
   const identity = goesToHub(release, group) ? {} : impersonation(release);
   const warnings: string[] = [];
   const onWarning = (text: string): void => void warnings.push(text);
-  const options = { ...identity, ...settings, signal, onWarning, isStrict: plan !== undefined };
+  const past = findPast({ ...input, status: release.status ?? {} }, input.rendered.renderRef, item, !plan);
+  const options = { ...identity, ...settings, signal, onWarning, isStrict: plan !== undefined, past };
   let outcome = await previewApply(target, resource!, desired, release, options);
   const giver = outcome.kind === "conflict" && plan?.findGiver(outcome.owner, item);
   if (giver) {
@@ -305,7 +309,9 @@ function describeOutcome(
   // ignored.
   const isChanged = changed.length > 0 || diffPaths(live, object).length > 0;
   const added = ignoresDrift(manifest, live) ? [] : findAddedPaths(live, manifest, ignore, changed);
-  return { live, desired: isChanged ? object : live, added, isIgnored: changed.length === 0 };
+  const kept = isChanged ? listKeptFields(object) : [];
+  const note = kept.length > 0 && { note: describeKeptFields(kept) };
+  return { live, desired: isChanged ? object : live, added, isIgnored: changed.length === 0, ...note };
 }
 
 function stripServerFields({ status: _, metadata, ...rest }: Unstructured): Unstructured {

@@ -17,6 +17,7 @@ import {
   type Recreation,
   withLiveFields,
 } from "../write/recreate.ts";
+import { keepIrreversibleFields } from "../write/irreversible.ts";
 import { getLive, objectKey, type RequestOptions } from "../write/requests.ts";
 import { createObject } from "../write/write.ts";
 
@@ -25,12 +26,15 @@ export type ApplyPreview =
   /** The target rejects reverting another manager's change, such as an expanded claim. `object` has the manifest's values. */
   | { kind: "irreversible"; live: Unstructured; object: Unstructured };
 
-type PreviewOptions = Pick<ApplyOptions, "impersonate" | "signal" | "manifests"> & Pick<RequestOptions, "onWarning"> & {
-  /** The rollout changes the kind's CRD first, so the target cannot validate a new object yet. */
-  skipsValidation?: boolean;
-  /** Returns a new object as the server would store it, and throws every rejection, even one that the rollout resolves. */
-  isStrict?: boolean;
-};
+type PreviewOptions =
+  & Pick<ApplyOptions, "impersonate" | "signal" | "manifests" | "past">
+  & Pick<RequestOptions, "onWarning">
+  & {
+    /** The rollout changes the kind's CRD first, so the target cannot validate a new object yet. */
+    skipsValidation?: boolean;
+    /** Returns a new object as the server would store it, and throws every rejection, even one that the rollout resolves. */
+    isStrict?: boolean;
+  };
 
 /**
  * Returns what an apply would do, using only reads and dry runs. `changed` may also stand for no change. For a Release
@@ -86,6 +90,8 @@ async function previewUpdate(apply: Recreation, live: Unstructured): Promise<App
   } catch (thrown) {
     if (!(thrown instanceof StatusError)) throw thrown;
     const rejection = unwrap(thrown);
+    const marked = await keepIrreversibleFields(apply, live, rejection, update);
+    if (marked) return { ...changed, object: await update(marked) };
     const fields = immutableFields(rejection);
     if (fields && await isRecreationFutile(apply, live, fields)) {
       return { ...changed, object: await update(withLiveFields(desired, live, fields)) };

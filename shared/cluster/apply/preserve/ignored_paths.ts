@@ -16,6 +16,7 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 import type { FieldSet } from "../../../kube/ssa/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL } from "../../target/mod.ts";
 import { getListKeys, ownFields, resolveElement, unionFields } from "../common/manager.ts";
+import { withKeptFields } from "./kept_fields.ts";
 import type { ApplyPolicy } from "./policy.ts";
 
 /** The state of the traversal at one path. */
@@ -43,13 +44,15 @@ interface ApplyBody {
 /** Metadata that a manifest can set. */
 const WRITABLE_METADATA = ["labels", "annotations", "finalizers", "ownerReferences"];
 
-/** `live` must include its managedFields. */
+/** Also sends the live value of each field that cannot go back. `live` must include its managedFields. */
 export function withoutIgnoredPaths(
-  desired: Unstructured,
+  manifest: Unstructured,
   live: Unstructured,
   { ignore, enforcedField }: Pick<ApplyPolicy, "ignore" | "enforcedField">,
 ): ApplyBody {
-  if (ignore.length === 0) return { body: desired, usesLive: false };
+  const desired = withKeptFields(manifest, live);
+  const used = { live: desired !== manifest };
+  if (ignore.length === 0) return { body: desired, usesLive: used.live };
   const { apiVersion, kind, metadata, ...content } = desired as unknown as JsonObject;
   const liveContent = { ...live, metadata: {} } as unknown as JsonObject;
   const desiredMeta = metadata as JsonObject;
@@ -57,7 +60,6 @@ export function withoutIgnoredPaths(
   for (const key of WRITABLE_METADATA) {
     if (liveMeta[key] !== undefined) (liveContent.metadata as JsonObject)[key] = liveMeta[key];
   }
-  const used = { live: false };
   const all = unionFields(live.metadata.managedFields ?? []);
   const cursor = { ignore, all, own: ownFields(live), isOwn: true, atomic: false, used };
   const body = mergeMap({ ...content, metadata: pick(desiredMeta, WRITABLE_METADATA) }, liveContent, cursor);

@@ -7,6 +7,7 @@
 import { goesToHub, type Release } from "../../../api/mod.ts";
 import { dataLossWarning, type DeleteOptions, DeletionGuard, isContainerKind, isStorage } from "../../deletion/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
 import {
   isKubeMessage,
   parseApiVersion,
@@ -22,6 +23,8 @@ import { checkOwnership } from "../ownership/owner.ts";
 import { SafeStatusError } from "../common/errors.ts";
 import { changesExistingClaims, RESIZE_CLAIMS } from "./claim_templates.ts";
 import type { Impersonation } from "./requests.ts";
+import { type Past, selectReturning } from "./past.ts";
+import { findBuiltinSchema } from "../../../kube/schemas/mod.ts";
 import { unlessRejected } from "../../../base/errors/mod.ts";
 
 /** `Enabled` on a manifest allows deleting and recreating the object when an immutable field changes. */
@@ -40,7 +43,12 @@ export interface Recreation {
   resource: Resource;
   desired: Unstructured;
   release: Release;
-  options: { impersonate?: Impersonation; signal?: AbortSignal; onRecreate?(live: Unstructured): Promise<void> };
+  options: {
+    impersonate?: Impersonation;
+    signal?: AbortSignal;
+    past?: Past | undefined;
+    onRecreate?(live: Unstructured): Promise<void>;
+  };
 }
 
 /** Returns true if the manifest opts in to recreation, and otherwise a remediation hint. */
@@ -66,6 +74,38 @@ export function mayRecreate(desired: Unstructured, release: Release): true | str
   return isStorage(desired) || isContainerKind(desired)
     ? `${source} does not allow recreating a ${desired.kind}: ${fix}`
     : true;
+}
+
+/** Like {@link mayRecreate}, but a rollback deletes no data, and cannot be fixed by editing its manifest. */
+export function checkPermission({ desired, release, options }: Recreation, live: Unstructured): true | string {
+  const allowed = mayRecreate(desired, release);
+  if (!options.past?.isRollback || goesToHub(release, parseApiVersion(desired.apiVersion).group)) return allowed;
+  const isBound = getField(live, "spec", "volumeName") || live.kind !== "PersistentVolumeClaim";
+  if (allowed === true && !(isContainerKind(live) || (isStorage(live) && isBound))) return true;
+  return isDisposable(live)
+    ? `to have it deleted and recreated, annotate the live object ${RECREATE_ANNOTATION}=Enabled and run convoy sync --no-fetch`
+    : `a rollback does not recreate a ${live.kind}, so commit a manifest that the cluster accepts`;
+}
+
+/** Whether the object is known to hold no stored data. */
+function isDisposable(object: Unstructured): boolean {
+  return isBuiltIn(object) && !isStorage(object) && !isContainerKind(object);
+}
+
+export function isBuiltIn({ apiVersion, kind }: Unstructured): boolean {
+  const { group, version } = parseApiVersion(apiVersion);
+  return findBuiltinSchema(group, version, kind) !== undefined;
+}
+
+/** Whether the apply undoes a version that has allowed recreating the object. The way back needs that too. */
+async function undoesRecreation(
+  { desired, release, options: { past } }: Recreation,
+  live: Unstructured,
+  fields: readonly string[],
+): Promise<boolean> {
+  if (!past || fields.length === 0 || !isDisposable(live) || mayRecreate(live, release) !== true) return false;
+  const paths = fields.map((field) => splitField(field).filter((key) => key !== undefined));
+  return (await selectReturning(past, desired, paths)).length === paths.length;
 }
 
 /** Whether this particular manifest has Convoy's annotation, as opposed to all objects of the Release. */
@@ -111,13 +151,13 @@ export async function checkRecreation(
   fields: readonly string[],
 ): Promise<{ guard: DeletionGuard; deleteOptions: DeleteOptions }> {
   const { target, desired, release } = recreation;
-  const allowed = mayRecreate(desired, release);
+  const allowed = checkPermission(recreation, live);
   // For a StatefulSet, the API server names only `spec`.
   const refuse = (hint: string): StatusError =>
     changesExistingClaims(live, desired)
       ? immutableFieldError(rejection, ["spec.volumeClaimTemplates"], `${hint}. In any case, ${RESIZE_CLAIMS}`)
       : immutableFieldError(rejection, fields, hint);
-  if (allowed !== true) throw refuse(allowed);
+  if (allowed !== true && !await undoesRecreation(recreation, live, fields)) throw refuse(allowed);
   const guard = new DeletionGuard({
     ...requestOptions(recreation),
     target,

@@ -20,6 +20,7 @@ runTestsOn(() =>
 await import("../../../../shared/cluster/apply/ignore_test.ts");
 await import("../../../../shared/cluster/apply/adopt_test.ts");
 await import("../../../../shared/cluster/apply/write/recreate_test.ts");
+await import("../../../../shared/cluster/apply/write/irreversible_test.ts");
 await import("../../../../shared/cluster/apply/apply_test.ts");
 await import("../../../../shared/cluster/apply/common/annotations_test.ts");
 await import("../../../../shared/cluster/apply/common/nulls_test.ts");

@@ -1,0 +1,79 @@
+/**
+ * Keeps the live value of a field that the cluster cannot change back, such as the size of an enlarged claim. An annotation
+ * records the field with a digest of the manifest's value. Applies and drift checks keep the field until that value changes.
+ *
+ * @module
+ */
+import { hash } from "node:crypto";
+import { unlessThrown } from "../../../base/errors/mod.ts";
+import {
+  canonicalJson,
+  cloneJson,
+  equalJson,
+  isObject,
+  type JsonValue,
+  parseJson,
+  setKey,
+} from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
+import type { Unstructured } from "../../../kube/client/mod.ts";
+import { formatPath } from "../../drift/mod.ts";
+
+/** A JSON object that maps the pointer of each field to the digest. */
+const KEPT_ANNOTATION = "convoy.kumodo.io/kept-fields";
+
+/** The keys of maps, and the names of list items. */
+export type FieldPath = readonly string[];
+
+export function readPath(object: unknown, path: FieldPath): JsonValue | undefined {
+  return path.reduce<JsonValue | undefined>(
+    (value, key) => Array.isArray(value) ? value.find((item) => getField(item, "name") === key) : getField(value, key),
+    object as JsonValue,
+  );
+}
+
+/** Returns the manifest with the annotation that makes its apply keep these fields. */
+export function markKeptFields(manifest: Unstructured, paths: readonly FieldPath[]): Unstructured {
+  const entries = paths.map((path) => [formatPath(path.map((key) => ({ key }))), digest(readPath(manifest, path))]);
+  const { metadata } = manifest;
+  const annotations = { ...metadata.annotations, [KEPT_ANNOTATION]: canonicalJson(Object.fromEntries(entries)) };
+  return { ...manifest, metadata: { ...metadata, annotations } };
+}
+
+/** Returns the pointers of the fields that the live object keeps. */
+export function listKeptFields(live: Unstructured): string[] {
+  return readRecord(live).map(([pointer]) => pointer);
+}
+
+/** Returns the manifest with the live values of the kept fields, or the same object if there are none. */
+export function withKeptFields(manifest: Unstructured, live: Unstructured): Unstructured {
+  const paths = [...readRecord(live), ...readRecord(manifest)].flatMap(([pointer, recorded]) => {
+    const path = pointer.split("/").slice(1).map((key) => key.replaceAll("~1", "/").replaceAll("~0", "~"));
+    const value = readPath(manifest, path);
+    return path.length > 0 && digest(value) === recorded && !equalJson(value, readPath(live, path)) ? [path] : [];
+  });
+  if (paths.length === 0) return manifest;
+  const result = cloneJson(markKeptFields(manifest, paths));
+  for (const path of paths) writePath(result as unknown as JsonValue, path, readPath(live, path));
+  return result;
+}
+
+function writePath(parent: JsonValue | undefined, [key, ...rest]: FieldPath, value: JsonValue | undefined): void {
+  if (rest.length > 0) {
+    if (isObject(parent) && !getField(parent, key!)) setKey(parent, key!, {});
+    writePath(readPath(parent, [key!]), rest, value);
+  } else if (isObject(parent)) {
+    if (value === undefined) delete parent[key!];
+    else setKey(parent, key!, value);
+  }
+}
+
+function readRecord({ metadata }: Unstructured): [string, JsonValue][] {
+  const text = metadata.annotations?.[KEPT_ANNOTATION];
+  const record = text && unlessThrown(SyntaxError, () => parseJson(text));
+  return isObject(record) ? Object.entries(record) : [];
+}
+
+function digest(value: JsonValue | undefined): string {
+  return hash("sha256", canonicalJson(value ?? null)).slice(0, 12);
+}
