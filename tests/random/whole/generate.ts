@@ -40,6 +40,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   neighbor: 0.2,
   followed: 0.1,
   shaped: 0.08,
+  stored: 0.1,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {

@@ -21,6 +21,7 @@ import { RESOURCE_QUOTAS } from "./resource_quotas.ts";
 import { SHAPE_ACTIONS } from "./shapes.ts";
 import { SHARING } from "./sharing.ts";
 import { SWITCH } from "./switch.ts";
+import { VOLUMES } from "./volumes.ts";
 
 export const ACTIONS: Readonly<Record<string, Action>> = {
   ...BACKUP,
@@ -35,6 +36,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...CHANGES,
   ...CAPABILITIES,
   ...REQUESTS,
+  ...VOLUMES,
   ...MUTATIONS,
   ...REVIEWS,
   ...PLANS,

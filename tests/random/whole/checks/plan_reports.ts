@@ -182,7 +182,7 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
     (app.has("orphan") || world.readRelease(release)?.spec.observeOnly);
   const expected = leavesObjects ? [] : listDifferences(app, before, after).sort();
   const { objects = [], text = "" } = report.diffs[planned?.diff ?? -1] ?? {};
-  const listed = objects.filter(({ name }) => !name.endsWith("-unwritten"))
+  const listed = objects.filter(({ name }) => !/-(unwritten|data)$/.test(name))
     .map(({ change, name }) => `${change} ${name}`).sort();
   if (listed.join() !== expected.join()) fail("diff", `has {${expected}}, but the plan has {${listed}}`);
   const readTokens = (text: string): Set<string> => new Set(text.match(/\bv\d+\b/g));

@@ -19,6 +19,7 @@ export const TRAITS = {
   hook: "has a PreApply Job",
   tested: "is a chart whose hook is a Helm test instead",
   unverified: "has an object whose status no health rule recognizes",
+  stored: "has a PersistentVolumeClaim",
   keep: "has a keep marker on its optional object",
   orphan: "has the deletion policy Orphan",
   manual: "starts with manual sync",
@@ -174,6 +175,8 @@ export interface Content {
   hasExtra: boolean;
   /** The replicas of a second Deployment, which only unmerged branches have. */
   load?: number;
+  /** The size of the claim in Gi. @default 1 */
+  size?: number;
   /** Whether the object of the annex is in its second Release. */
   isMoved?: boolean;
   /** With `folders`, the defect of any of them. */

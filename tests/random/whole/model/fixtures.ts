@@ -136,6 +136,10 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
     const spec = { replicas: content.load, selector: { matchLabels: labels }, template };
     manifests.push(object("apps/v1", "Deployment", "load", { spec }));
   }
+  if (app.has("stored")) {
+    const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: `${content.size ?? 1}Gi` } } };
+    manifests.push(object("v1", "PersistentVolumeClaim", "data", { spec }));
+  }
   if (app.has("unverified")) manifests.push(object("demo.example/v1", "Widget", "lamp", { spec: { own } }));
   if (app.has("hook")) {
     const tag = defect === "hook" ? "broken" : content.own;
