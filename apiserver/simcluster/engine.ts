@@ -42,6 +42,7 @@ export class Engine {
   readonly #timers = new Map<string, () => void>();
   readonly #failures = new Map<string, number>();
   readonly #rollouts: SimContext["rollouts"] = new Map();
+  readonly #lostNodes = new Set<string>();
   #running: Promise<void> | undefined;
   #stops: (() => void)[] = [];
   #stopped = false;
@@ -115,6 +116,7 @@ export class Engine {
       delays,
       faults,
       rollouts: this.#rollouts,
+      lostNodes: this.#lostNodes,
       children,
       token,
       enqueue: (resource, namespace, name) => this.#add(storageKey(resource, namespace, name)),

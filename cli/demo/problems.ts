@@ -51,6 +51,7 @@ export async function revertDrift(client: KubeClient): Promise<(timeoutMs: numbe
     await client.raw<Release>({ method: "POST", path, body: { fetch: false } }).catch(() => undefined);
   return async (timeoutMs) => {
     if (!requested) return;
-    await waitForRollout(client, requested, { clock: systemClock, timeoutMs, timeoutMessage: "" }).catch(() => {});
+    const options = { clock: systemClock, timeoutMs, timeoutMessage: "", skipsSettling: true };
+    await waitForRollout(client, requested, options).catch(() => {});
   };
 }

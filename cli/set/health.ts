@@ -1,5 +1,5 @@
 /** Keeps a wait for a ReleaseSet from succeeding while the Releases that it has deployed are unhealthy. @module */
-import { type Release, type ReleaseSet, SET_ROLLOUT } from "../../shared/api/mod.ts";
+import { durationMs, type Release, type ReleaseSet, SET_ROLLOUT } from "../../shared/api/mod.ts";
 import {
   findClusterStep,
   findReleaseStep,
@@ -8,11 +8,18 @@ import {
   listAwaitedClusters,
   listSteps,
   parseStepRevision,
+  POD_SETTLE_MS,
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { checkHealth, describeMissingClusters, formatSet, type Progress } from "../../shared/relations/mod.ts";
+import {
+  checkHealth,
+  describeMissingClusters,
+  describeSettling,
+  formatSet,
+  type Progress,
+} from "../../shared/relations/mod.ts";
 import { listMembers } from "./client.ts";
 
 interface Problem {
@@ -23,7 +30,7 @@ interface Problem {
 }
 
 /**
- * Returns undefined unless one of the steps has an unhealthy Release, or waits for a Cluster that does not exist.
+ * Returns undefined unless one of the steps has a Release that is unhealthy or settling, or waits for a Cluster that does not exist.
  * @param steps by default all
  * @param revision if set, a Release that has moved on to a newer revision does not count
  */
@@ -45,16 +52,26 @@ export async function checkSetHealth(
 
   // A user who may read only the set still sees its first problems.
   const members = await ignoreForbidden(listMembers(client, set));
-  const problems = members?.flatMap((release) => {
-    const given = parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT])?.revision;
-    return counts(findReleaseStep(set, release), given) && findProblem(set, release, isForRevision) || [];
-  }) ?? (set.status?.problems ?? []).flatMap(({ cluster, reason, message }): Problem[] => {
-    const step = findClusterStep(set, cluster);
-    const isUnhealthy = reason === "Degraded" && counts(step, listSteps(set)[(step ?? 0) - 1]?.revision);
-    return isUnhealthy ? [{ subject: `cluster ${cluster}`, message, hasFailed: true }] : [];
-  });
+  const findGiven = ({ metadata }: Release): string | undefined =>
+    parseStepRevision(metadata.annotations?.[SET_ROLLOUT])?.revision;
+  const problems =
+    members?.flatMap((release) =>
+      counts(findReleaseStep(set, release), findGiven(release)) && findProblem(set, release, isForRevision) || []
+    ) ?? (set.status?.problems ?? []).flatMap(({ cluster, reason, message }): Problem[] => {
+      const step = findClusterStep(set, cluster);
+      const isUnhealthy = reason === "Degraded" && counts(step, listSteps(set)[(step ?? 0) - 1]?.revision);
+      return isUnhealthy ? [{ subject: `cluster ${cluster}`, message, hasFailed: true }] : [];
+    });
   const worst = problems.find(({ hasFailed }) => hasFailed) ?? problems[0];
-  if (!worst) return undefined;
+  if (!worst) {
+    // A step does not wait for the Pods of a rollback. A short `soak` waives that wait.
+    const settling = members?.find((release) => {
+      const step = findReleaseStep(set, release);
+      return release.status?.history?.at(-1)?.isSettling && isAnswerable(set, release) &&
+        counts(step, findGiven(release)) && !hasShortSoak(set.spec.strategy.steps?.[(step ?? 0) - 1] ?? {});
+    });
+    return settling && { pending: describeSettling(settling) };
+  }
   const others = formatNames(problems.filter((problem) => problem !== worst).map(({ subject }) => subject));
   const pending = `${worst.subject} is not healthy: ${worst.message}${others && `; also unhealthy: ${others}`}`;
   const advice = `For details, run "convoy status releaseset/${set.metadata.name}"`;
@@ -65,14 +82,18 @@ export async function checkSetHealth(
 }
 
 /** The set does not answer for a Release that a user holds, that only observes, or that it no longer selects. */
+function isAnswerable(set: ReleaseSet, release: Release): boolean {
+  return !isHeldFromSet(readReleaseState(release)) && !release.spec.observeOnly &&
+    !set.status?.unmatched?.releases.includes(release.metadata.name);
+}
+
+function hasShortSoak({ soak }: { soak?: string | undefined }): boolean {
+  return soak !== undefined && durationMs(soak) < POD_SETTLE_MS;
+}
+
 function findProblem(set: ReleaseSet, release: Release, isForRevision: boolean): Problem | undefined {
-  const { name } = release.metadata;
-  const state = readReleaseState(release);
-  if (isHeldFromSet(state) || release.spec.observeOnly || set.status?.unmatched?.releases.includes(name)) {
-    return undefined;
-  }
-  const problem = checkHealth(release, isForRevision);
+  const problem = isAnswerable(set, release) && checkHealth(release, isForRevision);
   if (!problem) return undefined;
-  const { message } = state.conditions.Healthy.stored!;
-  return { subject: `Release ${name}`, message, hasFailed: problem.failsIfLasting !== undefined };
+  const { message } = readReleaseState(release).conditions.Healthy.stored!;
+  return { subject: `Release ${release.metadata.name}`, message, hasFailed: problem.failsIfLasting !== undefined };
 }

@@ -131,6 +131,9 @@ export function describeSkipped(revision: string, title: string, { replacedBy }:
 /** Follows the result of a revision in the applications below a parent. */
 export class FamilyWait {
   #last: { progress: Progress<Success>; validUntil: number } | undefined;
+  /** Once only Pods are awaited: the start of each rollout that has yet to settle, by application. */
+  #settling: Map<string, string> | undefined;
+  #wasOnlySettling = false;
 
   constructor(private readonly client: KubeClient) {}
 
@@ -139,7 +142,7 @@ export class FamilyWait {
     const { clock } = query;
     const start = clock.monotonic();
     if (this.#last && start < this.#last.validUntil) return this.#last.progress;
-    const first = judgeResults(await this.#read(parent, query));
+    const first = this.#judge(await this.#read(parent, query), query);
     if ("pending" in first) {
       this.#last = {
         progress: { pending: first.pending },
@@ -149,8 +152,27 @@ export class FamilyWait {
       return first;
     }
     // The objects are not read at one moment, so a child may have been read before another Release changed it.
-    const second = judgeResults(await this.#read(parent, query));
+    const second = this.#judge(await this.#read(parent, query), query);
     return "done" in second && !("done" in first) ? { pending: "the result has just changed" } : second;
+  }
+
+  /**
+   * Without a revision the rows cover every child, and in a busy fleet some child always has new Pods. Rollouts that start
+   * after two readings in which only Pods were awaited therefore do not count.
+   */
+  #judge(all: readonly CommitRow[], { revision }: RevisionQuery): Progress<Success> {
+    const awaited = this.#settling;
+    const rows = all.filter(({ application, state, settling }) => {
+      if (!awaited || EFFECTS[state]?.wait !== "Continues") return true;
+      return awaited.has(application) && (settling?.oldest ?? "") <= awaited.get(application)!;
+    });
+    const open = rows.filter(({ state }) => EFFECTS[state]?.wait === "Continues");
+    const isOnlySettling = open.length > 0 && open.every(({ state }) => state === "Settling");
+    if (isOnlySettling && this.#wasOnlySettling && revision === undefined) {
+      this.#settling ??= new Map(open.map(({ application, settling }) => [application, settling?.startedAt ?? ""]));
+    }
+    this.#wasOnlySettling = isOnlySettling;
+    return judgeResults(rows);
   }
 
   async #read(parent: Release, query: RevisionQuery): Promise<CommitRow[]> {

@@ -1,4 +1,5 @@
 /** Waits for the rollout of a Release, and of the Releases that it manages. @module */
+import { isRollback } from "../../shared/api/history/mod.ts";
 import { isRenderName, matchesRevision, type Release } from "../../shared/api/mod.ts";
 import {
   listFileInputs,
@@ -11,6 +12,7 @@ import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import {
   checkHealth,
+  describeSettling,
   describeUnpruned,
   evaluateRolloutWait,
   type Expectation,
@@ -41,6 +43,8 @@ export async function waitForRollout(
     onEarlierResult?(carriedBy: string | undefined): void;
     /** Does not wait for the suppliers of values. */
     skipsValues?: boolean;
+    /** Does not wait until the new Pods have stayed up. */
+    skipsSettling?: boolean;
     /** Returns a result that replaces the evaluation of the rollout. */
     evaluateFirst?(release: Release): Progress<Release> | undefined;
   },
@@ -51,6 +55,8 @@ export async function waitForRollout(
   const checkMerge = createMergeCheck(client, options);
   let attempted: string | undefined;
   let rolledOutAt: number | undefined;
+  /** The success that stands once its Pods have stayed up. */
+  let settling: { release: Release; warnings: string[] } | undefined;
   const { clock } = options;
   // A request, such as a sync or a pin, is answered by the conditions.
   const isPlain = !options.isSynced && !options.evaluateFirst && !release.spec.hub;
@@ -83,6 +89,13 @@ export async function waitForRollout(
       if (standIn.replacedBy || progress.done.carriedBy) options.onEarlierResult?.(progress.done.carriedBy);
       return finish(progress.done.warnings);
     }
+    const replaced = options.evaluateFirst?.(release);
+    const earlier = settling && !replaced && judgeReplaced(settling.release, release);
+    if (earlier) {
+      if (!("done" in earlier)) return earlier;
+      release = earlier.done;
+      return finish(settling!.warnings);
+    }
     const isAttempted = revision !== undefined &&
       listInputs(release, sources.generators).some(({ image, selected }) =>
         !image && matchesRevision(selected, revision)
@@ -91,7 +104,6 @@ export async function waitForRollout(
     const seen = revision === undefined || isAttempted
       ? release
       : await addEarlierCommits(client, release, sources, { signal });
-    const replaced = options.evaluateFirst?.(release);
     const wasAttempted = revision !== undefined && !isAttempted &&
       (standIn ? standIn.replacedBy !== undefined && attempted === revision : attempted !== undefined);
     const result = replaced ?? evaluateRolloutWait(seen, sources, { ...options, revision, wasAttempted });
@@ -111,7 +123,11 @@ export async function waitForRollout(
     if (undoesDrift && options.clock.monotonic() - rolledOutAt < (unhealthy ? RECOVER_MS : REASSESS_MS)) {
       return { pending: unhealthy?.pending ?? "the health of the corrected objects is being assessed" };
     }
-    return unhealthy ?? finish([...children.done.warnings, ...describeUnpruned(release)]);
+    if (unhealthy) return unhealthy;
+    const warnings = [...children.done.warnings, ...describeUnpruned(release)];
+    if (options.skipsSettling || !release.status?.history?.at(-1)?.isSettling) return finish(warnings);
+    settling = { release, warnings };
+    return { pending: describeSettling(release) };
   };
   // A request, such as a rollback, is not about a commit.
   const needsValues = !options.skipsValues && !options.evaluateFirst &&
@@ -126,6 +142,25 @@ export async function waitForRollout(
   const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
   for (const text of new Set(warnings)) options.report?.(`warning: ${subject}${text}`);
   return release;
+}
+
+/**
+ * Returns the result of a rollout that was settling when a later one started, so that frequent commits cannot prolong
+ * the wait. Returns undefined if the conditions decide.
+ */
+function judgeReplaced(before: Release, current: Release): Progress<Release> | undefined {
+  const { history = [] } = current.status ?? {};
+  const index = history.findIndex(({ startedAt }) => startedAt === before.status!.history!.at(-1)!.startedAt);
+  const later = history.slice(index + 1);
+  if (index < 0 || later.length === 0) return undefined;
+  const { result, message, revision, isSettling } = history[index]!;
+  if (result !== "Succeeded") {
+    return {
+      failed: `Rollout of release "${current.metadata.name}" failed: ${result}: ${message} (revision ${revision})`,
+    };
+  }
+  if (later.some(isRollback)) return undefined;
+  return isSettling ? { pending: describeSettling(current) } : { done: before };
 }
 
 function awaitsRepair(release: Release, { states }: Sources): boolean {

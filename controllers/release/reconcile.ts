@@ -19,6 +19,7 @@ import { CommitRecorder } from "./records/recorder.ts";
 import { computeStatus } from "./status/compute.ts";
 import { recordFailures } from "./status/failures.ts";
 import { report } from "./status/report.ts";
+import { markSettling } from "./status/settling.ts";
 import { type ReconcileTrace, ReleaseTracer } from "./tracing/release_tracer.ts";
 
 const MODES: Readonly<Record<ModeName, Mode<unknown>>> = {
@@ -65,7 +66,7 @@ export class ReleaseReconciler {
     const approvalCandidate = await renderForApproval(ctx, outcome);
     const result = { ...decision.attempt, ...outcome, approvalCandidate };
     const computed = computeStatus(ctx, result);
-    const withFailures = await recordFailures(ctx, computed.status, result);
+    const withFailures = await recordFailures(ctx, markSettling(ctx.status, computed.status, ctx.inventory()), result);
     const { status, requeueAfter } = await this.#recorder.record(ctx, withFailures, result);
     const writeDelay = await report(ctx, this.#throttle, status);
 

@@ -169,7 +169,8 @@ export function planSet(deps: SetDeps, pass: Pass, fleet: Fleet, inputs: Current
     observe: (revision) => fleet.observe(revision),
     unknownClusters: listUnknownClusters(pass),
     formerClusters: fleet.unmatched.map(({ spec }) => spec.cluster.name),
-    predictWorkloads: (member) => cache.workloads.predict(set, member as ObservedMember),
+    predictWorkloads: (member) =>
+      cache.workloads.predict(set, member as ObservedMember, (one) => findCluster(deps, one)),
     listDifferences: (cluster, base, revision) =>
       cache.differences.list(fleet.find(base, cluster)!, fleet.find(revision, cluster)!),
     compareWithRollback: (cluster, { good, bad, candidate }) =>

@@ -1,7 +1,13 @@
 /** Predicts which workloads have Pods in a Release's next revision. The planner asks only if a canary ran none. @module */
-import type { ReleaseSet } from "../../shared/api/mod.ts";
+import type { Cluster, Release, ReleaseSet } from "../../shared/api/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
-import { isScaleTarget, scalesToZero } from "../../shared/cluster/apply/mod.ts";
+import {
+  getDefaultNamespace,
+  isScaleTarget,
+  resolveIgnoreRules,
+  scalesToZero,
+} from "../../shared/cluster/apply/mod.ts";
+import { advance, covers } from "../../shared/cluster/drift/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { releaseName } from "../../shared/releaseset/names.ts";
 import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
@@ -10,9 +16,11 @@ import type { PreviewRenderer } from "../../shared/release/render/preview_render
 import { createInstallRequest } from "./install_previews.ts";
 
 interface Manifest extends Pick<Workload, "kind" | "name"> {
+  /** Its identity and labels, which select the ignore rules. */
+  header: Unstructured;
   replicas: unknown;
-  /** Whether an autoscaler can keep the live count at zero. */
-  mayIdle: boolean;
+  /** Whether an autoscaler of the Render can keep the live count at zero. Unset if it has none. */
+  mayIdle: boolean | undefined;
 }
 
 export class WorkloadPreviews {
@@ -25,7 +33,8 @@ export class WorkloadPreviews {
   /** Returns undefined while the render runs. If it fails, the Release's present workloads stand in. */
   predict(
     set: ReleaseSet,
-    { cluster, item, content, workloads = [] }: ObservedMember,
+    { cluster, item, content, live: release, workloads = [] }: ObservedMember,
+    findCluster: (release: Release) => Cluster | undefined,
   ): readonly Workload[] | undefined {
     if (!this.renderer || !content) return workloads;
     const name = releaseName(set.metadata.name, cluster, item);
@@ -38,15 +47,17 @@ export class WorkloadPreviews {
       this.#results.set(id, result.objects.flatMap((object) => readManifest(object, result.objects)));
       this.renderer.remove(id);
     }
-    return this.#results.get(id)!.map(({ kind, name, replicas, mayIdle }) => {
+    const next = { ...release, spec: content.spec } as Release;
+    const ignoreRules = release && findCluster(release)?.spec.drift?.ignore;
+    return this.#results.get(id)!.map((manifest) => {
+      const { kind, name, header } = manifest;
       const live = workloads.find((other) => other.kind === kind && other.name === name);
-      // Only the cluster can tell whether a DaemonSet selects a node.
+      const namespace = header.metadata.namespace || (release && getDefaultNamespace(next, "apps"));
+      const object = { ...header, metadata: { ...header.metadata, ...namespace && { namespace } } };
       return {
         kind,
         name,
-        hasPods: typeof replicas === "number" && !(mayIdle && live)
-          ? replicas > 0
-          : live?.hasPods ?? kind !== "DaemonSet",
+        hasPods: predictPods(manifest, live, resolveIgnoreRules(next, object, object, { ignoreRules })),
       };
     });
   }
@@ -61,9 +72,25 @@ export class WorkloadPreviews {
   }
 }
 
+function predictPods(
+  { kind, replicas, mayIdle }: Manifest,
+  live: Workload | undefined,
+  { paths, managers }: ReturnType<typeof resolveIgnoreRules>,
+): boolean {
+  // Only the cluster can tell whether a DaemonSet selects a node.
+  if (typeof replicas !== "number") return live?.hasPods ?? kind !== "DaemonSet";
+  if (!live) return replicas > 0;
+  if (mayIdle || covers(advance(advance(paths, { key: "spec" }), { key: "replicas" }))) return live.hasPods;
+  // Only the live object shows whether such a client gets to keep its count.
+  const mayKeepCount = managers.length > 0 || (live.isScaled === true && mayIdle === undefined);
+  return replicas > 0 || (mayKeepCount && live.hasPods);
+}
+
 function readManifest(object: Unstructured, all: readonly Unstructured[]): Manifest[] {
-  const { kind = "", metadata: { name }, spec } = object;
+  const { apiVersion, kind = "", metadata: { name, namespace = "", labels = {} }, spec } = object;
   if (!isObject(spec) || !spec["template"]) return [];
-  const mayIdle = all.some((other) => isScaleTarget(other, object) && scalesToZero(other));
-  return [{ kind, name, replicas: spec["replicas"], mayIdle }];
+  const autoscalers = all.filter((other) => isScaleTarget(other, object));
+  const mayIdle = autoscalers.length > 0 ? autoscalers.some(scalesToZero) : undefined;
+  const header = { apiVersion, kind, metadata: { name, namespace, labels } };
+  return [{ kind, name, header, replicas: spec["replicas"], mayIdle }];
 }

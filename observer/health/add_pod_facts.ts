@@ -19,10 +19,12 @@ import type { LiveObject } from "./causes/finder.ts";
 import { followCronJob, listJobs } from "./indirect/cron_jobs.ts";
 import { followCanary } from "./indirect/flagger.ts";
 import { findReferences, followHealth, resolveWorkloadRef } from "./indirect/other_controllers.ts";
+import { applyNodeLoss, awaitLostNodes, watchNodeLoss } from "./node_loss.ts";
+import { markLostPods } from "./pods/lost_pods.ts";
 import { getSetKey } from "./pods/soaks.ts";
 import { readStanding, type Standing } from "./standing.ts";
 import { omitUnset, type PodFacts, PodTracker, type WorkloadState } from "./pods/tracker.ts";
-import { listPods, readWantedPods } from "../live/mod.ts";
+import { isAutoscaled, listPods, readWantedPods } from "../live/mod.ts";
 
 interface PodContext {
   release: Release;
@@ -31,6 +33,7 @@ interface PodContext {
   rules: CompiledHealthRules;
   cache: HealthCache;
   hasRunningHooks: boolean;
+  settleMs: number | undefined;
   clock: Clock;
   signal: AbortSignal;
 }
@@ -54,10 +57,16 @@ export async function addPodFacts(ctx: PodContext, results: InventoryHealth): Pr
       const isRestStarting = ctx.hasRunningHooks || starting.some((other) => other !== result);
       after = await trackWorkload(ctx, result, object, { ...standing, isRestStarting });
     } else after = await trackOther(ctx, result, standing, target, results);
-    // The drift loop compares a template in the object that has it.
-    result.pods &&= omitUnset({ ...result.pods, revision: standing.revision, ...target && { isEdited: undefined } });
+    result.pods &&= omitUnset({
+      ...result.pods,
+      revision: standing.revision,
+      isScaled: (set && object && isAutoscaled(object)) || undefined,
+      // The drift loop compares a template in the object that has it.
+      ...target && { isEdited: undefined },
+    });
     results.after = Math.min(results.after, after);
   });
+  awaitLostNodes(results.entries);
 }
 
 function isFollowed({ entry, object, isUnverified }: EntryResult, isSetMember: boolean): boolean {
@@ -147,18 +156,21 @@ async function trackWorkload(
   }
   const workload = { ...standing, ...describeWorkload(ctx, result, object), wanted };
   const tracker = cached.pods ??= new PodTracker(ctx.clock, known ?? createFacts(ctx.release, result, workload));
-  const after = await tracker.update(workload);
+  const untilNodes = await watchNodeLoss(cached, result, workload, isHealthy || builtIn === "Healthy", ctx.clock);
+  const loss = cached.nodes?.loss;
+  const after = await tracker.update(loss?.effect === "Complete" ? { ...workload, isHealthy: true } : workload);
   const { fault, restart, startedBy, isRoutine } = tracker.facts;
   const staysDegraded = state === "Degraded" && entry.state === "Degraded" && !entry.pods?.isRoutine;
   // A custom rule, or the analysis of an Argo Rollout, can find a problem that no Pod shows.
   const hasOtherCause = builtIn === "Healthy" || (state === "Degraded" && entry.kind === "Rollout");
   result.pods = markRoutine(tracker.facts, isRoutine === true && !staysDegraded && !hasOtherCause);
+  applyNodeLoss(result, loss, workload);
   const problem = fault ?? (state === "Degraded" && hasOtherCause ? undefined : restart);
   if (problem && startedBy) {
     result.state = fault ? "Degraded" : "Progressing";
     result.message = result.message ? `${result.message}; ${problem}` : problem;
   }
-  return after;
+  return Math.min(after, untilNodes);
 }
 
 function markRoutine({ isRoutine: _, ...facts }: PodFacts, isRoutine: boolean): PodFacts {
@@ -188,23 +200,26 @@ function describeWorkload(
 ): Omit<WorkloadState, keyof Standing | "wanted"> {
   const { target } = ctx;
   const { state } = result;
+  let pods: ReturnType<WorkloadState["readPods"]> | undefined;
   return {
     resourceVersion: object.metadata.resourceVersion,
     isHealthy: (state === "Healthy" || state === "Suspended") && !result.hasOutdatedPods,
     wasHealthy: state === "Degraded" &&
       matchCondition(object, "Progressing", "True")?.reason === "NewReplicaSetAvailable",
     hasReadyPod: ["readyReplicas", "numberReady"].some((field) => getNumber(object, "status", field)),
+    settleMs: ctx.settleMs,
     targetTime: readTargetTime(ctx),
     readPods: () =>
-      listPods(target.client, object, ctx.signal).catch((error) => {
-        if (!(error instanceof StatusError)) throw error;
-        const identity = target.grant ? "the Grant's ServiceAccount" : "the Cluster's credentials";
-        const isDenied = error.code === 403;
-        const advice = isDenied
-          ? `allow ${identity} to list pods in its namespace`
-          : `listing pods failed with ${error.code}`;
-        return { error: `its Pods cannot be read; ${advice}`, isDenied };
-      }),
+      pods ??= listPods(target.client, object, ctx.signal).then((all) => markLostPods(target, all, readTargetTime(ctx)))
+        .catch((error) => {
+          if (!(error instanceof StatusError)) throw error;
+          const identity = target.grant ? "the Grant's ServiceAccount" : "the Cluster's credentials";
+          const isDenied = error.code === 403;
+          const advice = isDenied
+            ? `allow ${identity} to list pods in its namespace`
+            : `listing pods failed with ${error.code}`;
+          return { error: `its Pods cannot be read; ${advice}`, isDenied };
+        }),
   };
 }
 

@@ -4,6 +4,7 @@ import type { ObservedVersion } from "../../shared/cluster/health/mod.ts";
 import { isOlder, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { ReleaseCache } from "../live/mod.ts";
 import { HealthSpans } from "./health_spans.ts";
+import type { NodeLossWatch } from "./pods/lost_nodes.ts";
 import type { Period } from "./pods/verdict.ts";
 import type { PodFacts, PodTracker } from "./pods/tracker.ts";
 
@@ -29,6 +30,8 @@ export interface EntryCache {
    */
   version?: ObservedVersion | undefined;
   pods?: PodTracker;
+  /** Set while the workload is unhealthy. */
+  nodes?: NodeLossWatch | undefined;
   /** What is known about an object without a tracker. */
   facts?: PodFacts | undefined;
   period?: Period | undefined;

@@ -99,8 +99,10 @@ function isDegraded({ state }: EntryHealth): boolean {
 function describeHealthyEntries(entries: readonly EntryHealth[]): string {
   const unverified = entries.filter((health) => health.isUnverified).map(({ entry }) => formatEntry(entry));
   const suspended = entries.filter((health) => health.state === "Suspended").length;
+  const lost = entries.flatMap(({ entry, pods }) => pods?.lost ? `${formatEntry(entry)} (${pods.lost.message})` : []);
   const healthy = `${formatObjectCount(entries.length - unverified.length)} healthy` +
-    (suspended > 0 ? `, including ${suspended} suspended` : "");
+    (suspended > 0 ? `, including ${suspended} suspended` : "") +
+    (lost.length > 0 ? `, except for Pods of ${formatList(lost)}` : "");
   if (unverified.length === 0) return healthy;
   return `${healthy}, ${unverified.length} unverified because no health rule recognizes the status: ${
     formatList(unverified)

@@ -183,8 +183,9 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     results.after = Math.min(results.after, after, ...assessed.map((hook) => hook.after ?? Infinity));
     if (!results.pending) {
       const hasRunningHooks = assessed.some(({ state, phase }) => state === "Running" && phase !== "Test");
-      const { sets } = this.#deps;
-      await addPodFacts({ release, sets, target: view.target, rules, cache, hasRunningHooks, clock, signal }, results);
+      const { sets, options: { podSettleMs: settleMs } } = this.#deps;
+      const { target } = view;
+      await addPodFacts({ release, sets, target, rules, cache, hasRunningHooks, settleMs, clock, signal }, results);
     }
     await markExcluded(this.#deps.writer.client, release, view, results);
     for (const entry of results.entries) this.#assessmentCounter.inc({ state: entry.state ?? "Unknown" });

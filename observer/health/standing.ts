@@ -1,6 +1,7 @@
 /** Reads where an object stands in the rollout of its Release, and in the promotion of its set. @module */
 import { durationMs, type Release, type ReleaseSet, SET_ROLLOUT } from "../../shared/api/mod.ts";
 import { findReleaseStep, parseStepRevision } from "../../shared/api/state/mod.ts";
+import { isActionRunning } from "../../shared/release/common/mod.ts";
 import type { EntryResult } from "./assess_entries.ts";
 import { findSoakEnd, getSetKey, readSoak } from "./pods/soaks.ts";
 import type { WorkloadState } from "./pods/tracker.ts";
@@ -8,7 +9,16 @@ import type { WorkloadState } from "./pods/tracker.ts";
 export interface Standing extends
   Pick<
     WorkloadState,
-    "rollout" | "isNewRender" | "isSetMember" | "soakEndsAt" | "timeoutMs" | "cleanStart" | "isUnproven" | "isOnTrial"
+    | "rollout"
+    | "isNewRender"
+    | "isSetMember"
+    | "soakEndsAt"
+    | "timeoutMs"
+    | "cleanStart"
+    | "isUnproven"
+    | "isOnTrial"
+    | "rolloutStartedAt"
+    | "isRestarting"
   > {
   /** The new `pods.revision`. */
   revision: string | undefined;
@@ -34,6 +44,9 @@ export function readStanding(release: Release, set: ReleaseSet | undefined, { en
   const isPromoting = find(given) !== undefined && !find(given)!.finishedAt;
   return {
     rollout: isNewRender || (current && isRollingOut) ? entry.renderRef : undefined,
+    rolloutStartedAt: last && Date.parse(last.startedAt),
+    isRestarting: ["Restart", "Resume"].includes(spec.lifecycle?.action ?? "") &&
+      (spec.lifecycle!.id !== release.status?.lifecycle?.id || isActionRunning(release.status!)),
     isNewRender,
     isSetMember: getSetKey(release) !== undefined,
     soakEndsAt: findSoakEnd(set, release),

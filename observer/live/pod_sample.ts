@@ -12,7 +12,19 @@ export interface PodSample {
   name: string;
   /** A `Disrupted` Pod is being deleted, was evicted or has lost its node. */
   state: "Ready" | "NotReady" | "Unscheduled" | "Disrupted";
+  /** Unset before the Pod is scheduled, and once it has ended. */
+  node?: string | undefined;
+  /** Whether its node has stopped reporting. */
+  isLost: boolean;
+  /** Whether no kubelet has written its status yet. */
+  isUnreported: boolean;
+  /** Whether it lacks a node or has not mounted its claims, as when a lost node has them. */
+  mayAwaitNode: boolean;
+  /** The hash of its template. */
+  revision: string;
   createdAt: number;
+  /** The end of the grace period, if it is being deleted. */
+  deletedAt: number;
   /** When the Pod last became ready, or a container last started. */
   readyAt: number;
   /** How often its containers have exited. */
@@ -49,11 +61,21 @@ export function samplePod(pod: JsonObject): PodSample {
   const resizable = containers.filter((container) =>
     getItems(findSpec(pod, container), "resizePolicy").some(({ restartPolicy }) => restartPolicy === "RestartContainer")
   );
+  const state = readState(pod, containers);
+  const hasEnded = ["Failed", "Succeeded"].includes(getString(pod, "status", "phase"));
+  const node = hasEnded ? undefined : getString(pod, "spec", "nodeName") || undefined;
+  const labels = getField(pod, "metadata", "labels");
   return {
     uid: getString(pod, "metadata", "uid"),
     name,
-    state: readState(pod, containers),
+    state,
+    node,
+    isLost: node !== undefined && showsLostNode(pod, containers),
+    isUnreported: containers.length === 0,
+    mayAwaitNode: state === "Unscheduled" || (state === "NotReady" && awaitsClaim(pod)),
+    revision: getString(labels, "controller-revision-hash") || getString(labels, "pod-template-hash"),
     createdAt,
+    deletedAt: getTime(pod, "metadata", "deletionTimestamp"),
     readyAt: Math.max(createdAt, matchCondition(pod, "Ready", "True")?.since ?? 0, ...starts),
     unreadyAt: matchCondition(pod, "Ready", "False")?.since ?? createdAt,
     size: JSON.stringify(resizable.map(({ resources }) => resources)),
@@ -72,10 +94,21 @@ function readState(pod: JsonObject, containers: readonly JsonObject[]): PodSampl
   if (isEnding || getString(pod, "status", "reason") === "NodeLost") return "Disrupted";
   if (matchCondition(pod, "Ready", "True")) return "Ready";
   if (matchCondition(pod, "PodScheduled", "False")) return "Unscheduled";
-  // For a node that stops reporting, the node controller changes the Ready condition and not the containers' statuses.
-  const isNodeLost = containers.length > 0 && containers.every(({ ready }) => ready) &&
-    matchCondition(pod, "Ready", "False")?.reason !== "ReadinessGatesNotReady";
-  return isNodeLost ? "Disrupted" : "NotReady";
+  return showsLostNode(pod, containers) ? "Disrupted" : "NotReady";
+}
+
+/** For a node that stops reporting, the node controller changes the Ready condition and not the containers' statuses. */
+function showsLostNode(pod: JsonObject, containers: readonly JsonObject[]): boolean {
+  return getString(pod, "status", "reason") === "NodeLost" ||
+    (containers.length > 0 && containers.every(({ ready }) => ready) && !matchCondition(pod, "Ready", "True") &&
+      matchCondition(pod, "Ready", "False")?.reason !== "ReadinessGatesNotReady");
+}
+
+/** The kubelet creates the sandbox after it has mounted the volumes. */
+function awaitsClaim(pod: JsonObject): boolean {
+  return getString(pod, "status", "phase") === "Pending" &&
+    matchCondition(pod, "PodReadyToStartContainers", "False") !== undefined &&
+    getItems(pod, "spec", "volumes").some(({ persistentVolumeClaim }) => persistentVolumeClaim);
 }
 
 /** `restartCount` includes an exit only once the container runs again. */

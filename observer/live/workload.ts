@@ -1,5 +1,6 @@
 /** Reads which Pods a workload wants, and lists the ones that it has. @module */
 import { hash } from "node:crypto";
+import { isManualManager } from "../../shared/api/state/mod.ts";
 import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { getField, getItems, getNumber, getString } from "../../shared/base/json_fields/mod.ts";
 import { formatPodSelector, PODS } from "../../shared/cluster/health/mod.ts";
@@ -43,6 +44,14 @@ export function readWantedPods(workload: LiveObject): WantedPods | undefined {
   };
 }
 
+/** Whether a controller has set the replica count. Most do so through the `scale` subresource. */
+export function isAutoscaled({ metadata }: LiveObject): boolean {
+  return (metadata.managedFields ?? []).some(({ manager = "", subresource, fieldsV1 }) =>
+    (subresource === "scale" ? !isManualManager(manager) : /scaler/i.test(manager)) &&
+    getField(fieldsV1, "f:spec", "f:replicas") !== undefined
+  );
+}
+
 function countWanted(workload: LiveObject): number {
   if (workload.kind === "DaemonSet") return getNumber(workload, "status", "desiredNumberScheduled") ?? 0;
   if (getField(workload, "spec", "paused") === true && !getNumber(workload, "status", "replicas")) return 0;
@@ -58,6 +67,8 @@ export async function listPods(client: KubeClient, workload: LiveObject, signal:
   if (workload.kind === "Pod") return [samplePod(workload)];
   const { namespace = "" } = workload.metadata;
   const options = { namespace, labelSelector: formatPodSelector(workload), limit: PAGE_SIZE, signal };
+  const partition = getNumber(workload, "spec", "updateStrategy", "rollingUpdate", "partition");
+  const updateRevision = getString(workload, "status", "updateRevision");
   const samples: PodSample[] = [];
   let next: string | undefined;
   do {
@@ -65,17 +76,16 @@ export async function listPods(client: KubeClient, workload: LiveObject, signal:
       ...options,
       ...next && { continue: next },
     });
-    samples.push(...page.items.filter((pod) => belongsTo(pod, workload)).map(samplePod));
+    const own = page.items.filter((pod) => belongsTo(pod, workload)).map(samplePod);
+    // Pods below a partition run an earlier template. A lost one still holds up the others.
+    samples.push(...own.filter(({ revision, isLost }) => !partition || isLost || revision === updateRevision));
     next = page.metadata.continue;
   } while (next);
   return samples;
 }
 
-/** A selector can also match the Pods of a Job or of another workload. Pods below a partition run an earlier template. */
+/** A selector can also match the Pods of a Job or of another workload. */
 function belongsTo({ metadata }: LiveObject, workload: LiveObject): boolean {
-  const partition = getNumber(workload, "spec", "updateStrategy", "rollingUpdate", "partition");
-  const isUpdated = metadata.labels?.["controller-revision-hash"] === getString(workload, "status", "updateRevision");
-  if (partition && !isUpdated) return false;
   const hasReplicaSets = workload.kind === "Deployment" || workload.kind === "Rollout";
   return (metadata.ownerReferences ?? []).some(({ kind, name, uid }) =>
     hasReplicaSets

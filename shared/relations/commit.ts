@@ -11,6 +11,7 @@ import { readObservedResult } from "./results/observed_result.ts";
 import { findParentFault, hasAppliedCommit, readParentResult } from "./results/parent_result.ts";
 import { findExcuse, readReleaseResult } from "./results/release_result.ts";
 import { readMemberResult, readNewest, readSetResult } from "./results/set_result.ts";
+import { awaitPods } from "./results/settling.ts";
 import { type CommitResult, type CommitRow, type CommitState, EFFECTS, SUCCEEDED } from "./results/states.ts";
 import type { CommitScope } from "./scope.ts";
 import { selectReaders, SupplyCheck, type SupplyLag } from "./supply/supply_check.ts";
@@ -25,6 +26,8 @@ export interface CommitQuery {
   only?: readonly string[] | undefined;
   /** Adds rows for the problems of the other applications. */
   hasWarnings?: boolean;
+  /** Reports a success as `Settling` until its Pods have stayed up. */
+  awaitsPods?: boolean;
 }
 
 const LAG_STATES: Record<SupplyLag["state"], CommitState> = {
@@ -86,6 +89,7 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
     if (result.state === "Succeeded" && await hasUncachedSpec(scope, application)) {
       result = { state: "Waiting", message: `${title} has just changed` };
     }
+    if (query.awaitsPods) result = awaitPods(scope, application, result);
     const isParent = !isSet(application) && application.spec.hub !== undefined;
     const tool = isSet(application) ? undefined : findDeployingTool(application);
     rows.push({

@@ -39,6 +39,7 @@ export {
   listMemberWarnings,
 } from "./verdicts/warnings.ts";
 export { selectReaders, type SupplyLag } from "./supply/supply_check.ts";
+export { describeSettling } from "./results/settling.ts";
 export { evaluateRolloutWait, type Expectation } from "./verdicts/evaluate.ts";
 export { CommitScope } from "./scope.ts";
 export {

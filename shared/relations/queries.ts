@@ -12,6 +12,7 @@ import { Changes } from "./changed.ts";
 import { readCommit } from "./commit.ts";
 import { addLaterCommits } from "./later_commits.ts";
 import { readDirectResult } from "./results/direct_result.ts";
+import { awaitPods } from "./results/settling.ts";
 import type { CommitResult, CommitRow } from "./results/states.ts";
 import { CommitScope } from "./scope.ts";
 import { findStandIn, type StandIn } from "./stand_in.ts";
@@ -69,7 +70,8 @@ export async function readStandIn(
   }
   const scope = new CommitScope(hub.toView(), branch, query.revision, query.result.now);
   const loaded = (isSet(application) ? scope.view.sets : scope.view.releases).get(keyOf(application)) ?? application;
-  return { ...standIn, result: readDirectResult(scope, loaded, query.result.step) };
+  const result = readDirectResult(scope, loaded, query.result.step);
+  return { ...standIn, result: result && awaitPods(scope, loaded, result) };
 }
 
 /**
@@ -93,7 +95,7 @@ export async function readFamily(
   const known = branch && await addLaterCommits(view, branch);
   const scope = new CommitScope(view, known ?? artifact ?? await findBranch(view, root), named, clock.now());
   const isCommit = scope.age !== undefined;
-  const all = await readCommit(scope, { roots: [root], hasWarnings: true });
+  const all = await readCommit(scope, { roots: [root], hasWarnings: true, awaitsPods: true });
   const rows = all!.filter(({ relation }) => isCommit || relation !== "Root");
   const listed = new Set(all!.map(({ application }) => application));
   for (

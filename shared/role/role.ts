@@ -40,6 +40,8 @@ export interface RoleOptions {
   maxUndeferredReleases?: number | undefined;
   /** Minimum interval between two health status writes for one Release. */
   healthWriteMs: number;
+  /** How long the health loop watches new Pods. Tests in real time shorten it. @default 30 seconds */
+  podSettleMs?: number | undefined;
   /** Time in which the periodic drift sweep checks every object once. */
   driftSweepMs: number;
   /** The exec plugins and Docker credential helpers that Secrets may run. */

@@ -28,11 +28,16 @@ export interface SystemOptions {
   namespaceLimits?: object[];
   logger?: Logger;
   clock?: Clock;
+  /** Whether new Pods must stay up for the real 30 seconds, instead of `SHORT_SETTLE_MS`. */
+  hasRealSettling?: boolean;
 }
 
 export { condition, hasCondition, NS } from "./hub_user.ts";
 
 export const SHORT_DELAYS: Delays = { ready: 20, job: 20, bind: 5, address: 5 };
+
+/** Each wait for a rollout would otherwise take 30 seconds of real time. */
+export const SHORT_SETTLE_MS = 200;
 
 export const targetResource = (
   group: string,
@@ -81,7 +86,8 @@ export async function startSystem(options: SystemOptions = {}): Promise<System> 
       ...options.namespaceLimits && { namespaceLimits: limitsFile },
       ...options.flags,
     });
-    const running = await startProcess(runOptions, {
+    const podSettleMs = options.hasRealSettling ? undefined : SHORT_SETTLE_MS;
+    const running = await startProcess({ ...runOptions, podSettleMs }, {
       logger,
       signal: abort.signal,
       clock: options.clock ?? systemClock,

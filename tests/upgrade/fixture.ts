@@ -48,7 +48,11 @@ async function rewriteAddresses(dir: string, gitUrl: string, sim: SimClusters): 
   await storage.close();
 }
 
-export async function startConvoy(dir: string, role: string): Promise<RunningProcess & AsyncDisposable> {
+export async function startConvoy(
+  dir: string,
+  role: string,
+  podSettleMs?: number,
+): Promise<RunningProcess & AsyncDisposable> {
   const options = completeRunOptions({
     role: [role],
     dataDir: join(dir, "data"),
@@ -61,7 +65,10 @@ export async function startConvoy(dir: string, role: string): Promise<RunningPro
     logFormat: "text",
     logLevel: "info",
   });
-  const running = await startProcess(options, { logger: silentLogger, signal: new AbortController().signal });
+  const running = await startProcess({ ...options, podSettleMs }, {
+    logger: silentLogger,
+    signal: new AbortController().signal,
+  });
   return { ...running, [Symbol.asyncDispose]: running.stop };
 }
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { runConvoy } from "../harness/run_convoy.ts";
 import { ROLLBACK_REASONS } from "./deploy_rollbacks.ts";
 import { setFiles } from "./deploy_sets.ts";
+import { SHORT_SETTLE_MS } from "../harness/system.ts";
 import { FIXTURES, openFixture, startConvoy } from "./fixture.ts";
 import { waitForSet } from "./state.ts";
 
@@ -13,7 +14,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
     const { dir, repository, readTarget } = await openFixture(t, stack, name);
     const readClusters = () => Promise.all([readTarget("c1"), readTarget("c2")]);
     const before = await readClusters();
-    await using convoy = await startConvoy(dir, "all");
+    await using convoy = await startConvoy(dir, "all", SHORT_SETTLE_MS);
     const run = async (line: string): Promise<string> => {
       const { code, err } = await runConvoy(convoy.ready.kubeconfig!, ...line.split(" "));
       assert.equal(code, 0, `convoy ${line}: ${err}`);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { runConvoy } from "../harness/run_convoy.ts";
-import { NS } from "../harness/system.ts";
+import { NS, SHORT_SETTLE_MS } from "../harness/system.ts";
 import { eventually } from "../support/base/mod.ts";
 import { SET_REASONS } from "./deploy_sets.ts";
 import { type Fixture, FIXTURES, openFixture, startConvoy } from "./fixture.ts";
@@ -72,7 +72,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
       });
     }
 
-    await using convoy = await startConvoy(dir, "all");
+    await using convoy = await startConvoy(dir, "all", SHORT_SETTLE_MS);
     const client = convoy.admin!;
     const expected = { ...RECORDED };
     const run = async (command: string, set: string, ...flags: string[]): Promise<void> => {

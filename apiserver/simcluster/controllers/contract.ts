@@ -37,6 +37,8 @@ export interface Rollout {
   complete: boolean;
   /** The pods that have exited or were deleted since then, by name. A deleted one is down once it has been recreated. */
   disrupted?: Map<string, "Deleted" | "Down">;
+  /** Whether the status is counted from the pods, because a lost node has kept the workload from being complete. */
+  countsPods?: boolean;
 }
 
 /** Returns the state for kinds that have no pod template to track and only wait until `readyAt`. */
@@ -60,6 +62,7 @@ export interface SimContext {
   delays: Delays;
   faults: FaultState;
   rollouts: Map<string, Rollout>;
+  lostNodes: Set<string>;
   /** Whether ReplicaSets, Pods and claims are created for workloads. */
   children: boolean;
   /** The token that ServiceAccounts get. */

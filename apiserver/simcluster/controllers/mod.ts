@@ -3,6 +3,7 @@ import type { SimController } from "./contract.ts";
 import { deployments } from "./deployments.ts";
 import { jobs } from "./jobs.ts";
 import { apiServices, disruptionBudgets, ingresses, namespaces, serviceAccounts, services } from "./network.ts";
+import { nodes } from "./nodes.ts";
 import { pods } from "./pods.ts";
 import { daemonSets, replicaSets, replicationControllers, statefulSets } from "./sets.ts";
 import { tokenSecrets } from "./tokens.ts";
@@ -12,6 +13,7 @@ export const CONTROLLERS: readonly SimController[] = [
   namespaces,
   serviceAccounts,
   tokenSecrets,
+  nodes,
   pods,
   services,
   ingresses,

@@ -14,6 +14,7 @@ import {
   hasBrokenImage,
   hashSuffix,
 } from "./fields.ts";
+import { followNode, isOnLostNode } from "./nodes.ts";
 import { getClaimNames } from "./volumes.ts";
 
 /** Pods are scheduled immediately and become ready after `delays.ready`. A Job's pods finish after `delays.job`. */
@@ -24,7 +25,7 @@ export const pods: SimController = {
     if (phase === "Succeeded" || phase === "Failed") return undefined;
     const spec = getObject(object, "spec");
     if (!getString(spec, "nodeName")) {
-      const nodes = await ctx.store.list(RESOURCES.Node);
+      const nodes = (await ctx.store.list(RESOURCES.Node)).filter((node) => !ctx.lostNodes.has(getName(node)));
       if (nodes.length === 0) return undefined;
       spec["nodeName"] = getName(nodes[uidToNumber(object) % nodes.length]!);
       await ctx.store.update(RESOURCES.Pod, object);
@@ -35,6 +36,15 @@ export const pods: SimController = {
       return undefined; // The update triggers the next reconcile.
     }
     const owner = await findWorkload(object, ctx);
+    if (owner && ctx.rollouts.get(owner.uid)?.countsPods) {
+      ctx.enqueue(OWNERS[owner.kind]!, getNamespace(object), owner.name);
+    }
+    if (await followNode(object, ctx)) {
+      const hash = getString(object, "metadata", "labels", "pod-template-hash");
+      const isCurrent = !hash || hash === ctx.rollouts.get(owner?.uid ?? "")?.hash;
+      if (isCurrent && isOnLostNode(object, ctx)) reportToWorkload(object, owner, "lost", ctx);
+      return undefined;
+    }
     const crash = hasBrokenImage({ spec }) ||
       (owner !== undefined && ctx.faults.crashes(owner.kind, getNamespace(object), owner.name)) ||
       ctx.faults.crashes("Pod", getNamespace(object), getName(object));
@@ -104,16 +114,16 @@ async function runCycle(
 }
 
 /** Lets the status of a workload that has been rolled out show the exit or the replacement of one pod. */
-function reportToWorkload(pod: JsonObject, owner: Owner, state: PodState | "deleted", ctx: SimContext): void {
+function reportToWorkload(pod: JsonObject, owner: Owner, state: PodState | "deleted" | "lost", ctx: SimContext): void {
   const rollout = owner && ctx.rollouts.get(owner.uid);
   const resource = owner && OWNERS[owner.kind];
-  if (!rollout?.complete || !resource) return;
+  if (!rollout || !resource || !(rollout.complete || state === "lost")) return;
   const disrupted = rollout.disrupted ??= new Map();
   const name = getName(pod);
   const before = disrupted.get(name);
   if (state === "ready") disrupted.delete(name);
   else if (state === "deleted") disrupted.set(name, "Deleted");
-  else if (state === "crash" || before) disrupted.set(name, "Down");
+  else if (state === "crash" || state === "lost" || before) disrupted.set(name, "Down");
   if ((before === "Down") !== (disrupted.get(name) === "Down")) ctx.enqueue(resource, getNamespace(pod), owner.name);
 }
 

@@ -14,6 +14,7 @@ import {
   timeUntilRolloutEnds,
   trackRollout,
 } from "./fields.ts";
+import { rollAroundLostPods } from "./nodes.ts";
 import { podNames, syncPods } from "./pods.ts";
 
 /** Reports whether the status describes the current generation with all replicas ready. */
@@ -51,10 +52,12 @@ export const statefulSets: SimController = {
     const partition = Math.min(replicas, getNumber(getObject(strategy, "rollingUpdate"), "partition"));
     // Pods below the partition, and all pods of OnDelete, stay at the old revision.
     const toUpdate = isNew ? replicas : isOnDelete ? 0 : replicas - partition;
-    const updated = ready || isNew ? toUpdate : 0;
+    const counted = await rollAroundLostPods(object, { revision: update, desired: replicas, maxUnavailable: 1 }, ctx);
+    const updated = counted?.updated ?? (ready || isNew ? toUpdate : 0);
     const done = ready && updated === replicas;
     const ordinals = Math.min(getNumber(before, "readyReplicas"), replicas);
-    const readyReplicas = ready ? countReady(rollout) : countServingPods(rollout, replicas, ordinals);
+    const readyReplicas = counted?.ready ??
+      (ready ? countReady(rollout) : countServingPods(rollout, replicas, ordinals));
     const current = done ? update : previous;
     const status: JsonObject = {
       observedGeneration: getGeneration(object),
@@ -72,7 +75,9 @@ export const statefulSets: SimController = {
       collisionCount: 0,
     };
     await ctx.store.writeStatus(RESOURCES.StatefulSet, object, status);
-    if (ctx.children && !rollout.crash && !isOnDelete) await removeOutdatedPods(object, update, ctx, partition);
+    if (ctx.children && !counted && !rollout.crash && !isOnDelete) {
+      await removeOutdatedPods(object, update, ctx, partition);
+    }
     if (ctx.children) await syncOrdinals(object, template, replicas, update, ctx);
     return timeUntilRolloutEnds({ ...rollout, deadlineAt: 0 }, ctx.now);
   },
@@ -143,23 +148,27 @@ export const daemonSets: SimController = {
     const desired = nodes.length;
     const rollout = trackRollout(object, template, desired, isSettled(object, desired, "numberReady"), ctx);
     const ready = !rollout.crash && ctx.now >= rollout.readyAt;
-    const available = ready
-      ? countReady(rollout)
-      : countServingPods(rollout, desired, getNumber(getObject(object, "status"), "numberReady"));
+    const maxUnavailable = getNumber(getObject(spec, "updateStrategy", "rollingUpdate"), "maxUnavailable", 1);
+    const counted = await rollAroundLostPods(object, { revision: rollout.hash, desired, maxUnavailable }, ctx);
+    const updated = counted?.updated ?? (ready || rollout.stableHash === "" ? desired : undefined);
+    const available = counted?.ready ??
+      (ready
+        ? countReady(rollout)
+        : countServingPods(rollout, desired, getNumber(getObject(object, "status"), "numberReady")));
     await ctx.store.writeStatus(RESOURCES.DaemonSet, object, {
       currentNumberScheduled: desired,
       numberMisscheduled: 0,
       desiredNumberScheduled: desired,
       numberReady: available,
       observedGeneration: getGeneration(object),
-      ...(ready || rollout.stableHash === "" ? { updatedNumberScheduled: desired } : {}),
+      ...(updated === undefined ? {} : { updatedNumberScheduled: updated }),
       ...(available > 0 ? { numberAvailable: available } : {}),
       ...(desired - available > 0 ? { numberUnavailable: desired - available } : {}),
     });
     if (ctx.children) {
       const names = nodes.map((n) => `${getName(object)}-${hashSuffix([getUid(object), getName(n)], 5)}`);
       const isOnDelete = getString(spec, "updateStrategy", "type") === "OnDelete";
-      if (!rollout.crash && !isOnDelete) await removeOutdatedPods(object, rollout.hash, ctx);
+      if (!counted && !rollout.crash && !isOnDelete) await removeOutdatedPods(object, rollout.hash, ctx);
       await syncPods(object, template, names, ctx, (pod, name) => {
         getObject(pod, "metadata", "labels")["controller-revision-hash"] = rollout.hash;
         getObject(pod, "spec")["nodeName"] = getName(nodes[names.indexOf(name)]!);

@@ -7,7 +7,8 @@ import { findRender } from "../../../apiserver/mod.ts";
 import { type Release, RELEASE_SET, RELEASES } from "../../../shared/api/mod.ts";
 import { describeRollbackGap, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { ignoreForbidden, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { checkHealth, type Progress } from "../../../shared/relations/mod.ts";
+import { isFailedResult } from "../../../shared/api/history/mod.ts";
+import { checkHealth, describeSettling, type Progress } from "../../../shared/relations/mod.ts";
 import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { formatError } from "../../common/format_error.ts";
@@ -211,9 +212,10 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         const reportWaves = createWaveReporter(context.report);
         let current = requested;
         return poll(async (signal) => {
+          const previous = current;
           current = await rereadRelease(api.client, requested, signal);
           reportWaves(current);
-          return evaluateAction(requested, current);
+          return evaluateAction(requested, current, previous);
         }, {
           ...toWaitOptions(options, context, io),
           timeoutMessage: `${action} of release "${requested.metadata.name}" did not finish`,
@@ -267,7 +269,7 @@ const getLifecycleCondition = (release: Release) =>
   release.status?.conditions?.find((c) => c.type === "LifecycleSucceeded");
 
 /** Evaluates the action recorded in `requested` against the Release's current state. */
-function evaluateAction(requested: Release, current: Release): Progress<Release> {
+function evaluateAction(requested: Release, current: Release, previous: Release): Progress<Release> {
   const { name } = requested.metadata;
   const { id, action } = requested.spec.lifecycle!;
   const title = `${action} of release "${name}"`;
@@ -281,9 +283,15 @@ function evaluateAction(requested: Release, current: Release): Progress<Release>
   }
   const condition = current.status?.lifecycle?.id === id ? getLifecycleCondition(current) : undefined;
   if (condition?.status === "True") {
+    if (action === "Suspend" || action === "Retire") return { done: current };
+    const { result, message, isSettling } = current.status?.history?.at(-1) ?? {};
+    if (previous !== requested && previous.status?.history?.at(-1)?.isSettling && isFailedResult(result)) {
+      return { failed: `${title} failed: ${message}` };
+    }
     // Pods that had crashed are healthy only after they have stayed up, so this waits until the timeout.
-    const unhealthy = action === "Suspend" || action === "Retire" ? undefined : checkHealth(current);
-    return unhealthy ? { pending: unhealthy.pending } : { done: current };
+    const pending = checkHealth(current)?.pending ?? current.status?.lifecycle?.settling ??
+      (isSettling && describeSettling(current));
+    return pending ? { pending } : { done: current };
   }
   if (condition?.status === "False") return { failed: `release "${name}": ${condition.message}` };
   const pending = condition?.message ?? "the controller has not started the action";

@@ -58,6 +58,9 @@ export async function recheckHealth(
     const live = await getLive(target, resource, toObjectKey(item), signal);
     // Only the health loop knows whether a deleted Job had completed.
     if (!live && runsToCompletion(item)) return true;
+    // Only the health loop knows which Pods are on lost nodes.
+    const lost = assessed.find((entry) => entry.pods?.lost && entryId(entry) === id)?.pods?.lost;
+    if (lost) return lost.generation === live?.metadata.generation;
     const { state, hasOutdatedPods, isPromoting } = await assessOnTarget(target, live, health);
     if (hasOutdatedPods) return assessed.some((entry) => entry.hasOutdatedPods && entryId(entry) === id);
     if (isPromoting) return assessed.some((entry) => entry.isPromoting && entryId(entry) === id);

@@ -105,7 +105,11 @@ async function restartWorkload(
   const assessment = assess(live, createHealthContext(ctx));
   const { state } = assessment;
   const summary = rendered.mask(assessment.message);
-  const cause = managedEntries(ctx.inventory()).find((entry) => entryId(entry) === item.id)?.cause;
+  const entry = managedEntries(ctx.inventory()).find((entry) => entryId(entry) === item.id);
+  // Only the health loop knows which Pods are on lost nodes.
+  const lost = entry?.pods?.lost?.generation === live.metadata.generation ? entry?.pods?.lost : undefined;
+  if (lost && entry?.state === "Healthy") return { skipReason: undefined };
+  const cause = lost?.message ?? entry?.cause;
   const message = cause && !ctx.healthOutage ? `${summary}; ${cause}` : summary;
   if (state === "Degraded") {
     const rest = release.spec.lifecycle?.workload ? "" : "; the remaining workloads were not restarted";

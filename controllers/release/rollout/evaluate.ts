@@ -35,6 +35,8 @@ export interface RolloutEntry extends EntryKey, Pick<InventoryEntry, "isPromotin
   degradedBeforeRollout?: boolean;
   /** Whether the workload counts as healthy only because it is unchanged and no worse than before. */
   isTolerated?: boolean;
+  /** Names the lost nodes that have Pods of the workload. */
+  lostNodes?: string;
 }
 
 export function addHealthStates(
@@ -51,6 +53,7 @@ export function addHealthStates(
       // An eviction can leave a workload without a ready Pod, which fails a rollout only at its timeout.
       ...(s?.state === "Degraded" && s.pods?.isRoutine ? { state: "Progressing" as const } : {}),
       ...(s?.pods?.isTolerated && s.state !== "Unknown" ? { state: "Healthy" as const, isTolerated: true } : {}),
+      ...(s?.pods?.lost ? { lostNodes: s.pods.lost.message } : {}),
       ...(s?.message === undefined ? {} : { message: s.message }),
       ...(s?.cause === undefined ? {} : { cause: s.cause }),
       ...(s?.hasOutdatedPods ? { hasOutdatedPods: true } : {}),
@@ -171,8 +174,13 @@ export function evaluateRollout(input: RolloutInput): RolloutVerdict {
   const outdated = input.entries.filter((entry) => entry.hasOutdatedPods);
   if (input.succeeded || (isHealthy && !input.hooks && pending.length === 0 && outdated.length === 0)) {
     const notPruned = held.length > 0 ? `; not pruned: ${formatList(held)}` : "";
-    const tolerated = input.entries.filter((entry) => entry.isTolerated).map(formatObjectRef);
-    const except = tolerated.length > 0 ? `, except for an earlier fault of ${formatList(tolerated)}` : "";
+    const tolerated = input.entries.filter((entry) => entry.isTolerated && !entry.lostNodes).map(formatObjectRef);
+    const lost = input.entries.flatMap((one) => one.lostNodes ? `${formatObjectRef(one)} (${one.lostNodes})` : []);
+    const exceptions = [
+      ...tolerated.length > 0 ? [`an earlier fault of ${formatList(tolerated)}`] : [],
+      ...lost.length > 0 ? [`Pods of ${formatList(lost)}`] : [],
+    ];
+    const except = exceptions.length > 0 ? `, except for ${exceptions.join(" and ")}` : "";
     return { status: "True", reason: "Succeeded", message: `${total} applied and healthy${except}${notPruned}` };
   }
   if (input.hooks && "failed" in input.hooks) {

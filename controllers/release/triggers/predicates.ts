@@ -3,6 +3,7 @@ import {
   type Cluster,
   type GitRepository,
   type HelmRegistry,
+  type InventoryEntry,
   type OCIRegistry,
   type Release,
   type ReleaseInventory,
@@ -61,9 +62,18 @@ export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory
     return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef ||
       previous.hasOutdatedPods !== entry.hasOutdatedPods || previous.isPromoting !== entry.isPromoting ||
       describeRepair(previous) !== describeRepair(entry) || previous.pods?.isTolerated !== entry.pods?.isTolerated ||
+      hasSettled(previous.pods, entry.pods) ||
       (entry.state === "Degraded" &&
         (previous.pods?.fault !== entry.pods?.fault || previous.pods?.isRoutine !== entry.pods?.isRoutine));
   });
+}
+
+/** Whether what `markSettling` reports has changed. Pods begin to settle together with a change of their state. */
+function hasSettled(before: InventoryEntry["pods"], after: InventoryEntry["pods"]): boolean {
+  if (before?.phase !== "Settling") return false;
+  return before.startedBy !== after?.startedBy ||
+    (before.isRestarted === true &&
+      (after?.phase !== "Settling" || !after.isRestarted || before.fault !== after.fault));
 }
 
 /** Whether the health loop has a new result for a hook. */

@@ -39,6 +39,8 @@ export interface Reading {
   wasHealthy: boolean;
   /** How long a Pod may take to become ready. */
   timeoutMs: number;
+  /** How long the Pods must stay up. @default POD_SETTLE_MS */
+  settleMs?: number | undefined;
   /** When the rest of the Release finished starting. It is Infinity while something starts. */
   restReadyAt: number;
   /** An exit before this time is history. */

@@ -14,7 +14,9 @@ export const POLL_MS = 30_000;
 /** How long before the end of a soak period the Pods are read for the last time. */
 export const LAST_READ_MS = 1_000;
 /** Each Pod delays the next read by this much, so that a large workload is not listed for every change of its status. */
-const MS_PER_POD = 10;
+export const MS_PER_POD = 10;
+/** Stored times have whole seconds. */
+const ROUNDING_MS = 2_000;
 /** An exit that nobody was watching for is history after this time, if the Pods are ready. */
 const OLD_EXIT_MS = 120_000;
 
@@ -36,12 +38,17 @@ export interface WorkloadState {
   isOnTrial?: boolean;
   /** The Render that is being rolled out, if any. */
   rollout: string | undefined;
+  /** Whether a Restart or Resume action is running. */
+  isRestarting?: boolean;
   isNewRender: boolean;
   /** Whether a ReleaseSet relies on the Pods after they have settled. */
   isSetMember: boolean;
   /** The end of the running soak period, in ms since the epoch. */
   soakEndsAt: number | undefined;
   timeoutMs: number;
+  settleMs?: number | undefined;
+  /** The start of the last rollout, in ms since the epoch. */
+  rolloutStartedAt?: number | undefined;
   /** The time on the cluster's clock. */
   targetTime: number;
   readPods(): Promise<PodSample[] | { error: string; isDenied: boolean }>;
@@ -68,10 +75,11 @@ export class PodTracker {
   /** Updates `facts`. Returns the ms until the next update is needed. */
   async update(workload: WorkloadState): Promise<number> {
     this.#restReadyAt = workload.isRestStarting ? Infinity : Math.min(this.#restReadyAt, workload.targetTime);
-    const { endsItself } = this.facts;
+    const before = this.facts;
     this.#markUnchanged(workload);
     this.#followSpec(workload);
-    this.#set({ endsItself });
+    this.#followAction(before, workload);
+    this.#set({ endsItself: before.endsItself });
     if (this.#untilRead(workload) <= 0) await this.#read(workload);
     else if (this.#lastRead?.resourceVersion !== workload.resourceVersion && !workload.isHealthy && !this.facts.fault) {
       this.#set({ isRoutine: true, unknown: this.facts.unknown ?? "its Pods are changing" });
@@ -128,6 +136,15 @@ export class PodTracker {
     this.#lastRead = undefined;
   }
 
+  /** The Pods that a restart or a resume has started must stay up too, although they belong to no rollout. */
+  #followAction(before: PodFacts, { wanted, isRestarting, isHealthy }: WorkloadState): void {
+    const startsPods = isRestarting && (wanted.instance !== before.instance || before.replicas === 0);
+    this.#set({ isRestarted: (wanted.replicas > 0 && (startsPods || this.facts.isRestarted)) || undefined });
+    if (!this.facts.isRestarted || this.facts.phase !== "Stable" || !isHealthy) return;
+    this.#set({ phase: "Settling", readyAt: undefined });
+    this.#forgetPods();
+  }
+
   /** Until the Pods of a rollout are ready, the rollout's own timeout judges them. */
   #needsPods({ isSetMember, rollout, cleanStart, isHealthy }: WorkloadState): boolean {
     const { phase, replicas, startedBy, unchanged } = this.facts;
@@ -178,13 +195,28 @@ export class PodTracker {
       this.#set({ unknown: undefined, isRoutine: undefined, isTolerated: undefined });
       const period = this.#getPeriod();
       if (period && !isHealthy) period.quietSince = undefined;
-      return this.#setPeriod(period && advancePeriod(period, now, isHealthy ? -Infinity : Infinity), now);
+      return this.#setPeriod(
+        period && advancePeriod(period, now, isHealthy ? -Infinity : Infinity, workload.settleMs),
+        now,
+      );
     }
-    this.#judge({ pods, now, readyAt }, workload, unwatchedMs);
     const running = pods.filter(({ state }) => state !== "Disrupted");
+    if (readyAt === undefined && this.#hasStartedNoPod(running, workload)) this.#setPeriod(undefined, now);
+    this.#judge({ pods, now, readyAt }, workload, unwatchedMs);
     if (running.length > 0 && running.every(({ state }) => state === "Ready")) {
       this.#set({ readyAt: rfc3339(running.reduce((latest, pod) => Math.max(latest, pod.readyAt), readyAt ?? 0)) });
     }
+  }
+
+  /** A takeover, or the revert of a version that never became ready, keeps Pods that have long been up. */
+  #hasStartedNoPod(running: readonly PodSample[], workload: WorkloadState): boolean {
+    const { isHealthy, isSetMember, targetTime, rolloutStartedAt = -Infinity } = workload;
+    if (!isHealthy || isSetMember || this.facts.fault || this.facts.restart) return false;
+    const start = rolloutStartedAt + targetTime - this.clock.now() - ROUNDING_MS;
+    return running.length > 0 &&
+      running.every((pod) =>
+        pod.state === "Ready" && pod.createdAt < start && pod.readyAt <= targetTime - POD_SETTLE_MS
+      );
   }
 
   #judge(reading: Pick<Reading, "pods" | "now" | "readyAt">, workload: WorkloadState, unwatchedMs: number): void {
@@ -202,6 +234,7 @@ export class PodTracker {
     const { pods, period, baseline, evictions = 0, verdict, isTolerated } = judgePods(before, {
       ...reading,
       timeoutMs,
+      settleMs: workload.settleMs,
       oldPodsEnded,
       wasHealthy: isHealthy || (phase === "Settling" && readyAt === undefined),
       restReadyAt: this.#restReadyAt,
@@ -236,7 +269,7 @@ export class PodTracker {
       const remainingMs = endsAt === Infinity ? POD_SETTLE_MS : endsAt - now;
       this.#set({ phase: "Settling", settlesAt: rfc3339(this.clock.now() + remainingMs) });
     } else if (!period && this.facts.phase === "Settling") {
-      this.#set({ phase: "Stable", settlesAt: undefined, startedBy: undefined });
+      this.#set({ phase: "Stable", settlesAt: undefined, startedBy: undefined, isRestarted: undefined });
     }
     this.#set({ fault, restart: fault ? undefined : restart });
     this.#trial.period = period;

@@ -77,7 +77,7 @@ export function judgePods(before: Trial, reading: Reading): Trial & { verdict: V
   const hasLapse = counted.some(({ state, wasReady }) => state === "NotReady" && wasReady);
   // A Pod that replaces a crashed one must become ready before the period can begin.
   const awaitsReplacement = (period?.fault ?? period?.restart) && awaited && period?.quietSince === undefined;
-  period &&= advancePeriod(period, reading.now, hasLapse || awaitsReplacement ? Infinity : upSince);
+  period &&= advancePeriod(period, reading.now, hasLapse || awaitsReplacement ? Infinity : upSince, reading.settleMs);
 
   const cause = period?.restart ?? awaited ?? (upSince === Infinity ? "no Pod is ready" : undefined);
   const verdict: Verdict = period?.fault
@@ -89,9 +89,14 @@ export function judgePods(before: Trial, reading: Reading): Trial & { verdict: V
 }
 
 /** Returns undefined once a Pod has been up without any exit for 30 seconds, and twice as long as a crashed one. */
-export function advancePeriod(period: Period, now: number, upSince: number): Period | undefined {
+export function advancePeriod(
+  period: Period,
+  now: number,
+  upSince: number,
+  settleMs: number = POD_SETTLE_MS,
+): Period | undefined {
   const quietSince = period.quietSince ?? (upSince === Infinity ? undefined : now);
-  const lengthMs = Math.max(POD_SETTLE_MS, Math.min(2 * (period.crashedRunMs ?? 0), CRASH_LOOP_MS));
+  const lengthMs = Math.max(settleMs, Math.min(2 * (period.crashedRunMs ?? 0), CRASH_LOOP_MS));
   const endsAt = Math.max(upSince, quietSince ?? now) + lengthMs;
   return now >= endsAt ? undefined : { ...period, quietSince, endsAt };
 }

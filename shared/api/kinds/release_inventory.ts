@@ -18,6 +18,14 @@ const pods = z.object({
   isEdited: z.boolean().optional().describe(
     "Whether the template changed after the unfinished rollout had applied it.",
   ),
+  isRestarted: z.boolean().optional().describe(
+    "Whether a Restart or Resume action started Pods that have yet to stay up.",
+  ),
+  isScaled: z.boolean().optional().describe("For a ReleaseSet, whether an autoscaler has set the number of Pods."),
+  lost: z.object({
+    message: z.string().describe("Names the nodes."),
+    generation: z.number().describe("Generation of the workload whose Pods were read."),
+  }).optional().describe("Set if the workload has Pods on nodes that have stopped reporting."),
   settlesAt: time().optional().describe("Expected end of the phase Settling."),
   readyAt: time().optional().describe(
     "Time on the cluster's clock when all Pods were ready. Earlier restarts do not count.",
@@ -94,7 +102,7 @@ const entry = z.object({
     "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
   ),
   isPromoting: z.boolean().optional().describe(
-    "Whether the object holds later waves while a ReleaseSet runs its steps, or Flagger or Argo Rollouts waits on purpose.",
+    "Whether the object holds later waves while a ReleaseSet runs its steps, Flagger or Argo Rollouts waits on purpose, or a lost node blocks its update.",
   ),
   isTimed: z.boolean().optional().describe("Whether the wait of Flagger or Argo Rollouts ends without a user."),
   promotedAt: time().optional().describe("When isPromoting last ended. The rollout's timeouts count from then."),

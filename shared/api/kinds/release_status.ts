@@ -320,6 +320,9 @@ export const releaseStatus = z.object({
       message: z.string().optional().describe(
         "Cause of the failure. A superseded rollout has one if its Pods were crashing or could not pull their image.",
       ),
+      isSettling: z.boolean().optional().describe(
+        "Whether the rollout has succeeded, but still fails if its new Pods do not stay up. Commands that wait keep waiting.",
+      ),
       hadFailed: z.boolean().optional().describe(
         "Whether the rollout of a parent had failed before its children recovered, possibly through a later commit.",
       ),
@@ -378,6 +381,9 @@ export const releaseStatus = z.object({
     requestedAt: time().optional().describe("Time of the request."),
     startedAt: time().optional().describe("Time when the action started."),
     finishedAt: time().optional().describe("Time when the action finished."),
+    settling: z.string().optional().describe(
+      "A workload whose Pods the action has started and that have yet to stay up.",
+    ),
   }).optional().describe("The most recent lifecycle action. The LifecycleSucceeded condition reports its result."),
   resolvedRetentionPolicy: z.object(retention).optional().describe(
     "The effective retention policy, with defaults applied.",

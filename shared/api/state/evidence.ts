@@ -37,10 +37,16 @@ export interface Evidence {
   isDown?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
-  /** What another rollout controller, such as Flagger, waits for on purpose. */
-  controllerWait?: { message: string; isTimed: boolean } | undefined;
+  /** What another rollout controller, such as Flagger, waits for on purpose, or the lost node that blocks an update. */
+  controllerWait?: { message: string; isTimed: boolean; isForNode?: boolean } | undefined;
   difference?: { message: string; isInPods: boolean } | undefined;
-  workloads?: { kind: string; name: string; hasPods: boolean; untestedTemplate?: string | undefined }[];
+  workloads?: {
+    kind: string;
+    name: string;
+    hasPods: boolean;
+    isScaled?: boolean;
+    untestedTemplate?: string | undefined;
+  }[];
 }
 
 /** Whether objects of this kind keep Pods running. */
@@ -130,6 +136,7 @@ export function readEvidence(
   const controllerWait = waiting[0] && {
     message: `${formatEntry(waiting[0])}: ${omitBuiltInRule(waiting[0].message ?? "")}`,
     isTimed: waiting.every(({ isTimed }) => isTimed),
+    ...waiting[0].pods?.lost && { isForNode: true },
   };
   if (isMissing || entries.some((entry) => entry.assessedRenderRef !== renderRef)) {
     const podsUnknown = "the health loop has not assessed the Render yet";
@@ -153,6 +160,7 @@ export function readEvidence(
           kind,
           name,
           hasPods: pods.replicas > 0,
+          ...pods.isScaled && { isScaled: true },
           ...pods.phase === "Untested" && { untestedTemplate: pods.template },
         }
         : []
@@ -169,7 +177,7 @@ export function formatEntry({ kind, namespace, name }: InventoryEntry): string {
 }
 
 function describeTolerated(entry: InventoryEntry): string[] {
-  const { fault, unknown, unchanged, runs, readyAt } = entry.pods ?? {};
+  const { fault, unknown, unchanged, runs, readyAt, lost } = entry.pods ?? {};
   const excuse = runs?.failingSince
     ? ` under ${
       runs.failingSince > (readyAt ?? "") ? "this version, after its soak" : "an earlier version that passed"
@@ -177,7 +185,7 @@ function describeTolerated(entry: InventoryEntry): string[] {
     : runs?.result === "Succeeded"
     ? ", but another run of this version has succeeded"
     : "";
-  const problem = unchanged?.problem ?? (unknown || !runs?.problem ? undefined : runs.problem + excuse);
+  const problem = unchanged?.problem ?? (unknown ? undefined : runs?.problem ? runs.problem + excuse : lost?.message);
   return problem && !fault ? [`${formatEntry(entry)}: ${problem}`] : [];
 }
 

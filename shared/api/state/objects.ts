@@ -77,7 +77,8 @@ export function rankProblem(entry: InventoryEntry): number {
 /** Says why the object is not healthy, and how it has drifted. */
 export function listObjectProblems(entry: InventoryEntry, stale: Staleness = {}): string[] {
   const { message, drift } = entry;
-  const problems = message && !["Healthy", "Stale"].includes(readObjectHealth(entry, stale).state) ? [message] : [];
+  const { state } = readObjectHealth(entry, stale);
+  const problems = message && state !== "Stale" && (state !== "Healthy" || entry.pods?.lost) ? [message] : [];
   if (readObjectDrift(entry, stale).state !== "Drifted") return problems;
   const fields = formatNames(drift?.fields ?? [], MAX_FIELDS);
   const managers = drift?.changedBy?.map(({ manager }) => manager).join(", ");

@@ -14,6 +14,8 @@ export const EFFECTS = {
   Held: { wait: "Warns", status: "Pending" },
   Waiting: { wait: "Continues", status: "Pending" },
   RollingOut: { wait: "Continues", status: "Pending" },
+  /** Its rollout has succeeded, but the new Pods have yet to stay up. Only the answer to a wait has this state. */
+  Settling: { wait: "Continues", status: "Success" },
   /** Its rollout has failed, but can still finish, as after an outage. */
   Interrupted: { wait: "Continues", status: "Failure" },
   /** It needs a user, but is not at fault: a pause, a pin, a failed fetch or an unconfirmed prune. */
@@ -41,6 +43,8 @@ export interface CommitResult {
   carriedBy?: string | undefined;
   /** Whether later rollouts have followed, so that no retry or recovery can change the result. */
   isFinal?: boolean;
+  /** In the state `Settling`, the starts of that rollout and of the Release's oldest one that is settling. */
+  settling?: { startedAt: string; oldest: string };
   /** Why it has failed, from the Release's own redacted status. It quotes no other application. */
   cause?: string | undefined;
   /** Why it is superseded, in words that name no other team's objects. */

@@ -268,15 +268,21 @@ function update(
     message: heldBack.length > 0
       ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}`
       : delegated.length > 0
-      ? `Waiting for another rollout controller on ${formatClusters(delegated)}: ${
-        delegated[0]!.controllerWait!.message
-      }`
+      ? describeDelegated(delegated)
       : drift?.message ?? (settling.length > 0 ? describeSettling(settling) : ""),
     settling,
     wanted: outdated.filter(({ isFrozen }) => !isFrozen),
     requeueAt: settling.length > 0 ? Math.min(...timeouts, ...rechecks) : requeueAt,
     isStuck: isStuck || isOutOfBudget,
   };
+}
+
+function describeDelegated(states: readonly ClusterState[]): string {
+  const { message, isForNode } = states[0]!.controllerWait!;
+  const alike = states.filter(({ controllerWait }) => controllerWait!.isForNode === isForNode);
+  return `Waiting for ${isForNode ? "a lost node" : "another rollout controller"} on ${
+    formatClusters(alike)
+  }: ${message}`;
 }
 
 /** Whether so many revisions in a row were superseded in the step that the current one should finish. */

@@ -42,8 +42,8 @@ export interface RolloutState {
   isDown?: boolean | undefined;
   /** The problems of unchanged workloads and CronJobs that do not count against the revision. */
   tolerated?: string | undefined;
-  /** What another rollout controller waits for on purpose. No timeout ends that. */
-  controllerWait?: { message: string; isTimed: boolean } | undefined;
+  /** What another rollout controller waits for on purpose, or the lost node that blocks an update. No timeout ends that. */
+  controllerWait?: { message: string; isTimed: boolean; isForNode?: boolean } | undefined;
   /** How the live objects differ from the Render. `isInPods` means that a workload runs another Pod template. */
   difference?: { message: string; isInPods: boolean } | undefined;
   unreachableSince?: number | undefined;
@@ -75,6 +75,8 @@ export interface Workload {
   name: string;
   /** Whether it currently wants at least one Pod. */
   hasPods: boolean;
+  /** Whether an autoscaler has set the number of Pods. */
+  isScaled?: boolean;
   /** A digest of its Pod template, if a rollout has created or changed that template and no Pod of it has run. */
   untestedTemplate?: string | undefined;
 }

@@ -33,7 +33,7 @@ Deno.test(
   async (t) => {
     await using canary = await PodCluster.start();
     await canary.loadBusyboxImage(IMAGE);
-    await using system = await startSystem({ clusters: ["prod"] });
+    await using system = await startSystem({ clusters: ["prod"], hasRealSettling: true });
     using stack = new DisposableStack();
     const prod = stack.adopt(await system.cluster("prod").client(), (client) => client.close());
     await system.addCluster("canary", await Deno.readTextFile(canary.node.kubeconfig));

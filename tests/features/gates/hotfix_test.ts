@@ -63,7 +63,7 @@ for (const [obstacle, [files, cause]] of Object.entries(OBSTACLES)) {
     assert.match(err, cause);
     assert.deepEqual(await listImages(system), ["c=nginx:1"]);
 
-    const rollback = await convoy("rollback", "web", "--wait", "--timeout", "20");
+    const rollback = await convoy("rollback", "web", "--wait", "--timeout", "60");
     assert.equal(rollback.code, 0, rollback.err);
     assert.match(rollback.err, /mutation \S+ still applies.*"convoy mutate web --clear"/);
     assert.deepEqual(await listImages(system), ["c=nginx:hot"]);

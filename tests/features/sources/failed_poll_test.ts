@@ -31,7 +31,7 @@ for (const [title, spec] of Object.entries(SPECS)) {
     const target = await system.cluster().client();
     const readColor = async () => Object(await target.get(CONFIG_MAPS, { namespace: NS, name: "web" })).data.color;
     const convoy = async (command: string, expected = 0): Promise<string> => {
-      const { code, out, err } = await runConvoy(system.ready.kubeconfig!, ...command.split(" "), "--timeout", "30");
+      const { code, out, err } = await runConvoy(system.ready.kubeconfig!, ...command.split(" "), "--timeout", "60");
       assert.equal(code, expected, `${command}: ${err}`);
       return `${out}\n${err}`;
     };

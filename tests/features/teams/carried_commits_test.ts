@@ -30,10 +30,10 @@ async function expectAnswer(shop: Shop, commit: string | undefined, answer: keyo
       "";
   await fleet.until(readLast, new RegExp(answer));
   const outputs = [];
-  for (const target of targets) outputs.push(await fleet.output(`wait ${target} --revision ${commit} --timeout 20`));
+  for (const target of targets) outputs.push(await fleet.output(`wait ${target} --revision ${commit} --timeout 50`));
   for (const output of outputs) {
     assert.equal(/^error: /m.test(output), answer !== "success", output);
-    assert.doesNotMatch(output, /within 20 s/);
+    assert.doesNotMatch(output, /within 50 s/);
   }
   assert.match(await fleet.output(`status --revision ${commit}`), ANSWERS[answer]);
   return outputs[0]!;

@@ -124,7 +124,7 @@ testFleet("a single Release names a worker that was down before", withWorker("1"
   crashWorker(fleet);
   await fleet.run(60);
   const wait = fleet.begin(`wait web --revision ${await fleet.commit(web("2"))}`);
-  await fleet.expect({ web: "2 -" }, 20);
+  await fleet.expect({ web: "2 -" }, 40);
   assert.match(await describeRollout(fleet), /^Succeeded.*worker/);
   assert.equal(wait.code, 0, wait.output);
   assert.match(await fleet.output("wait web"), /error: .*is not healthy/);

@@ -127,7 +127,7 @@ export function request(
     ]);
   };
   const before = read();
-  const timeout = flags.includes("--wait") ? ["--timeout", "15"] : [];
+  const timeout = flags.includes("--wait") ? ["--timeout", "45"] : [];
   const words = flags.flatMap((word) => word === "override" ? ["--override-freeze", "outage"] : [word]);
   const args = [command!, release.name, "--namespace", release.app.namespace, ...words, ...timeout];
   return world.run(args, () => {

@@ -20,7 +20,7 @@ function isRolledOut(world: World, release: ReleaseModel): boolean {
 }
 
 /** Whether the Release runs its newest version, and nothing can hold back the next one. */
-function isFree(world: World, release: ReleaseModel): boolean {
+export function isFree(world: World, release: ReleaseModel): boolean {
   const { app, live } = release;
   if (app.has("set") || app.has("sibling") || app.currentSettings.isManual || app.head.value.defect) return false;
   if (release.isHeld || release.lastMutatedStep >= 0 || live.isDrifted || world.mayBeDegraded(release)) return false;

@@ -141,7 +141,7 @@ export const FLEET: Record<string, Action> = {
       if (!revision || !world.hasRoot) return;
       const gated = world.apps.filter((app) => awaitsApproval(world, app));
       const startedAt = world.now;
-      const { code, err } = await world.run(["wait", "root", "--revision", revision, "--timeout", "25"]);
+      const { code, err } = await world.run(["wait", "root", "--revision", revision, "--timeout", "55"]);
       await world.runUntil(() => false, world.platform.lagMs);
       if (due && code !== 0) world.report({ rule: "root/waits", message: err });
       // A child that is named as waiting is not claimed to have the commit.
@@ -178,7 +178,7 @@ export const FLEET: Record<string, Action> = {
     weight: 0,
     choose: () => undefined,
     async run(world) {
-      const { code, err } = await world.run(["sync", "root", "--wait", "--timeout", "60"]);
+      const { code, err } = await world.run(["sync", "root", "--wait", "--timeout", "90"]);
       if (code !== 0) world.report({ rule: "root/waits", message: err });
     },
   },

@@ -12,6 +12,7 @@ import { FAULTS } from "./faults.ts";
 import { FLEET } from "./fleet.ts";
 import { MEMBERS } from "./members.ts";
 import { MUTATIONS } from "./mutations.ts";
+import { NODES } from "./nodes.ts";
 import { REVIEWS } from "./reviews.ts";
 import { FOLLOW } from "./follow.ts";
 import { RELAY } from "./relay.ts";
@@ -45,5 +46,6 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...SWITCH,
   ...SETUP,
   ...SHARING,
+  ...NODES,
   ...FAULTS,
 };

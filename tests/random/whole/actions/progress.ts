@@ -18,7 +18,7 @@ const ROLLBACK_MS = 120_000;
 const SCALE_INTERVAL_MS = 12_000;
 
 /** Whether the set runs its newest version everywhere, and nothing but its own steps can delay the next one. */
-function isUndisturbed(world: World, app: App): boolean {
+export function isUndisturbed(world: World, app: App): boolean {
   const set = world.getSet(app);
   const newest = world.findNewest(app);
   const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child") || app.has("sibling");

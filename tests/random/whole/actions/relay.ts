@@ -56,7 +56,7 @@ export const RELAY: Record<string, Action> = {
         "--revision",
         commit,
         "--timeout",
-        "25",
+        "55",
       ]);
       if (code === 0 && !err.includes(" still waits: ")) await checkRelayed(world, app, "wait", suffix);
       if (!due) return;

@@ -198,7 +198,9 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     world.reporters.add(reporter);
     // A set can start the next rollout between the command's last read and its exit, before any time has passed.
     const current = reporter === "sync --wait" && release.app.has("set") ? release.since(world.now) : [release.live];
-    const snapshots = lagMs === 0 ? current : release.since(madeAt - lagMs);
+    // While a command waits for Pods to stay up, a later rollout can replace the one that it reports.
+    const hasWaited = reporter.includes("wait") && madeAt < world.now;
+    const snapshots = lagMs === 0 && !hasWaited ? current : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);
     const versions = world.listVersions(release.app).filter((version) =>
       claim.commit?.isIn(version, release) ?? release.app.isAt(version.revision, revision)

@@ -16,7 +16,7 @@ export async function runWait(
   isNewest: boolean,
 ): Promise<CommandResult> {
   const before = new Map(releases.map((release) => [release, world.readRelease(release)]));
-  const result = await world.run(["wait", ...args, "--timeout", "20"]);
+  const result = await world.run(["wait", ...args, "--timeout", "50"]);
   await world.runUntil(() => false, world.platform.lagMs);
   if (result.code !== 0) return result;
   const hasWarned = /Healthy was last reported as|last reported as not healthy/.test(result.err);

@@ -1,0 +1,81 @@
+/**
+ * Simulates the loss of a node, which a user starts by setting its Ready condition to Unknown. Its Pods lose their readiness
+ * and cannot terminate. They are not evicted, as if they tolerated all taints.
+ * @module
+ */
+import { getField, getItems, getObject, getString } from "../../../shared/base/json_fields/mod.ts";
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import { RESOURCES, type SimContext, type SimController } from "./contract.ts";
+import { buildCondition, getControllerRef, getName, getNamespace, getUid } from "./fields.ts";
+
+/** Stands in for the kubelet's confirmation of a deletion. */
+const FINALIZER = "simcluster.convoy.kumodo.io/lost-node";
+
+export const nodes: SimController = {
+  resource: RESOURCES.Node,
+  async reconcile(node, ctx) {
+    const isLost = hasCondition(node, "Unknown");
+    if (isLost) ctx.lostNodes.add(getName(node));
+    else ctx.lostNodes.delete(getName(node));
+    for (const resource of [RESOURCES.Pod, RESOURCES.DaemonSet, RESOURCES.StatefulSet, RESOURCES.Deployment]) {
+      for (const object of await ctx.store.list(resource)) ctx.enqueue(resource, getNamespace(object), getName(object));
+    }
+    return undefined;
+  },
+};
+
+export function isOnLostNode(pod: JsonObject, ctx: SimContext): boolean {
+  return ctx.lostNodes.has(getString(pod, "spec", "nodeName"));
+}
+
+/** Does what the node controller does to the Pod of a lost node, and undoes it. Returns whether the kubelet must leave it. */
+export async function followNode(pod: JsonObject, ctx: SimContext): Promise<boolean> {
+  const isLost = isOnLostNode(pod, ctx);
+  const metadata = getObject(pod, "metadata");
+  const finalizers = (metadata["finalizers"] ?? []) as string[];
+  if (isLost !== finalizers.includes(FINALIZER)) {
+    metadata["finalizers"] = isLost ? [...finalizers, FINALIZER] : finalizers.filter((name) => name !== FINALIZER);
+    await ctx.store.update(RESOURCES.Pod, pod);
+    return true;
+  }
+  if (isLost && hasCondition(pod, "True")) {
+    const status = getObject(pod, "status");
+    const unready = buildCondition(status, "Ready", "False", "", "", ctx.now, "lastProbeTime");
+    const conditions = getItems(status, "conditions").map((one) => one["type"] === "Ready" ? unready : one);
+    await ctx.store.writeStatus(RESOURCES.Pod, pod, { ...status, conditions });
+  }
+  return isLost;
+}
+
+/**
+ * Replaces outdated Pods as far as the unavailable ones allow, and counts the Pods. Returns undefined for a workload that
+ * has had no Pod on a lost node since it was last complete, whose status comes from timers.
+ */
+export async function rollAroundLostPods(
+  owner: JsonObject,
+  { revision, desired, maxUnavailable }: { revision: string; desired: number; maxUnavailable: number },
+  ctx: SimContext,
+): Promise<{ ready: number; updated: number } | undefined> {
+  const rollout = ctx.rollouts.get(getUid(owner))!;
+  if (ctx.lostNodes.size === 0 && !rollout.countsPods) return undefined;
+  const all = await ctx.store.list(RESOURCES.Pod, getNamespace(owner));
+  const pods = all.filter((pod) => getControllerRef(pod)?.uid === getUid(owner));
+  if (!rollout.countsPods && !pods.some((pod) => isOnLostNode(pod, ctx))) return undefined;
+  const isUpdated = (pod: JsonObject) => getField(pod, "metadata", "labels", "controller-revision-hash") === revision;
+  const ready = pods.filter((pod) => hasCondition(pod, "True") && !isOnLostNode(pod, ctx));
+  const spare = Math.max(0, maxUnavailable - (desired - ready.length));
+  // Only the DaemonSet controller replaces a Pod that is not ready.
+  const unready = owner["kind"] === "DaemonSet" ? pods.filter((pod) => !ready.includes(pod)) : [];
+  const replaced = [
+    ...unready.filter((pod) => !isUpdated(pod)),
+    ...ready.filter((pod) => !isUpdated(pod)).slice(0, spare),
+  ];
+  for (const pod of replaced) await ctx.store.remove(RESOURCES.Pod, getNamespace(pod), getName(pod));
+  const updated = pods.filter(isUpdated).length;
+  rollout.countsPods = ready.length < desired || updated < desired;
+  return { ready: ready.filter((pod) => !replaced.includes(pod)).length, updated };
+}
+
+function hasCondition(object: JsonObject, ready: string): boolean {
+  return getItems(object, "status", "conditions").some(({ type, status }) => type === "Ready" && status === ready);
+}

@@ -1,0 +1,115 @@
+/** Decides whether lost nodes are all that keeps a workload from being healthy. @module */
+import { formatNames } from "../../../shared/base/format/mod.ts";
+import { getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
+import { matchCondition } from "../../../shared/cluster/health/mod.ts";
+import type { PodSample } from "../../live/mod.ts";
+import type { LiveObject } from "../causes/finder.ts";
+import { AWAIT_POLL_MS, MS_PER_POD, POLL_MS, type WorkloadState } from "./tracker.ts";
+
+export interface NodeLoss {
+  /** Names the nodes. */
+  message: string;
+  /**
+   * - `Complete`: all Pods on the other nodes are updated and ready, and there is at least one.
+   * - `Blocked`: no Pod on another node has a problem, but the update cannot finish or no Pod runs.
+   * - `None`: a Pod on another node is starting or failing, so the usual rules apply.
+   */
+  effect: "Complete" | "Blocked" | "None";
+}
+
+export interface LossContext {
+  /** Whether the workload's template has been rolled out before. */
+  isRolledOut: boolean;
+  /** The start of the last rollout, in ms on the cluster's clock. */
+  startedAt: number;
+}
+
+/** @param pods the samples from `markLostPods` */
+export function judgeNodeLoss(
+  workload: LiveObject,
+  pods: readonly PodSample[],
+  context: LossContext,
+): NodeLoss | undefined {
+  const lost = pods.filter(({ isLost }) => isLost);
+  if (lost.length === 0) return undefined;
+  const nodes = [...new Set(lost.map(({ node }) => node!))].sort();
+  const message = `${nodes.length > 1 ? "nodes" : "node"} ${formatNames(nodes)} stopped reporting`;
+  const others = pods.filter(({ isLost }) => !isLost);
+  const ready = others.filter(({ state }) => state === "Ready");
+  // A container in a crash loop is ready for moments.
+  const hasCrashed = ({ createdAt, lastExit }: PodSample): boolean =>
+    !context.isRolledOut && createdAt >= context.startedAt && ["Error", "OutOfMemory"].includes(lastExit?.cause ?? "");
+  const isMoving = others.some(({ state, node, deletedAt }) => state === "NotReady" || (node && deletedAt));
+  const isStale = getNumber(workload, "status", "observedGeneration") !== workload.metadata.generation;
+  if (isMoving || isStale || matchCondition(workload, "ReplicaFailure", "True")) return { message, effect: "None" };
+
+  const count = (field: string): number | undefined => getNumber(workload, "status", field);
+  const desired = count("desiredNumberScheduled") ?? getNumber(workload, "spec", "replicas") ?? 1;
+  const excused = workload.kind === "DaemonSet" ? nodes.length : lost.length;
+  const available = count("numberAvailable") ?? count("availableReplicas") ?? 0;
+  const isComplete = ready.length > 0 && available >= ready.length && available + excused >= desired &&
+    (context.isRolledOut || areUpdated(workload, ready, lost, desired - excused, context));
+  return { message, effect: isComplete ? "Complete" : ready.some(hasCrashed) ? "None" : "Blocked" };
+}
+
+/** The status counts the updated Pods, but does not say whether those are the lost ones. */
+function areUpdated(
+  workload: LiveObject,
+  ready: readonly PodSample[],
+  lost: readonly PodSample[],
+  expected: number,
+  { startedAt }: LossContext,
+): boolean {
+  const updated = getNumber(workload, "status", "updatedNumberScheduled") ??
+    getNumber(workload, "status", "updatedReplicas") ?? 0;
+  const partition = getNumber(workload, "spec", "updateStrategy", "rollingUpdate", "partition") ?? 0;
+  const next = getString(workload, "status", "updateRevision");
+  const revision = next || ready[0]!.revision;
+  if (updated < Math.max(ready.length, expected - partition) || ready.some((pod) => pod.revision !== revision)) {
+    return false;
+  }
+  return next !== "" || updated > lost.filter((pod) => pod.revision !== revision).length ||
+    ready.every(({ createdAt }) => createdAt >= startedAt);
+}
+
+/** Reads the Pods of one unhealthy workload. Its times are monotonic. */
+export class NodeLossWatch {
+  loss: NodeLoss | undefined;
+  #lastRead: { at: number; pods: number; metadata: LiveObject["metadata"] } | undefined;
+
+  /** @param unhealthySince is -Infinity if the first read must not wait */
+  constructor(private unhealthySince: number) {}
+
+  /** Updates `loss`. Returns the ms until the next update is needed. */
+  async update(
+    workload: LiveObject,
+    state: Pick<WorkloadState, "rollout" | "timeoutMs" | "readPods"> & LossContext & { isNewlyDegraded: boolean },
+    now: number,
+  ): Promise<number> {
+    if (state.isNewlyDegraded || this.#untilRead(workload, state, now) <= 0) {
+      const pods = await state.readPods();
+      const isSame = this.#lastRead?.metadata.generation === workload.metadata.generation;
+      this.#lastRead = { at: now, pods: Array.isArray(pods) ? pods.length : 0, metadata: workload.metadata };
+      if (Array.isArray(pods)) this.loss = judgeNodeLoss(workload, pods, state);
+      else if (this.loss && !isSame) this.loss = { ...this.loss, effect: "Blocked" };
+    }
+    return Math.max(1, this.#untilRead(workload, state, now));
+  }
+
+  /** Most workloads are healthy again before their first read. */
+  #untilRead(
+    { metadata }: LiveObject,
+    { rollout, timeoutMs }: Pick<WorkloadState, "rollout" | "timeoutMs">,
+    now: number,
+  ): number {
+    const intervalMs = Math.max(1_000, Math.min(POLL_MS, timeoutMs / 4));
+    const last = this.#lastRead;
+    if (!last) return this.unhealthySince + intervalMs - now;
+    const hasChanged = last.metadata.resourceVersion !== metadata.resourceVersion;
+    const pauseMs = last.pods * MS_PER_POD;
+    // Outside a rollout, the change of the workload's status announces a loss.
+    if (!this.loss) return rollout || hasChanged ? last.at + Math.max(pauseMs, intervalMs) - now : Infinity;
+    if (last.metadata.generation !== metadata.generation) return 0;
+    return last.at + Math.max(pauseMs, hasChanged ? 0 : rollout ? AWAIT_POLL_MS : POLL_MS) - now;
+  }
+}

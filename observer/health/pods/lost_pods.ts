@@ -1,0 +1,58 @@
+/** Finds the Pods whose node has stopped reporting, and those that wait for such a Pod. @module */
+import { LRUCache } from "lru-cache";
+import { builtinResource } from "../../../shared/api/mod.ts";
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import { mapLimit } from "../../../shared/base/runtime/mod.ts";
+import { matchCondition } from "../../../shared/cluster/health/mod.ts";
+import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
+import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { PodSample } from "../../live/mod.ts";
+
+const NODES = builtinResource("", "nodes", "Node", false);
+/** The node of a Pod is read once the Pod has been down for this long. */
+const SUSPECT_MS = 15_000;
+/** A kubelet that is running reports a new or deleted Pod within this time. */
+const SILENT_MS = 60_000;
+const NODE_TTL_MS = 15_000;
+/** Limits the requests for a workload that fails everywhere. A Pod that was ready shows the loss of its node by itself. */
+const MAX_NODES = 20;
+
+/** The result is undefined if the Node cannot be read. */
+const lookups = new WeakMap<Target, LRUCache<string, { at: number; isLost: Promise<boolean | undefined> }>>();
+
+/**
+ * Returns the samples with these Pods as `Disrupted`.
+ * @param now the time on the cluster's clock
+ */
+export async function markLostPods(target: Target, pods: readonly PodSample[], now: number): Promise<PodSample[]> {
+  const suspects = pods.filter(({ node, isLost, state, deletedAt, unreadyAt }) =>
+    node && !isLost && state !== "Ready" && now - (deletedAt || unreadyAt) >= SUSPECT_MS
+  );
+  const names = [...new Set(suspects.map(({ node }) => node!))].slice(0, MAX_NODES);
+  const nodes = new Map(await mapLimit(names, async (name) => [name, await isNodeLost(target, name, now)] as const));
+  const isSilent = ({ isUnreported, createdAt, deletedAt }: PodSample): boolean =>
+    deletedAt ? now - deletedAt >= SILENT_MS : isUnreported && now - createdAt >= SILENT_MS;
+  const lost = new Set(suspects.filter((pod) => nodes.get(pod.node!) ?? isSilent(pod)));
+  if (lost.size === 0 && !pods.some(({ isLost }) => isLost)) return [...pods];
+  return pods.map((pod) =>
+    lost.has(pod) || pod.mayAwaitNode ? { ...pod, state: "Disrupted", isLost: pod.isLost || lost.has(pod) } : pod
+  );
+}
+
+/** A node with `Ready=False` still reports, and a new version of its network plugin can be the cause. */
+function isNodeLost(target: Target, name: string, now: number): Promise<boolean | undefined> {
+  const shared = unconfined(target);
+  const cache = lookups.getOrInsertComputed(shared, () => new LRUCache({ max: 200 }));
+  const cached = cache.get(name);
+  if (cached && Math.abs(now - cached.at) < NODE_TTL_MS) return cached.isLost;
+  const isLost = shared.client.get<Unstructured & JsonObject>(NODES, { name }).then(
+    (node) => matchCondition(node, "Ready", "Unknown") !== undefined,
+    (error) => {
+      if (error instanceof StatusError) return undefined;
+      cache.delete(name);
+      throw error;
+    },
+  );
+  cache.set(name, { at: now, isLost });
+  return isLost;
+}
