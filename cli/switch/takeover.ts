@@ -14,7 +14,6 @@ import {
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { evaluateRolloutWait } from "../../shared/relations/mod.ts";
-import { previewHooks } from "../../shared/release/diff/mod.ts";
 import { isToolController } from "../../shared/release/gates/other_tool.ts";
 import { formatObjectRef, isObserved, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { sendAction } from "../commands/common/change.ts";
@@ -30,6 +29,7 @@ import { rereadRelease } from "../wait/poll.ts";
 import { addUnrecordedCommits, readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
 import { isBeingDeployed } from "./catch_up.ts";
+import { describeHooks } from "./takeover_hooks.ts";
 import type { RootOptions } from "./following_root.ts";
 import type { Member } from "./units.ts";
 import { tryOnCluster } from "../commands/common/preview/preview_request.ts";
@@ -66,7 +66,7 @@ export async function planTakeover(
   }
   return {
     ...checked,
-    notes: [...change.notes ?? [], ...await Array.fromAsync(listEffects(api.client, member, api.clock.now()))],
+    notes: [...change.notes ?? [], ...await Array.fromAsync(listEffects(api, member))],
     checks: [compareAgain(api, release, options)],
     steps: change.gitChanges ? [] : [...change.steps ?? [], rollout],
   };
@@ -177,7 +177,7 @@ function isProgressing({ status }: Release): boolean {
   return status?.history?.at(-1)?.result === "Progressing";
 }
 
-async function* listEffects(hub: KubeClient, { release, inventory }: Member, now: number): AsyncIterable<string> {
+async function* listEffects(api: ApiConnection, { release, inventory }: Member): AsyncIterable<string> {
   const renderRef = release.status?.next?.renderRef;
   if (!renderRef) return;
   const title = `Release ${keyOf(release)}`;
@@ -185,11 +185,7 @@ async function* listEffects(hub: KubeClient, { release, inventory }: Member, now
   if (followsCommits(release) && readReleaseState(release).conditions.InSync.current?.status === "False") {
     yield `The takeover by ${title} changes the cluster. See "convoy diff ${release.metadata.name}".`;
   }
-  const { objects } = await readRender(hub, release, renderRef);
-  const hooks = previewHooks(release, inventory, objects, { renderRef }, now).hooks
-    .filter(({ phase }) => phase !== "OnFailure")
-    .map(({ phase, kind, name }) => `${kind} ${name} (${phase})`);
-  yield `The takeover by ${title} runs ${hooks.length > 0 ? `these hooks: ${hooks.join(", ")}` : "no hooks"}.`;
+  yield `The takeover by ${title} runs ${await describeHooks(api, release, inventory, renderRef)}.`;
   const unhealthy = describeUnhealthy(readReleaseState(release));
   if (unhealthy) yield `The rollout of ${title} fails unless its objects become healthy: ${unhealthy}.`;
 }

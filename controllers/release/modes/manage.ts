@@ -10,6 +10,7 @@ import { findRolloutOrigin } from "../status/rollout_origin.ts";
 import type { Mode } from "./mode.ts";
 import { checkOrderIsPossible } from "../../../shared/release/gates/predecessors.ts";
 import { checkToolIsStopped } from "../../../shared/release/gates/stopped_tool.ts";
+import { withProvenPhases } from "../hooks/takeover.ts";
 import { recordOverwrites } from "../restore/overwrites.ts";
 import { awaitSource, checkRollout, needsFullApply } from "../restore/restore.ts";
 import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
@@ -125,9 +126,11 @@ async function keepEqualRevisions(
 async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Blocked | undefined): Promise<Outcome> {
   const { release, client, events, statusWriter } = ctx;
   const { rendered, objects, items, cluster, plan } = subject;
+  const checked = await withProvenPhases(ctx, subject);
+  if (checked instanceof Blocked) return { blocked: checked };
   const desired: DesiredState = needsFullApply(release, subject)
-    ? { ...subject, plan: { ...plan, scope: "All" } }
-    : subject;
+    ? { ...checked, plan: { ...plan, scope: "All" } }
+    : checked;
   // The Render of a new rollout is stored first, because the status refers to it.
   const stored = plan.rollout === "Start"
     ? await storeRender(client, { ...release, status: ctx.status }, rendered)

@@ -52,6 +52,7 @@ export function appendRollout(
     ...(row.restores ? { restores: true } : {}),
     ...(row.restoredAction ? { restoredAction: row.restoredAction } : {}),
     ...(row.skippedHooks?.length ? { skippedHooks: row.skippedHooks } : {}),
+    ...(row.provenPhases?.length ? { provenPhases: row.provenPhases } : {}),
     ...(row.hooksPending ? { hooksPending: true } : {}),
     ...(row.moved ? { moved: true } : {}),
     ...(row.clusterReplaced ? { clusterReplaced: true } : {}),

@@ -144,6 +144,7 @@ function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "
     restores,
     restoredAction,
     skippedHooks,
+    provenPhases,
     clusterReplaced,
     hooksPending,
   } = entry;
@@ -160,6 +161,7 @@ function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "
     restores,
     restoredAction,
     skippedHooks,
+    provenPhases,
     clusterReplaced,
     hooksPending,
   };
@@ -197,6 +199,7 @@ function openRollout(
     restores,
     restoredAction,
     skippedHooks: [...new Set(skipped)].slice(0, MAX_SKIPPED_HOOKS),
+    provenPhases: desired.provenPhases,
     ...remedy,
     hooksPending: selectHooks(objects, phases, desired)
       .some(holdsWorkloads),

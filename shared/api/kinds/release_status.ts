@@ -300,6 +300,9 @@ export const releaseStatus = z.object({
       skippedHooks: z.array(z.string()).optional().describe(
         "Up to 20 hooks, each as Kind/name, that an upgrade runs but this return to an earlier version does not.",
       ),
+      provenPhases: atomicList(z.string()).optional().describe(
+        "For a takeover that changes no object, the phases whose hooks it skips, because the other tool's last deployment succeeded with them.",
+      ),
       hooksPending: z.boolean().optional().describe(
         "Whether a Job or Pod among its PreApply and Sync hooks, such as a migration, has not succeeded.",
       ),

@@ -4,3 +4,4 @@ export { hasFields } from "./has_fields.ts";
 export { type CompiledIgnore, compileIgnore, type IgnoreRules } from "./ignore.ts";
 export { advance, covers, formatPath, parsePattern, type Pattern, type Step } from "./path.ts";
 export { isQuantitySchema, parseQuantity, sameQuantity } from "./quantity.ts";
+export { withLiveTracking } from "./tracking.ts";

@@ -71,6 +71,7 @@ export function decideRolloutKind(
       ...decide(last.action, last.moved),
       ...last.restores && { restores: true },
       ...last.restoredAction && { restoredAction: last.restoredAction },
+      ...last.provenPhases && { provenPhases: last.provenPhases },
     };
   }
   const restores = isRestoring(status, target) && { restores: true };

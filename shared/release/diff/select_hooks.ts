@@ -42,7 +42,8 @@ export function holdsWorkloads({ phase, runsToCompletion }: RenderHook): boolean
 }
 
 /** What selects the hooks of a rollout. Its entry in `status.history` records it. */
-export interface RolloutKind extends Pick<HistoryEntry, "completesInstall" | "moved" | "restores" | "restoredAction"> {
+export interface RolloutKind
+  extends Pick<HistoryEntry, "completesInstall" | "moved" | "restores" | "restoredAction" | "provenPhases"> {
   action: RolloutAction;
 }
 
@@ -74,15 +75,16 @@ export function selectSkippedHooks(
 /**
  * Returns the hooks that run in these phases of an install, upgrade or rollback. `restores` omits the hooks that
  * would hold the workloads, except for a rollback's `pre-rollback` hooks. `restoredAction` adds a chart's configuration.
+ * `provenPhases` have no hooks.
  */
 export function selectHooks(
   objects: readonly Unstructured[],
   phases: readonly HookPhase[],
-  { action, completesInstall, restores, restoredAction }: RolloutKind,
+  { action, completesInstall, restores, restoredAction, provenPhases }: RolloutKind,
 ): RenderHook[] {
   const all = objects.filter(isHook);
   const getRecordName = createRecordNamer(all);
-  return phases.flatMap((phase) => {
+  return phases.filter((phase) => !provenPhases?.includes(phase)).flatMap((phase) => {
     const actions: RolloutAction[] = completesInstall && phase === "PostApply" ? [action, "Install"] : [action];
     const isInPhase = (object: Unstructured) => actions.some((one) => hookPhases(object, one).includes(phase));
     const names = new Set(all.filter(isInPhase).map(getRecordName));

@@ -1,5 +1,5 @@
 /** Keeps a switched Release from applying while the other tool deploys its application again. @module */
-import { formatOrigin } from "../../api/mod.ts";
+import { type ConvertSettings, formatOrigin } from "../../api/mod.ts";
 import { DEPLOYER_GROUPS, TOOL_NAMES } from "../../api/state/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 import { getLive } from "../../cluster/apply/mod.ts";
@@ -9,27 +9,20 @@ import { StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { Blocked, catchTargetErrors, FAST_POLL_MS, getTarget, type TargetDeps } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 
+type OriginContext = TargetDeps & Uses<"release" | "peers" | "signal">;
+
 /**
  * The root's spec records the switch, but the stop is on the cluster. It ends if someone resumes the tool's object, or if a
  * parent creates the object again. An object that cannot be read holds nothing, because the tool may run elsewhere.
  */
 export async function checkToolIsStopped(
-  ctx: TargetDeps & Uses<"release" | "status" | "peers" | "signal">,
+  ctx: OriginContext & Uses<"status">,
 ): Promise<Blocked | undefined> {
-  const { release, status, peers, signal } = ctx;
-  const origin = release.spec.convertedFrom;
-  const group = origin && DEPLOYER_GROUPS.get(origin.kind);
-  const settings = group && (await peers.readRelease(getOwner(release)?.release))?.spec.render.convert;
-  if (!settings) return undefined;
-  const reader = { ...release, spec: { ...release.spec, cluster: settings.cluster } };
-  const found = await catchTargetErrors(reader, async () => {
-    const target = await getTarget({ ...ctx, release: reader });
-    const resource = await target.resourceFor({ group, kind: origin.kind });
-    return resource && { live: await getLive(target, resource, origin, signal) };
-  }).catch((error) => {
-    if (!(error instanceof StatusError)) throw error;
-  });
-  if (!found || found instanceof Blocked) return undefined;
+  const { release, status } = ctx;
+  const found = await readOrigin(ctx);
+  if (!found) return undefined;
+  const { settings } = found;
+  const origin = release.spec.convertedFrom!;
   const title = formatOrigin(origin);
   const tool = TOOL_NAMES[origin.tool];
   const command = `"convoy switch ${release.metadata.name}"`;
@@ -42,6 +35,26 @@ export async function checkToolIsStopped(
   const isNew = !settings.finished && !status.history && !status.observedSince;
   const message = `${title} is not on the cluster. Once its parent has created it, run ${command} again`;
   return isNew ? new Blocked("WaitingForDependency", message, FAST_POLL_MS) : undefined;
+}
+
+/** Reads the object that a following root has converted into this Release. Returns undefined if it cannot be read. */
+export async function readOrigin(
+  ctx: OriginContext,
+): Promise<{ settings: ConvertSettings; live: Unstructured | undefined } | undefined> {
+  const { release, peers, signal } = ctx;
+  const origin = release.spec.convertedFrom;
+  const group = origin && DEPLOYER_GROUPS.get(origin.kind);
+  const settings = group && (await peers.readRelease(getOwner(release)?.release))?.spec.render.convert;
+  if (!settings) return undefined;
+  const reader = { ...release, spec: { ...release.spec, cluster: settings.cluster } };
+  const found = await catchTargetErrors(reader, async () => {
+    const target = await getTarget({ ...ctx, release: reader });
+    const resource = await target.resourceFor({ group, kind: origin.kind });
+    return resource && { settings, live: await getLive(target, resource, origin, signal) };
+  }).catch((error) => {
+    if (!(error instanceof StatusError)) throw error;
+  });
+  return !found || found instanceof Blocked ? undefined : found;
 }
 
 function isStopped(live: Unstructured): boolean {

@@ -3,7 +3,8 @@ import { activeRender, type Release, type ReleaseInventory } from "../../api/mod
 import { equalJson } from "../../base/json/mod.ts";
 import { createValueReader, withLiveSecrets } from "../desired/mod.ts";
 import type { RenderContent, RolloutAction } from "../../render/pipeline/mod.ts";
-import { type ComparedRenders, compareRenders, previewHooks, toLocalTarget } from "../diff/mod.ts";
+import { type ComparedRenders, compareRenders, toLocalTarget } from "../diff/mod.ts";
+import { previewHooksOnCluster } from "../takeover/proven_hooks.ts";
 import type { PreviewInput, RolloutPreview } from "./object_preview.ts";
 import { compareDrift, previewRollout } from "./preview_rollout.ts";
 import type { Mask } from "../../masking/mod.ts";
@@ -37,7 +38,7 @@ export function listLiveRenders({ status }: Release, inventory: ReleaseInventory
 
 /** @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable */
 export async function compareLive({ side, deployed, mask, withhold, ...input }: Comparison): Promise<ComparedRenders> {
-  const { release, inventory, isDrift, isInventoryOnly, now } = input;
+  const { release, isDrift, isInventoryOnly } = input;
   const { objects, label, action } = side;
   const active = activeRender(release.status)?.renderRef;
   // Local files that give the active Render start no new rollout.
@@ -54,7 +55,7 @@ export async function compareLive({ side, deployed, mask, withhold, ...input }: 
   const { live, desired, unknown, addedFields, notes, ...rest } = withhold?.(redacted) ?? redacted;
   const maskPath = (path: string): string => path.replace(/[^/]{4,}/g, (key) => mask.text(key) === key ? key : "***");
   const hookTarget = renderRef === "local" ? toLocalTarget(release, side) : { renderRef, action };
-  const { hooks, skipped } = previewHooks(release, inventory, isInventoryOnly ? [] : objects, hookTarget, now);
+  const { hooks, skipped } = await previewHooksOnCluster(input, isInventoryOnly ? [] : objects, hookTarget);
   const remarks = {
     addedFields: addedFields.map((entry) => ({ ...entry, paths: entry.paths.map(maskPath) })),
     notes: [...notes.map((note) => ({ ...note, message: mask.text(note.message) })), ...skipped],

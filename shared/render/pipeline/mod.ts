@@ -14,6 +14,7 @@ export { finishObjects } from "./manifests/manifests.ts";
 export { applyOrder, applyRank } from "./manifests/order.ts";
 export { hasCharts, listSourceFiles, listSources, renderJob, renderObjects } from "./render.ts";
 export { definedKind, isPrerequisite, unmarkPrerequisite } from "./annotations/crds.ts";
+export { parseHelmManifests, readNewestHelmRelease } from "./helm/application.ts";
 export { type InstallState, installState, newestRender, nextRevision } from "./helm/install_state.ts";
 export type { RenderContent, ResolveContext, ResolvedRender } from "./job_renderer.ts";
 export { resolveRender } from "./resolve.ts";

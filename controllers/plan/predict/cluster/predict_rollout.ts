@@ -34,6 +34,7 @@ import {
   type ObjectsInput,
 } from "../../../../shared/release/preview/object_preview.ts";
 import { previewObjects } from "../../../../shared/release/preview/preview_rollout.ts";
+import { findProvenPhases, maySkipHooks, PROVEN_HOOKS } from "../../../../shared/release/takeover/proven_hooks.ts";
 import { decideWithheld } from "../../../../shared/release/gates/withheld.ts";
 import { type ClusterContext, listObserved, type Rollout } from "./cluster_context.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
@@ -78,7 +79,8 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
   if (!observed) await reportWithheld(ctx, input, preview);
 
   findings.addHold(await findBrokenParent(ctx));
-  const hooks = await listHooks(ctx, input, observed?.length ? { ...merged, action: "Upgrade" } : merged);
+  const selected = await listHooks(ctx, input, observed?.length ? { ...merged, action: "Upgrade" } : merged);
+  const hooks = observed ? selected : await omitProvenHooks(ctx, rollout, preview, selected);
   const started = hooks.filter(({ phase }) => phase !== "OnFailure");
   for (const { object, phase } of started) findings.add("Hook", await locateManifest(ctx, object), phase);
   const ids = new Set(preview.items.map(({ id }) => id));
@@ -327,6 +329,29 @@ async function listHooks(
   return release.status?.history?.at(-1)?.result === "Suspended"
     ? hooks.filter(({ phase }) => phase === "PostApply" || phase === "Test")
     : [];
+}
+
+/** Returns the hooks that a takeover runs, and reports the others. */
+async function omitProvenHooks(
+  ctx: ClusterContext,
+  rollout: Rollout,
+  { objects, results }: { objects: Objects; results: readonly ObjectPreview[] },
+  hooks: RenderHook[],
+): Promise<RenderHook[]> {
+  const { release, findings } = ctx;
+  const { applied, isExact, revision } = rollout.merged;
+  if (!maySkipHooks(release, hooks) || !results.some(({ live }) => live)) return hooks;
+  const { namespace = "", name } = release.metadata;
+  const renderRef = computeRenderRef({ namespace, name }, applied);
+  // Whether hidden values equal the live ones would confirm a guess.
+  const isComparable = isExact && listHiddenRenders(ctx, rollout).length === 0;
+  const proven = isComparable ? await findProvenPhases(ctx, { renderRef, revisions: [revision], objects, hooks }) : [];
+  for (const { object, phase } of hooks) {
+    if (isComparable ? !proven.includes(phase) : phase === "OnFailure") continue;
+    const text = `this ${phase} hook is skipped${isComparable ? ", because" : " if"} ${PROVEN_HOOKS}`;
+    findings.add("Note", await locateManifest(ctx, object), text);
+  }
+  return hooks.filter(({ phase }) => !proven.includes(phase));
 }
 
 /** Adds the conflicts that a dry run does not show. */

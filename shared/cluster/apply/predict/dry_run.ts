@@ -1,7 +1,8 @@
 /** Predicts the result of {@link ./apply.ts applyObject} without changing anything. @module */
 import type { Release } from "../../../api/mod.ts";
 import { isKubeMessage, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
-import { OWNER_ANNOTATION, OWNER_LABEL, type Target } from "../../target/mod.ts";
+import { withLiveTracking } from "../../drift/mod.ts";
+import type { Target } from "../../target/mod.ts";
 import { findSkipMarker } from "../common/annotations.ts";
 import { findAutoscaledPaths } from "../preserve/autoscaled.ts";
 import { type ClusterRules, resolveApplyPolicy } from "../preserve/policy.ts";
@@ -11,7 +12,6 @@ import { explainRejection } from "../common/errors.ts";
 import { getLive, objectKey, type RequestOptions } from "../write/requests.ts";
 import { isSettled } from "../write/settled.ts";
 import { createObject, patchMerged, updateObject } from "../write/write.ts";
-import { parseEntryFields } from "../common/manager.ts";
 import { mergeManifest } from "../write/merge.ts";
 import { estimateServerResult } from "./server_defaults.ts";
 
@@ -20,28 +20,6 @@ interface DryRun {
   /** The object as it would be after an apply. */
   result: Unstructured;
 }
-
-/** The metadata by which Convoy, Flux, Argo CD, Helm and kubectl track an object. */
-const TRACKING = {
-  labels: [
-    OWNER_LABEL,
-    "kustomize.toolkit.fluxcd.io/name",
-    "kustomize.toolkit.fluxcd.io/namespace",
-    "helm.toolkit.fluxcd.io/name",
-    "helm.toolkit.fluxcd.io/namespace",
-    "argocd.argoproj.io/instance",
-  ],
-  annotations: [
-    OWNER_ANNOTATION,
-    "argocd.argoproj.io/tracking-id",
-    "argocd.argoproj.io/installation-id",
-    "meta.helm.sh/release-name",
-    "meta.helm.sh/release-namespace",
-    "kubectl.kubernetes.io/last-applied-configuration",
-  ],
-};
-const INSTANCE_LABEL = "app.kubernetes.io/instance";
-const MANAGED_BY_LABEL = "app.kubernetes.io/managed-by";
 
 interface Prediction {
   live: Unstructured;
@@ -159,28 +137,4 @@ async function mergeLocally(
   const managedFields = planOwnershipChange(live, desired, policy)?.entries.filter((entry) => entry !== undefined);
   const merged = mergeManifest(body, managedFields ? { ...live, metadata: { ...live.metadata, managedFields } } : live);
   return { live, result: estimateServerResult(merged.object, live) };
-}
-
-function withLiveTracking(result: Unstructured, live: Unstructured): Unstructured {
-  const metadata = { ...result.metadata };
-  const keys = { ...TRACKING, labels: [...TRACKING.labels, ...findOverwrittenLabels(live)] };
-  for (const section of ["labels", "annotations"] as const) {
-    const entries = [
-      ...Object.entries(metadata[section] ?? {}).filter(([key]) => !keys[section].includes(key)),
-      ...Object.entries(live.metadata[section] ?? {}).filter(([key]) => keys[section].includes(key)),
-    ];
-    if (entries.length > 0) metadata[section] = Object.fromEntries(entries);
-    else delete metadata[section];
-  }
-  return { ...result, metadata };
-}
-
-/** Returns the standard labels that Helm or Argo CD has set, whatever the manifest specifies. */
-function findOverwrittenLabels({ metadata: { labels, annotations, managedFields = [] } }: Unstructured): string[] {
-  const isHelm = labels?.[MANAGED_BY_LABEL] === "Helm" && annotations?.["meta.helm.sh/release-name"] !== undefined;
-  const isArgo = managedFields.some((entry) =>
-    entry.manager?.startsWith("argocd-") &&
-    parseEntryFields(entry)?.has(["f:metadata", "f:labels", `f:${INSTANCE_LABEL}`])
-  );
-  return [...isHelm ? [MANAGED_BY_LABEL] : [], ...isArgo ? [INSTANCE_LABEL] : []];
 }

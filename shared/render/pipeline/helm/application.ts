@@ -7,6 +7,7 @@ import type { InstallState } from "./install_state.ts";
 import { Buffer } from "node:buffer";
 import { gunzipSync } from "node:zlib";
 import { type LocatedObject, parseManifests } from "../common/documents.ts";
+import type { JsonObject } from "../../../base/json/mod.ts";
 
 /** Limits the requests of a first rollout. Workloads are checked first. */
 const MAX_PROBES = 12;
@@ -146,13 +147,41 @@ async function readHelmRecord(
   namespace: string,
   releaseName: string,
 ): Promise<HelmRecord | undefined> {
+  const records = await listHelmRecords(reader, namespace, releaseName);
+  if (!records[0] || records[0].status === "uninstalled") return undefined;
+  const deployed = records.find(({ status }) => status === "deployed" || status === "superseded");
+  return {
+    revision: records[0].revision,
+    deployed: deployed && parseHelmManifests(decodeRelease(deployed.secret)?.manifest),
+  };
+}
+
+/**
+ * Returns the content of the newest release record, whatever its status. Returns undefined if there is none that can be read.
+ * @throws RenderError if the request fails for another reason than a missing permission
+ */
+export async function readNewestHelmRelease(
+  reader: TargetReader,
+  namespace: string,
+  releaseName: string,
+): Promise<JsonObject | undefined> {
+  const [newest] = await listHelmRecords(reader, namespace, releaseName);
+  return newest && decodeRelease(newest.secret);
+}
+
+/** Returns the newest record first. */
+async function listHelmRecords(
+  reader: TargetReader,
+  namespace: string,
+  releaseName: string,
+): Promise<{ secret: Unstructured; revision: number; status: string | undefined }[]> {
   // Helm rejects longer names, and they may not be valid in a label selector.
-  if (releaseName.length > 53) return undefined;
+  if (releaseName.length > 53) return [];
   const labelSelector = `owner=helm,name=${releaseName}`;
   const result = await reader.read({ apiVersion: "v1", kind: "Secret", namespace, name: "", labelSelector });
-  if (result.state === "Failed" && result.isForbidden) return undefined;
+  if (result.state === "Failed" && result.isForbidden) return [];
   const list = requireRead(result, `list Helm's release records in namespace "${namespace}"`);
-  const records = ((list?.items ?? []) as unknown as Unstructured[])
+  return ((list?.items ?? []) as unknown as Unstructured[])
     .map((secret) => ({
       secret,
       revision: Number(secret.metadata.labels?.version),
@@ -160,20 +189,20 @@ async function readHelmRecord(
     }))
     .filter(({ revision }) => Number.isInteger(revision) && revision > 0)
     .sort((a, b) => b.revision - a.revision);
-  if (!records[0] || records[0].status === "uninstalled") return undefined;
-  const deployed = records.find(({ status }) => status === "deployed" || status === "superseded");
-  return { revision: records[0].revision, deployed: deployed && decodeManifests(deployed.secret) };
 }
 
 /** Helm stores gzipped JSON as base64, which the Secret encodes once more. */
-function decodeManifests({ data }: Unstructured): Unstructured[] {
-  let manifest: unknown;
+function decodeRelease({ data }: Unstructured): JsonObject | undefined {
   try {
     const packed = Buffer.from(atob((data as { release: string }).release), "base64");
-    ({ manifest } = JSON.parse(gunzipSync(packed, { maxOutputLength: MAX_RECORD_BYTES }).toString("utf8")));
+    return JSON.parse(gunzipSync(packed, { maxOutputLength: MAX_RECORD_BYTES }).toString("utf8"));
   } catch {
-    return [];
+    return undefined;
   }
+}
+
+/** Parses a manifest of a release record, and omits what is invalid. */
+export function parseHelmManifests(manifest: unknown): Unstructured[] {
   const located: LocatedObject[] = [];
   parseManifests("", String(manifest ?? ""), located, [], { notes: [] });
   return located.map(({ object }) => object);

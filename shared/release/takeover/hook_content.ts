@@ -1,0 +1,49 @@
+/** Compares a hook of a Render with the one that another tool has run. @module */
+import { parseJson } from "../../base/json/mod.ts";
+import { getField } from "../../base/json_fields/mod.ts";
+import { desiredObject, estimateTakeover, impersonation } from "../../cluster/apply/mod.ts";
+import { diffPaths, formatPath, parsePattern, withLiveTracking } from "../../cluster/drift/mod.ts";
+import { unlessThrown } from "../../base/errors/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
+import type { LiveObject } from "../changes/live.ts";
+import type { TakeoverContext } from "./last_deployment.ts";
+
+const IGNORED = [
+  "/metadata/namespace",
+  "/metadata/generateName",
+  "/metadata/annotations/convoy.kumodo.io~1hook-test",
+].map(parsePattern);
+
+/** Whether two manifests are equal, apart from their namespace and the metadata by which tools track objects. */
+export function isSameHook(
+  recorded: Unstructured,
+  rendered: Unstructured,
+  isSameName: (recorded: string, rendered: string) => boolean,
+): boolean {
+  return diffPaths(withLiveTracking(recorded, recorded), withLiveTracking(rendered, recorded), {
+    ignore: IGNORED,
+    same: (path, a, b) => formatPath(path).endsWith("/metadata/name") && isSameName(`${a}`, `${b}`),
+  }).length === 0;
+}
+
+/** Whether a live object was created from this manifest, under any name. */
+export async function isCreatedFrom(
+  { release, target, signal }: TakeoverContext,
+  { live, resource }: LiveObject,
+  manifest: Unstructured,
+): Promise<boolean> {
+  const text = live.metadata.annotations?.["kubectl.kubernetes.io/last-applied-configuration"];
+  const applied = text && unlessThrown(SyntaxError, () => parseJson(text));
+  const named = { ...manifest, metadata: { ...manifest.metadata, name: live.metadata.name } };
+  if (getField(applied, "metadata")) {
+    // Only the live object shows which labels its tool has set.
+    return isSameHook(
+      withLiveTracking(applied as unknown as Unstructured, live),
+      withLiveTracking(named, live),
+      () => false,
+    );
+  }
+  const desired = desiredObject(named, release, resource);
+  const estimate = await estimateTakeover(target, resource, desired, release, { ...impersonation(release), signal });
+  return estimate !== undefined && diffPaths(estimate.live, estimate.result, { ignore: IGNORED }).length === 0;
+}

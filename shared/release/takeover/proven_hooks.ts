@@ -1,0 +1,139 @@
+/** Decides which hooks a takeover skips, because the tool that deployed the application has already run them. @module */
+import { activeRender, type Release, type ReleaseInventory } from "../../api/mod.ts";
+import { DEPLOYER_GROUPS } from "../../api/state/mod.ts";
+import { getString } from "../../base/json_fields/mod.ts";
+import { findSkipMarker, isOwnEntry } from "../../cluster/apply/mod.ts";
+import { isContainerKind } from "../../cluster/deletion/mod.ts";
+import type { PlannedHook } from "../../cluster/diff/mod.ts";
+import { unconfined } from "../../cluster/target/mod.ts";
+import { ignoreForbidden, type Unstructured } from "../../kube/client/mod.ts";
+import { type HookPhase, isPrerequisite, RenderError, selectManagedObjects } from "../../render/pipeline/mod.ts";
+import { hasTtl } from "../changes/finished_jobs.ts";
+import { findLive } from "../changes/live.ts";
+import { isRejection, listTakeoverChanges } from "../changes/takeover.ts";
+import { Blocked } from "../common/mod.ts";
+import { applyOverridesOrBlock, resolveItems } from "../desired/mod.ts";
+import { previewHooks, type RenderHook, selectRolloutHooks } from "../diff/mod.ts";
+import { inferArgoDeployment, readKustomizationDeployment } from "./live_hooks.ts";
+import { findApplication, findInstanceName, readArgoDeployment } from "./argocd.ts";
+import { readHelmDeployment } from "./helm.ts";
+import type { LastDeployment, TakeoverContext } from "./last_deployment.ts";
+
+/** Follows the words "because" and "unless". */
+export const PROVEN_HOOKS =
+  "the takeover changes no object, and the other tool's last deployment succeeded with the same hooks";
+
+interface Takeover {
+  renderRef: string;
+  revisions: readonly (string | undefined)[];
+  /** With overrides, and including hooks. */
+  objects: readonly Unstructured[];
+  /** The hooks that the rollout would otherwise run. */
+  hooks: readonly RenderHook[];
+}
+
+/** Whether the next rollout of a new Render can be a takeover that skips some of these hooks. */
+export function maySkipHooks({ status }: Pick<Release, "status">, hooks: readonly RenderHook[]): boolean {
+  return (!activeRender(status) || status?.observedSince !== undefined) &&
+    hooks.some(({ phase, runsToCompletion }) => runsToCompletion && phase !== "OnFailure");
+}
+
+/**
+ * Returns the phases whose hooks do not run. Hooks depend on each other, so one without evidence lets all run. Only a
+ * chart's tests can run alone. Whatever cannot be read is no evidence.
+ * @throws TargetError, TransportError if the target cannot be reached
+ */
+export async function findProvenPhases(ctx: TakeoverContext, takeover: Takeover): Promise<HookPhase[]> {
+  if (!maySkipHooks(ctx.release, takeover.hooks)) return [];
+  try {
+    return await checkTakeover(ctx, takeover);
+  } catch (error) {
+    if (isRejection(error) || error instanceof RenderError) return [];
+    throw error;
+  }
+}
+
+/** Like `previewHooks`, but reads the cluster to find the hooks that a takeover skips. `proven` lists those. */
+export async function previewHooksOnCluster(
+  ctx: TakeoverContext & { inventory: ReleaseInventory | undefined; now: number },
+  manifests: readonly Unstructured[],
+  target: Parameters<typeof selectRolloutHooks>[3],
+): Promise<ReturnType<typeof previewHooks> & { proven: PlannedHook[] }> {
+  const { release, inventory, now } = ctx;
+  const preview = previewHooks(release, inventory, manifests, target, now);
+  const { hooks } = selectRolloutHooks(release, inventory, manifests, target, now);
+  const overridden = preview.hooks.length > 0 && applyOverridesOrBlock(manifests, release, now);
+  const phases: string[] = !overridden || overridden instanceof Blocked
+    ? []
+    : await findProvenPhases(ctx, { renderRef: target.renderRef, revisions: [], objects: overridden.objects, hooks });
+  const notes = hooks.filter(({ phase }) => phases.includes(phase)).map(({ group, kind, phase, object }) => {
+    const { namespace = "", name } = object.metadata;
+    return { group, kind, namespace, name, message: `this ${phase} hook is skipped, because ${PROVEN_HOOKS}` };
+  });
+  return {
+    hooks: preview.hooks.filter(({ phase }) => !phases.includes(phase)),
+    skipped: [...preview.skipped, ...notes],
+    proven: preview.hooks.filter(({ phase }) => phases.includes(phase)),
+  };
+}
+
+async function checkTakeover(ctx: TakeoverContext, takeover: Takeover): Promise<HookPhase[]> {
+  const { release, target } = ctx;
+  const { renderRef, objects, hooks } = takeover;
+  const items = await resolveItems(selectManagedObjects(objects), release, target, objects.filter(isPrerequisite), []);
+  if (items instanceof Blocked) return [];
+  // Shared objects may have the labels of another application.
+  const own = items.filter((item) => !findSkipMarker(item.object) && !hasTtl(item) && !isContainerKind(item.object));
+  const probe = own.find(({ group }) => group === "apps") ?? own[0];
+  const { live } = probe && await findLive(ctx, probe, probe.version) || {};
+  if (!live) return [];
+  const { next } = release.status ?? {};
+  const earlier = next?.renderRef === renderRef ? [next.revision, next.changedBy?.revision] : [];
+  const deployment = await findLastDeployment(
+    ctx,
+    live,
+    [...takeover.revisions, ...earlier].filter((one) => one !== undefined),
+  );
+  // A tool's record outlives a takeover, and says nothing about what Convoy has deployed since.
+  const applied = live.metadata.managedFields?.find(isOwnEntry);
+  if (!deployment || (applied && !(deployment.time > Date.parse(applied.time ?? "")))) return [];
+  const phases = new Set<HookPhase>(hooks.map(({ phase }) => phase).filter((phase) => phase !== "OnFailure"));
+  for (const hook of hooks) {
+    if (!phases.has(hook.phase) || await deployment.covers(hook)) continue;
+    if (hook.phase !== "Test") return [];
+    phases.delete("Test");
+  }
+  return (await listTakeoverChanges(ctx, items, objects)).length === 0 ? [...phases] : [];
+}
+
+/** @param live an object of the application, whose metadata names its tool */
+async function findLastDeployment(
+  ctx: TakeoverContext,
+  live: Unstructured,
+  revisions: readonly string[],
+): Promise<LastDeployment | undefined> {
+  const instance = findInstanceName(live);
+  const deployer = await ctx.readOrigin?.() ?? await findFluxObject(ctx, live, "HelmRelease") ??
+    (instance
+      ? await ignoreForbidden(findApplication(ctx, instance))
+      : await findFluxObject(ctx, live, "Kustomization"));
+  if (deployer?.kind === "Application") return readArgoDeployment(ctx, deployer, revisions);
+  if (deployer?.kind === "Kustomization") return readKustomizationDeployment(ctx, deployer);
+  // Helm's record is outdated if Argo CD has taken the application from it.
+  if (instance && !deployer) return inferArgoDeployment(ctx, live);
+  const storage = getString(deployer, "status", "storageNamespace") ||
+    live.metadata.labels?.["helm.toolkit.fluxcd.io/namespace"];
+  return await readHelmDeployment(ctx, live, storage);
+}
+
+async function findFluxObject(
+  { target, signal }: TakeoverContext,
+  { metadata: { labels = {} } }: Unstructured,
+  kind: string,
+): Promise<Unstructured | undefined> {
+  const group = DEPLOYER_GROUPS.get(kind)!;
+  const { [`${group}/namespace`]: namespace, [`${group}/name`]: name } = labels;
+  if (!namespace || !name) return undefined;
+  const key = { group, kind, namespace, name };
+  return (await ignoreForbidden(findLive({ target: unconfined(target), signal }, key)))?.live;
+}
