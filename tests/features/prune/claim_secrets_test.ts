@@ -180,3 +180,20 @@ for (const hook of ["pre-install", "pre-install,pre-upgrade"]) {
     }
   });
 }
+
+testRelease("a Secret that has stayed does not turn the next install into an upgrade", {
+  ...databaseChart(LOOKED_UP),
+  "web/templates/secret.yaml": databaseChart(LOOKED_UP)["web/templates/secret.yaml"]!
+    .replace("{name: db}", "{name: db, labels: {app.kubernetes.io/instance: web}}"),
+  "web/templates/installs.yaml":
+    '{apiVersion: v1, kind: ConfigMap, metadata: {name: installs}, data: {version: "{{ .Release.IsInstall }}"}}',
+}, async (app) => {
+  const password = await install(app);
+  await remove(app);
+  assert.equal(await install(app), password);
+  await app.fleet.expect({ installs: "true -" });
+  await app.run("retire web --wait");
+  await app.run("resume web --wait");
+  await app.fleet.expect({ installs: "true -" });
+  assert.equal(await readPassword(app), password);
+});

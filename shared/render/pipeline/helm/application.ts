@@ -49,7 +49,8 @@ export async function findInstalledRevision(
 ): Promise<number | undefined> {
   const { releaseName, namespace, state } = query;
   const select = (objects: readonly Unstructured[]) =>
-    (state === "Moved" ? selectMovingProbes(objects, namespace) : selectProbes(objects)).slice(0, MAX_PROBES);
+    withoutSecrets(state === "Moved" ? selectMovingProbes(objects, namespace) : selectProbes(objects))
+      .slice(0, MAX_PROBES);
   const record = await readHelmRecord(reader, namespace, releaseName);
   if (record?.deployed && (await readExisting(reader, select(record.deployed))).length > 0) {
     return record.revision;
@@ -79,6 +80,11 @@ function selectProbes(objects: readonly Unstructured[]): Unstructured[] {
   const hooks = new Set(objects.filter(isHook).map(id));
   const probes = selectManagedObjects(objects).filter((object) => !survivesUninstall(object) && !hooks.has(id(object)));
   return probes.sort((a, b) => Number(isWorkload(b)) - Number(isWorkload(a)));
+}
+
+/** An uninstall can leave a Secret with the claim of a workload. */
+function withoutSecrets(probes: Unstructured[]): Unstructured[] {
+  return probes.some(isWorkload) ? probes.filter(({ kind }) => kind !== "Secret") : probes;
 }
 
 /** Omits what an installation may share with the one that it replaces, such as a ClusterRole or a Role in kube-system. */
