@@ -87,8 +87,7 @@ export async function buildRoot(root: Root, source: string, flags: BootstrapFlag
     cluster: parseReference(flags.cluster ?? HUB_CLUSTER),
     source: parseReference(source),
   });
-  // A root has no workloads.
-  const { restartOnConfigChange: _restart, helm: _helm, ...render } = release.spec["render"] as JsonObject;
+  const render = release.spec["render"] as JsonObject;
   if (flags.decryptionSecret) render["decryption"] = { secretRef: { name: flags.decryptionSecret } };
   if (Object.keys(render).length > 0) release.spec["render"] = render;
   else delete release.spec["render"];

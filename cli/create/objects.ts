@@ -86,7 +86,6 @@ export async function buildRelease(
     ...(values && !chart && { type: "Helm" }),
     ...(targetNamespace && { targetNamespace }),
     ...(values && { helm: { values } }),
-    restartOnConfigChange: true,
   };
   const spec = {
     cluster: { ...refs.cluster },

@@ -104,7 +104,6 @@ export async function buildTemplate(
   const separate = (text: string): string => isShared && !text.includes("${{") ? text + suffix : text;
   const render = {
     targetNamespace: separate(targetNamespace),
-    restartOnConfigChange: true,
     ...isChart && { helm: { releaseName: separate(name), ...values.length > 0 && references } },
     ...decryptionSecret && { decryption: { secretRef: { name: decryptionSecret } } },
   };

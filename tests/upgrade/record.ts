@@ -6,7 +6,7 @@
  * Releases that are pinned, observed, waiting, stopped or rolled back. One that ends in `-steps` records ReleaseSets
  * that are halfway through their steps, and one that ends in `-sets` those that are soaking, pinned, rolled back or
  * awaiting an approval after two earlier versions. `-incidents` records pins and approvals that are in force, and
- * `-rollbacks` the revisions that wait after a rollback.
+ * `-rollbacks` the revisions that wait after a rollback. `-restarts` records workloads that read configuration.
  *
  * @module
  */
@@ -35,6 +35,7 @@ import { NS, targetResource } from "../harness/system.ts";
 import { applicationFiles, UNHEALTHY_RELEASES, unhealthyFiles } from "./applications.ts";
 import { deployHolds } from "./deploy_holds.ts";
 import { deployIncidents } from "./deploy_incidents.ts";
+import { deployRestarts } from "./deploy_restarts.ts";
 import { deployRollbacks } from "./deploy_rollbacks.ts";
 import { deploySets } from "./deploy_sets.ts";
 import { deploySteps, STEP_CLUSTERS } from "./deploy_steps.ts";
@@ -49,6 +50,7 @@ const scenario = [
   { suffix: "-sets", deploy: deploySets, clusters: ["c1", "c2"] },
   { suffix: "-incidents", deploy: deployIncidents, clusters: ["c1", "c2"] },
   { suffix: "-rollbacks", deploy: deployRollbacks, clusters: ["c1", "c2"] },
+  { suffix: "-restarts", deploy: deployRestarts, clusters: ["c1"] },
 ].find(({ suffix }) => fixtureName.endsWith(suffix));
 const clusterNames = scenario?.clusters ?? ["c1"];
 const program = ["run", "-A", "--quiet", resolve(checkout, "mod.ts")];

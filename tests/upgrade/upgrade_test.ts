@@ -29,7 +29,7 @@ function rolloutResult(release: Release): unknown[] {
 
 for (const { name: fixture } of Deno.readDirSync(FIXTURES)) {
   // The tests with these names cover them.
-  if (/-(holds|steps|sets|incidents|rollbacks)/.test(fixture)) continue;
+  if (/-(holds|steps|sets|incidents|rollbacks|restarts)/.test(fixture)) continue;
   Deno.test(`upgrading Convoy on the data directory ${fixture}`, async (t) => {
     await using stack = new AsyncDisposableStack();
     const { dir, recorded, repository, target, readTarget } = await openFixture(t, stack, fixture);

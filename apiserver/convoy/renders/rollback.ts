@@ -103,7 +103,13 @@ async function describeReturn(
   const whole = to.clusterValues?.filter(({ spans }) => !spans) ?? [];
   const keptSecrets = [...Map.groupBy(whole, ({ secret }) => secret.split("/")[1])]
     .map(([name, values]) => `${name} (${values.map(({ key }) => key).join(", ")})`);
-  const unrestarted = explainUnreadConfig(from.objects, to.objects, release).map(({ kind, name }) => `${kind}/${name}`);
+  // A rollback also restarts the workloads of Renders that have no digests.
+  const unrestarted = explainUnreadConfig(
+    from.objects,
+    to.objects,
+    release,
+    (_, changed) => changed.some(({ effect, writer }) => effect === "Restart" && writer === "Convoy"),
+  ).map(({ kind, name }) => `${kind}/${name}`);
   return {
     secrets: compareSecrets(from.objects, written),
     ...keptSecrets.length > 0 && { keptSecrets },

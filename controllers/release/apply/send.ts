@@ -21,6 +21,7 @@ import { findWatched, watchAfterBurst } from "./watched.ts";
 
 export type SendContext =
   & ReplicasContext
+  & Uses<"renderer">
   & Uses<"client">
   & Uses<"status" | "now" | "wallTime" | "clock" | "metrics" | "events" | "checkpoint" | "healthRules" | "heartbeats">;
 

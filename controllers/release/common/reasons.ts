@@ -11,6 +11,7 @@ export type EventReason =
   | "ReplicasOverridden"
   | "ReplicasPreserved"
   | "Recreated"
+  | "SecretNotUpdated"
   | "ApplySkipped"
   | "UnsupportedAnnotation"
   | "NamespaceConflict"

@@ -14,9 +14,9 @@ import {
 } from "../../../shared/release/desired/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Rendered } from "../../../shared/release/render/renderer.ts";
-import { readDigest } from "../../../shared/cluster/apply/mod.ts";
 import {
   keepLiveDigests,
+  readConfigs,
   readValue,
   type RenderContent,
   RenderError,
@@ -113,11 +113,12 @@ export async function keepLiveValues(
     if (!isRestored) return objects;
     const replacedRef = status.history?.findLast(({ renderRef }) => renderRef !== rendered.renderRef)?.renderRef;
     const replaced = replacedRef && await renderer.loadContent(release, replacedRef);
-    if (!replaced || ![...objects, ...replaced.objects].some((object) => readDigest(object))) return objects;
+    if (!replaced || !readConfigs(objects, release).values().some(({ reads }) => reads.length > 0)) return objects;
     const reader = new TargetReader(release, () => Promise.resolve(target));
     const readLive = async (object: Unstructured): Promise<Unstructured | undefined> =>
       requireRead(await reader.readLive(object), `read ${object.kind} "${object.metadata.name}"`);
-    return await keepLiveDigests(objects, await complete(replacedRef, replaced), release, readLive);
+    const token = status.renderRef === rendered.renderRef ? undefined : `${replacedRef} ${rendered.renderRef}`;
+    return await keepLiveDigests(objects, await complete(replacedRef, replaced), release, readLive, token);
   } catch (error) {
     if (!(error instanceof RenderError)) throw error;
     return new Blocked("RenderFailed", error.message, POLL_MS);

@@ -268,7 +268,7 @@ export const render = withRules(
       "Moves every namespaced object to targetNamespace, even if its manifest specifies another namespace.",
     ),
     restartOnConfigChange: z.boolean().optional().describe(
-      "Restarts a workload when a rollout changes data that it reads from a ConfigMap or Secret.",
+      "Which workloads restart when a rollout changes their data in a ConfigMap or Secret. Unset: those that read it only at their start, as with env or subPath, except in an application converted from Argo CD or Flux. True: also those that mount it as a directory. False: none.",
     ),
     commonLabels: z.record(z.string(), labelValue()).meta({ maxProperties: 100 }).optional().describe(
       "Labels added to every object.",

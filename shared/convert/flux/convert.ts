@@ -125,6 +125,8 @@ export class Converter {
       getFolderSource: (folder) => this.#getFolderSource(node, conversion, folder),
     };
     const release = await (isChart ? convertHelmRelease : convertKustomization)(context);
+    // Flux restarts no workload for its configuration. Under a following root, `convertedFrom` has this effect.
+    if (!node.cluster.isFollowed) release.render = { ...release.render as Spec, restartOnConfigChange: false };
     useFluxStatus(node, release, conversion);
     convertDeletion(node, release, conversion);
     const substitute = (release.render as Spec | undefined)?.substitute as Spec | undefined;

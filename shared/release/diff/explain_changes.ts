@@ -67,6 +67,9 @@ export function explainChanges(
 }
 
 const UNREAD_CONFIG: Partial<Record<ConfigRead["effect"], string>> = {
+  Restart: "to restart it, run convoy restart afterward",
+  NotRequested: "to restart it, set spec.render.restartOnConfigChange: true",
+  NotUpdated: "the ExternalSecret does not update an existing Secret, so delete that and run convoy restart afterward",
   WrittenLater: "the rollout writes them after the workload, so move them to its wave or an earlier one",
   OtherOperator: "Convoy cannot tell when their operator has written them, so run convoy restart afterward",
   OtherKind: "Convoy cannot restart this kind, so delete its Pods after the rollout",
@@ -80,27 +83,32 @@ export function explainUnreadConfig(
   deployed: readonly Unstructured[],
   objects: readonly Unstructured[],
   release: Release,
-  isRestarted?: (workload: Unstructured) => boolean,
+  isRestarted?: (workload: Unstructured, changed: readonly ConfigRead[]) => boolean,
 ): ObjectNote[] {
-  const { restartOnConfigChange } = release.spec.render;
-  const fix = restartOnConfigChange ? "run convoy restart afterward" : "set spec.render.restartOnConfigChange";
+  const { observeOnly } = release.spec;
   const earlier = readConfigs(deployed, release);
   return [...readConfigs(objects, release)].flatMap(([id, reader]) => {
     const { workload } = reader;
     const old = earlier.get(id);
     if (!old || isHook(workload) || getField(workload, "spec", "replicas") === 0) return [];
-    const restarts = isRestarted?.(workload) ||
+    const changed = listChangedReads(old, reader);
+    const restarts = isRestarted?.(workload, changed) ||
       !equalJson(getField(old.workload, "spec", "template"), getField(workload, "spec", "template"));
     // New Pods can start before data that is written later, or by an operator for which the rollout does not wait.
-    const isEarly = ({ effect, writer }: ConfigRead): boolean =>
-      effect === "Restart" ? writer !== "Convoy" && !restartOnConfigChange : effect !== "OtherKind";
-    const unread = listChangedReads(old, reader)
-      .filter((read) => findRead(old, read) && !read.isReloaded && (!restarts || isEarly(read)));
-    const messages = [...Map.groupBy(unread, ({ effect }) => effect)].map(([effect, reads]) =>
-      `${restarts ? "may restart too early" : "is not restarted"}, so its Pods may keep the old values of ${
-        formatNames(reads.map(({ reference }) => reference.replace("/", " ")))
-      }${release.spec.observeOnly ? "" : `; ${UNREAD_CONFIG[effect] ?? `to restart it, ${fix}`}`}`
+    const isEarly = ({ effect, writer, reference }: ConfigRead): boolean =>
+      effect === "Restart" || effect === "NotRequested"
+        ? writer !== "Convoy" &&
+          (observeOnly || !changed.some((read) => read.reference === reference && read.effect === "Restart"))
+        : effect !== "OtherKind";
+    const unread = changed.filter((read) =>
+      findRead(old, read) && (!read.isReloaded || read.isWrittenOnce) && (!restarts || isEarly(read))
     );
+    const messages = [...Map.groupBy(unread, ({ effect }) => effect)].map(([effect, reads]) => {
+      const names = formatNames([...new Set(reads.map(({ reference }) => reference.replace("/", " ")))]);
+      const cause = restarts ? "may restart too early" : "is not restarted";
+      const result = effect === "NotUpdated" ? "keeps" : `${cause}, so its Pods may keep`;
+      return `${result} the old values of ${names}${observeOnly ? "" : `; ${UNREAD_CONFIG[effect]}`}`;
+    });
     return toNotes(workload, messages);
   });
 }

@@ -219,7 +219,8 @@ export class Renderer {
     const state = installState(status, isClusterReplaced);
     const active = activeRender(status)?.renderRef ?? "";
     const isRetried = status.remediation?.attemptRequested ?? false;
-    const basis = canonicalJson([state, active, nextRevision(status), isRetried, release.spec.images ?? []]);
+    const { images = [], observeOnly = false } = release.spec;
+    const basis = canonicalJson([state, active, nextRevision(status), isRetried, images, observeOnly]);
     const cached = this.#latest.get(uid);
     if (cached?.inputs === inputs) {
       const { outcome } = cached;

@@ -65,7 +65,7 @@ export function cacheAccessKey(
   };
 }
 
-/** Returns the key of `render.restartOnConfigChange`. It is a Secret of its own, because replacing it restarts workloads. */
+/** Returns the key of the digests with which a change of configuration restarts a workload. */
 export function ensureDigestKey(
   { client, options }: { client: KubeClient; options?: { systemNamespace?: string | undefined } },
 ): Promise<string> {

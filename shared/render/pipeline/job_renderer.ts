@@ -72,7 +72,7 @@ export interface ResolveContext {
   needsChartOutput?(sourceDigest: string): Promise<boolean>;
   /** The objects of the active Render, if `load` withholds it. Only their identities affect the result. */
   deployed?: readonly Unstructured[] | undefined;
-  /** Returns the installation's key for `render.restartOnConfigChange`. Only a server has it. */
+  /** Returns the installation's key for the digests of configuration. Only a server has it. */
   getDigestKey?: (() => Promise<string>) | undefined;
   /** The objects whose configuration digests are kept, instead of the active Render's. */
   digestBase?: { objects: readonly Unstructured[]; isStandIn?: boolean } | undefined;
@@ -201,14 +201,15 @@ export class JobRenderer {
   }
 
   async #addDigests(rendered: RenderedRelease): Promise<RenderedRelease> {
-    const { job: { settings }, context: { release, reader, getDigestKey, hasPlaceholders, digestBase } } = this;
-    if (!settings.restartOnConfigChange) return rendered;
+    const { release, reader, getDigestKey, hasPlaceholders, digestBase } = this.context;
     // Neither another tenant nor the author of a plan may obtain the digest of a guessed value.
     const isHidden = !hasPlaceholders && (rendersSecrets(release) || rendered.looksUpSecrets);
     const getKey = getDigestKey && (async () => `${await getDigestKey()} ${keyOf(release)} ${isHidden}`);
     const isWithheld = hasPlaceholders && (this.active?.secretInputs || this.active?.lookedUpSecrets);
+    // A change of these objects is no reason to render again.
+    const unlogged = reader.fork();
     const readLive: EarlierObject = async (object) => {
-      const result = await reader.readLive(object);
+      const result = await unlogged.readLive(object);
       return result.state === "Found" ? result.object as unknown as Unstructured : undefined;
     };
     const objects = await addConfigDigests(rendered.objects, {
@@ -217,7 +218,8 @@ export class JobRenderer {
       deployed: (digestBase ?? (isWithheld ? undefined : this.active))?.objects ?? [],
       isStandIn: digestBase?.isStandIn,
       dependsOnTarget: rendered.dependsOnTarget,
-      readLive: hasPlaceholders ? undefined : readLive,
+      hasPlaceholders,
+      readLive,
     });
     return { ...rendered, objects };
   }

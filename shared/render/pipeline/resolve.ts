@@ -20,6 +20,7 @@ import type { ChartJob, RenderJob } from "./job/job.ts";
 import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
 import { selectManagedObjects } from "./annotations/hooks.ts";
 import { checkSkipped } from "./job/skipped_links.ts";
+import { haveSameDigests } from "./manifests/config_digests.ts";
 import { applyOrder } from "./manifests/order.ts";
 import { matchesReadInputs } from "./job/read_inputs.ts";
 import { hasCharts, ignoreRenderError, type RenderedRelease, renderJob } from "./render.ts";
@@ -304,6 +305,8 @@ class Resolver {
     for (const candidate of candidates) {
       const stored = candidate && await this.context.load(candidate.renderRef);
       if (!candidate || !stored) continue;
+      // A Render that was only observed lacks the restarts of the takeover.
+      if (this.#status.observedSince && !haveSameDigests(rendered.objects, stored.objects)) continue;
       const isSameJob = stored.inputs === this.#renderer.atRevision(candidate.rollout).digest;
       const isUsable = isSameJob && (!rendered.dependsOnTarget || this.#keepsSameValues(rendered, stored));
       if (isUsable || (!this.#renderer.isPerRollout && haveSameObjects(rendered, stored))) {

@@ -51,7 +51,7 @@ export async function testRoughStarts(t: Deno.TestContext, { cluster }: { cluste
   for (const name of names) await system.addCluster(name, await Deno.readTextFile(cluster.node.kubeconfig));
   const first = await system.repository.commit(listFiles(0, "good"));
   await system.addRepository();
-  const render = { targetNamespace: "${{ cluster.name }}", restartOnConfigChange: true };
+  const render = { targetNamespace: "${{ cluster.name }}" };
   const apply = (soak?: string) =>
     system.apply(RELEASE_SETS, {
       apiVersion: API_VERSION,

@@ -153,7 +153,7 @@ Deno.test("create release", async (t) => {
     assert.deepEqual([(release!.value as unknown as Unstructured)["spec"], others], [{
       cluster: { namespace: "p", name: "prod" },
       source: { namespace: "p", git: { repository: "apps" } },
-      render: { restartOnConfigChange: true },
+      render: {},
     }, []]);
   });
 });

@@ -277,6 +277,7 @@ Deno.test("import flux: handles health checks, artifacts, remote resources and o
   assert.deepEqual(Object.keys(releases), ["nested-chart", "pool-chart", "prefix", "remote", "team"], err);
   assert.equal(releases.team.source.git.path, "teams/a/web");
   assert.deepEqual(releases.team.render, {
+    restartOnConfigChange: false,
     exclude: ["*.json"],
     commonAnnotations: { "kustomize.toolkit.fluxcd.io/force": "enabled" },
   });
@@ -295,7 +296,10 @@ Deno.test("import flux: a Release applies the ignore rules that its source canno
     "apps/b.yaml": [configMap("b")],
   });
   assert.deepEqual(Object.keys(releases), ["prod-apps"], err);
-  assert.deepEqual(releases["prod-apps"].render, { ignore: ["/apps/**/*.yaml", "!/apps/b.yaml"] });
+  assert.deepEqual(releases["prod-apps"].render, {
+    ignore: ["/apps/**/*.yaml", "!/apps/b.yaml"],
+    restartOnConfigChange: false,
+  });
 });
 
 Deno.test("import flux: an unset variable is refused as by Flux's version, or the assumption is named", async () => {

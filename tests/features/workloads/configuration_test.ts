@@ -34,7 +34,7 @@ async function planEffects(fleet: SimulatedFleet, changes: Record<string, string
 
 testFleet("a plan, an approval and a rollback name the workloads that keep an old value", FILES, async (fleet) => {
   const steps = [{ clusters: { names: ["c1"] } }, { approval: "Required" }];
-  await fleet.applySet("web", inGit("web"), { strategy: { steps } });
+  await fleet.applySet("web", { ...inGit("web"), render: { restartOnConfigChange: false } }, { strategy: { steps } });
   await fleet.approve("web");
   await fleet.expect({ web: "1 1" }, 40);
   assert.deepEqual(Object.values(await readDigests(fleet)).filter(Boolean), []);

@@ -27,7 +27,7 @@ const SEALED: Producer = {
   spec: (password, chart) => ({ encryptedData: { password }, template: { metadata: { labels: { chart } } } }),
   status: (observedGeneration) => ({ observedGeneration, ...ready("Synced") }),
 };
-const PRODUCERS: Producer[] = [SEALED, {
+const EXTERNAL: Producer = {
   group: "external-secrets.io",
   kind: "ExternalSecret",
   name: "vault",
@@ -37,7 +37,8 @@ const PRODUCERS: Producer[] = [SEALED, {
     data: [{ secretKey: "password", remoteRef: { key } }],
   }),
   status: (generation) => ({ syncedResourceVersion: `${generation}-abc`, ...ready("Ready") }),
-}, {
+};
+const PRODUCERS: Producer[] = [SEALED, EXTERNAL, {
   group: "cert-manager.io",
   kind: "Certificate",
   name: "tls",
@@ -117,7 +118,7 @@ function testOperator(title: string, producer: Producer, run: (operator: Operato
     ...workload("web", "1", { container }),
   }, async (fleet) => {
     const operator = new Operator(fleet, producer);
-    await fleet.applyRelease("web", "c1", { ...inGit("web"), timeout: "2m", render: { restartOnConfigChange: true } });
+    await fleet.applyRelease("web", "c1", { ...inGit("web"), timeout: "2m" });
     await operator.run(20);
     assert.deepEqual(operator.starts.splice(0), ["img:1 a"]);
     await run(operator);
@@ -179,4 +180,52 @@ testOperator("a plan names the reader, also if its Pods restart", SOPS, async (o
     "Restart web",
   ]);
   assert.deepEqual(await operator.plan(image), ["Image web", "Restart web"]);
+});
+
+testOperator("no rollout waits for a Secret that is never refreshed", EXTERNAL, async (operator) => {
+  const { fleet } = operator;
+  await fleet.commit(manifest(EXTERNAL, "value-b"));
+  await operator.run(20);
+  assert.deepEqual(operator.starts.splice(0), ["img:1 b"]);
+  operator.delay = Infinity;
+  assert.deepEqual(await operator.plan(manifest(EXTERNAL, "value-b", "0")), []);
+  assert.deepEqual(await operator.plan(manifest(EXTERNAL, "value-c", "0")), ["Note web"]);
+  await fleet.commit({ ...version("2"), ...manifest(EXTERNAL, "value-c", "0") });
+  await operator.run(20);
+  assert.deepEqual([await fleet.read("web"), operator.starts], ["2 -", []]);
+  assert.match(await operator.describe(), /^Succeeded/);
+  await fleet.commit(workload("web", "2", { container }));
+  await operator.run(20);
+  assert.deepEqual(operator.starts.splice(0), ["img:2 b"]);
+  assert.match(await operator.describe(), /^Succeeded/);
+
+  operator.delay = 0;
+  await fleet.commit(manifest(EXTERNAL, "value-c"));
+  await operator.run(20);
+  assert.deepEqual(operator.starts, ["img:2 c"]);
+});
+
+testOperator("a change that the operator ignores fails only its own rollout", EXTERNAL, async (operator) => {
+  const { fleet } = operator;
+  operator.delay = Infinity;
+  await fleet.commit(manifest(EXTERNAL, "value-b"));
+  await operator.run(140);
+  assert.deepEqual(operator.starts, []);
+  assert.match(await operator.describe(), /^TimedOut/);
+  await fleet.commit(workload("web", "2", { container }));
+  await operator.run(20);
+  assert.deepEqual(operator.starts, ["img:2 a"]);
+  assert.match(await operator.describe(), /^Succeeded/);
+  assert.match(await fleet.output("events web"), /SecretNotUpdated.*ExternalSecret.*vault.*convoy restart/);
+});
+
+testOperator("a revert ends the wait for a stopped operator", EXTERNAL, async (operator) => {
+  const { fleet } = operator;
+  operator.delay = Infinity;
+  await fleet.commit(manifest(EXTERNAL, "value-b"));
+  await operator.run(20);
+  await fleet.commit({ ...version("2"), ...manifest(EXTERNAL, "value-a") });
+  await operator.run(20);
+  assert.deepEqual([await fleet.read("web"), operator.starts], ["2 -", []]);
+  assert.match(await operator.describe(), /^Succeeded/);
 });

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import type { SimCluster } from "../../../apiserver/simcluster/cluster.ts";
 import { RELEASE_SETS } from "../../../shared/api/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { TargetCluster } from "../../harness/platform/platform.ts";
 import { inGit, type SimulatedFleet, versioned } from "../../harness/simulated_fleet.ts";
+import { DEPLOYMENTS } from "../../harness/system.ts";
 
 export const KEY = { namespace: "default", name: "web" };
 type Files = Record<string, string>;
@@ -50,4 +52,25 @@ export async function expectVerdict(fleet: SimulatedFleet, verdict: "promoted" |
   for (; seconds < 500 && await fleet.read("web") === "2 1"; seconds++) await fleet.run(1);
   assert.equal(await fleet.read("web"), verdict === "promoted" ? "2 2" : "1 1", await describeSet(fleet));
   return seconds;
+}
+
+/** Returns a function that lists the Deployments whose Pod template has changed since its last call. */
+export async function trackRestarts(fleet: SimulatedFleet): Promise<() => Promise<string[]>> {
+  const seen = new Map<string, string>();
+  const list = async (): Promise<string[]> => {
+    const { items } = await staging(fleet).client.list<Unstructured>(DEPLOYMENTS, KEY);
+    return items.flatMap(({ metadata: { name }, spec }) => {
+      const before = seen.get(name);
+      seen.set(name, JSON.stringify((spec as { template: object }).template));
+      return before === seen.get(name) ? [] : name;
+    });
+  };
+  await list();
+  return list;
+}
+
+export async function planEffects(fleet: SimulatedFleet, changes: Record<string, string>): Promise<string[]> {
+  const { releases, notChecked } = await fleet.plan(changes);
+  assert.deepEqual(notChecked, []);
+  return releases[0]!.consequences.map(({ type, object }) => `${type} ${object?.name}`);
 }

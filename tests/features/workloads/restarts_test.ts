@@ -1,37 +1,14 @@
 /** Tests which rollouts restart a workload for its configuration, on the Pod templates of the cluster. */
 import assert from "node:assert/strict";
 import { GIT_REPOSITORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import { inGit, type SimulatedFleet, startFleet, testFleet } from "../../harness/simulated_fleet.ts";
-import { DEPLOYMENTS } from "../../harness/system.ts";
+import { inGit, startFleet, testFleet } from "../../harness/simulated_fleet.ts";
 import { CHART, testBoth } from "../incidents/rollback_contents.ts";
-import { expectVerdict, file, installSet, KEY, staging, version, workload } from "./pipeline.ts";
+import { expectVerdict, file, installSet, KEY, planEffects, trackRestarts, version, workload } from "./pipeline.ts";
 
 const render = { restartOnConfigChange: true };
 const RELOADED = { "reloader.stakater.com/auto": "true" };
 const readsConfig = (name: string) => ({ envFrom: [{ configMapRef: { name } }] });
 const readsSecret = (name: string) => ({ envFrom: [{ secretRef: { name } }] });
-
-/** Returns a function that lists the Deployments whose Pod template has changed since its last call. */
-async function trackRestarts(fleet: SimulatedFleet): Promise<() => Promise<string[]>> {
-  const seen = new Map<string, string>();
-  const list = async (): Promise<string[]> => {
-    const { items } = await staging(fleet).client.list<Unstructured>(DEPLOYMENTS, KEY);
-    return items.flatMap(({ metadata: { name }, spec }) => {
-      const before = seen.get(name);
-      seen.set(name, JSON.stringify((spec as { template: object }).template));
-      return before === seen.get(name) ? [] : name;
-    });
-  };
-  await list();
-  return list;
-}
-
-async function planEffects(fleet: SimulatedFleet, changes: Record<string, string>): Promise<string[]> {
-  const { releases, notChecked } = await fleet.plan(changes);
-  assert.deepEqual(notChecked, []);
-  return releases[0]!.consequences.map(({ type, object }) => `${type} ${object?.name}`);
-}
 
 function reader(name: string, container: object, annotations = "{}"): string {
   const containers = JSON.stringify([{ name, image: "img:1", ...container }]);

@@ -190,8 +190,12 @@ const SCRIPTS = {
   "only the second step waits for its window": "app a stepwindow; sleep 75; commit a:own; sleep 30",
   "Pods restart with their configuration, as planned":
     "app a reloads; sleep 18; plan a:lib; sleep 18; plan a:extra; sleep 18",
+  "Pods that mount their configuration restart on request":
+    "app a kustomize reloads; sleep 18; plan a:lib; sleep 18; plan a:extra; sleep 18",
+  "Pods return to their configuration in a rollback":
+    "app a reloads; sleep 18; commit a:lib; sleep 18; rollback a; sleep 18",
   "the digest of a configuration survives a restore":
-    "app a reloads; sleep 18; backup; restore; sleep 40; commit a:extra; sleep 18",
+    "app a reloads; sleep 18; commit a:lib; sleep 18; backup; restore; sleep 40; commit a:extra; sleep 18",
   "a queue does not wait for the soak of a step that has kept a newer revision from its pin":
     "app a queue; commit a:own:c1; pinstep a 2 0; narrow a",
   "a Release that its set has dropped does not get the result of its step":

@@ -1,4 +1,4 @@
-/** The annotations with which `render.restartOnConfigChange` restarts a workload. @module */
+/** The annotations with which a change of configuration restarts a workload. @module */
 import { isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { getField } from "../../../base/json_fields/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
@@ -30,9 +30,9 @@ export function hasAlias(live: Unstructured, manifest: Unstructured): boolean {
   return live.metadata.annotations?.[ALIAS_ANNOTATION] === `${readDigest(manifest)}=${readDigest(live)}`;
 }
 
-/** Returns the manifest with the live digest, and with the alias by which later applies preserve that. */
-export function withAlias(manifest: Unstructured, live: Unstructured): Unstructured {
+/** Returns the manifest with another digest, and with the alias by which later applies preserve that. */
+export function withAlias(manifest: Unstructured, digest: string): Unstructured {
   const { metadata } = manifest;
-  const annotations = { ...metadata.annotations, [ALIAS_ANNOTATION]: `${readDigest(manifest)}=${readDigest(live)}` };
-  return withDigest({ ...manifest, metadata: { ...metadata, annotations } }, readDigest(live));
+  const annotations = { ...metadata.annotations, [ALIAS_ANNOTATION]: `${readDigest(manifest)}=${digest}` };
+  return withDigest({ ...manifest, metadata: { ...metadata, annotations } }, digest);
 }

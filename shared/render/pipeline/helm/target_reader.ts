@@ -52,6 +52,11 @@ export class TargetReader {
     return this.#reads.size > 0;
   }
 
+  /** Returns a reader whose requests are not part of {@link log}. */
+  fork(): TargetReader {
+    return new TargetReader(this.release, this.connect);
+  }
+
   read(request: ReadRequest): Promise<ReadResult> {
     const key = canonicalJson(request);
     return this.#reads.getOrInsertComputed(key, () => ({ request, result: this.#send(request) })).result;

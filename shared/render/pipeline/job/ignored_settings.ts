@@ -37,7 +37,7 @@ export function findIgnoredSettings(settings: Settings, collected: CollectedFile
       // The output of any renderer can have Helm's test hooks.
       if (field === "runTests") continue;
       if (isForAnyType && (field === "upgradeCRDs" || field === "keepGenerated")) continue;
-      // `convoy create` sets both without seeing the files.
+      // Up to version 0.5.0, `convoy create` has set both without seeing the files.
       if (field === "keepGenerated" && settings.restartOnConfigChange) continue;
       // Generated values are also preserved for the charts of a kustomization.
       if (field === "keepGenerated" && built?.files.some(isChartFile)) continue;

@@ -1,18 +1,27 @@
 /**
- * Implements `render.restartOnConfigChange`. A deployed workload keeps its digests, or their absence, until a rollout
+ * Restarts workloads for their configuration. A deployed workload keeps its digests, or their absence, until a rollout
  * changes data that it reads. Neither a new key nor another version's rules can therefore restart it.
  * @module
  */
 import { createHmac } from "node:crypto";
 import type { Release } from "../../../api/mod.ts";
 import { canonicalJson, equalJson } from "../../../base/json/mod.ts";
+import { getField, getObject } from "../../../base/json_fields/mod.ts";
 import { mapLimit } from "../../../base/runtime/mod.ts";
 import { DIGEST_ANNOTATION, hasAlias, readDigest, withAlias, withDigest } from "../../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { isSecret } from "../../../masking/mod.ts";
+import { sha256 } from "../../artifact/mod.ts";
 import type { EarlierObject } from "../helm/keep_generated.ts";
 import { secretData } from "../secrets/secret_data.ts";
-import { type ConfigRead, type ConfigReader, findRead, listChangedReads, readConfigs } from "./config_readers.ts";
+import {
+  type ConfigRead,
+  type ConfigReader,
+  findRead,
+  getRestartSetting,
+  listChangedReads,
+  readConfigs,
+} from "./config_readers.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -23,33 +32,44 @@ interface DigestOptions {
   deployed: Objects;
   /** Whether the objects are the deployed ones with placeholders. They get new digests wherever those have one. */
   isStandIn?: boolean | undefined;
+  /** Whether the objects have placeholders, whose comparison with live data would confirm a guess. */
+  hasPlaceholders?: boolean | undefined;
   /** Whether the chart takes values from the cluster. */
   dependsOnTarget: boolean;
-  /** Unset if the result must not depend on live data. */
-  readLive: EarlierObject | undefined;
+  readLive: EarlierObject;
 }
 
 /** Adds keyed digests of each workload's configuration to its Pod template. */
 export async function addConfigDigests(objects: Objects, options: DigestOptions): Promise<Unstructured[]> {
   const { release, getKey, deployed, isStandIn } = options;
+  const setting = getRestartSetting(release);
+  if (setting === false && !deployed.some((object) => listDigestAnnotations(object).length > 0)) return [...objects];
   const earlier = readConfigs(deployed, release);
+  // Another tool applies what a Release observes, and writes no digest.
+  const deploys = !release.spec.observeOnly;
   let key: Promise<string> | undefined;
   const annotated = await mapLimit([...readConfigs(objects, release)], async ([id, reader]) => {
-    // A user's machine may have no access to the cluster.
-    const old = earlier.get(id) ?? (getKey && await findTakenOver(id, reader, options));
+    const old = await findRunning(id, reader, earlier.get(id), options);
     let { workload } = reader;
-    // The workload keeps its digest if its ConfigMap moves to another Release.
-    for (const annotation of new Set([DIGEST_ANNOTATION, ...reader.reads.map((read) => read.annotation)])) {
-      const reads = reader.reads.filter((read) => read.annotation === annotation && read.effect === "Restart");
-      const kept = readDigest(old?.workload, annotation);
-      let digest = kept;
-      if (!old ? reads.length > 0 : isStandIn ? kept : await isChanged(old, { workload, reads }, options)) {
-        const config = Object.fromEntries(reads.map(({ reference, data }) => [reference, data]));
+    // The workload keeps a digest if its source moves to another Release.
+    const annotations = [...listDigestAnnotations(old?.workload), ...reader.reads.map((read) => read.annotation)];
+    for (const annotation of new Set([DIGEST_ANNOTATION, ...annotations])) {
+      const select = ({ reads }: ConfigReader): ConfigRead[] =>
+        reads.filter((read) => read.annotation === annotation && read.effect === "Restart");
+      const reads = select(reader);
+      let digest = readDigest(old?.workload, annotation);
+      const isNew = isStandIn
+        ? digest
+        : deploys && (old ? await isChanged(old, { workload, reads }, options) : setting && reads.length > 0);
+      if (isNew) {
         const secret = await (key ??= getKey?.());
-        const hash = (...input: unknown[]): string =>
-          secret ? createHmac("sha256", secret).update(canonicalJson(input)).digest("hex").slice(0, 16) : "unknown";
-        // The kept digest may date from before a rotation that this rollout undoes.
-        digest = hash(id, config) === kept && !isStandIn ? hash(id, config, kept) : hash(id, config);
+        const hash = (config: ConfigRead[], salt = ""): string =>
+          createHmac("sha256", secret!)
+            .update(canonicalJson([id, config.map(({ reference, data }) => [reference, data]), salt]))
+            .digest("hex").slice(0, 16);
+        if (!secret) digest = "unknown";
+        else if (!old || isStandIn) digest = hash(reads);
+        else digest = replaceDigest(digest, hash(select(old)), (salt) => hash(reads, salt));
       }
       workload = withDigest(workload, digest, annotation);
     }
@@ -59,25 +79,69 @@ export async function addConfigDigests(objects: Objects, options: DigestOptions)
   return objects.map((object) => replacements.get(object) ?? object);
 }
 
-/** Reads a workload that another tool or Release has deployed, and its configuration. */
-async function findTakenOver(
+/**
+ * Returns a digest other than `kept`. If the workload once had none, it is `CURRENT-FIRST`, where the second hash is that of
+ * the configuration at that time. A revert to it removes the digest, and thus yields the same Render as before.
+ */
+function replaceDigest(kept: string, oldHash: string, hash: (salt?: string) => string): string {
+  const [current, first] = kept ? kept.split("-") : ["", oldHash];
+  if (kept && hash() === first) return "";
+  // The kept digest may date from before a rotation that this rollout undoes.
+  return hash(hash() === current ? current : "") + (first ? `-${first}` : "");
+}
+
+/** Whether the workloads of two Renders have the same digests. */
+export function haveSameDigests(first: Objects, second: Objects): boolean {
+  const list = (objects: Objects): string[] =>
+    objects.flatMap((object) => listDigestAnnotations(object).map((name) => readDigest(object, name))).sort();
+  return equalJson(list(first), list(second));
+}
+
+function listDigestAnnotations(workload: Unstructured | undefined): string[] {
+  return Object.keys(getObject(workload, "spec", "template", "metadata", "annotations"))
+    .filter((name) => name.startsWith(DIGEST_ANNOTATION));
+}
+
+/** Returns the workload and its configuration before the rollout. Objects that the Release takes over come from the cluster. */
+async function findRunning(
   id: string,
-  { workload, reads }: ConfigReader,
-  { release, readLive }: DigestOptions,
+  reader: ConfigReader,
+  deployed: ConfigReader | undefined,
+  { release, readLive, getKey, hasPlaceholders }: DigestOptions,
 ): Promise<ConfigReader | undefined> {
-  const sources = reads.filter(({ effect }) => effect === "Restart").map(({ object }) => object);
-  const live = sources.length > 0 && await readLive?.(workload);
-  if (!live) return undefined;
-  // An operator's object has defaults that its manifest lacks, so it counts as unchanged.
-  const found = await mapLimit(sources, async (one) => one.apiVersion === "v1" ? await readLive!(one) ?? [] : one);
-  return readConfigs([live, ...found.flat()], release).get(id);
+  const { workload, reads } = reader;
+  // A plan or a user's machine may have no access to the cluster.
+  const isPreview = hasPlaceholders || !getKey;
+  // Another tool may have changed the objects while the Release observed them.
+  const known = release.status?.observedSince && !isPreview ? undefined : deployed;
+  const unknown = reads.filter((read) => read.effect === "Restart" && !(known && findRead(known, read)));
+  const getPod = (object: Unstructured): unknown => getField(object, "spec", "template", "spec");
+  if (unknown.length === 0 || (known && !equalJson(getPod(known.workload), getPod(workload)))) return deployed;
+  const read: EarlierObject = (object) =>
+    readLive(object).catch((error) => isPreview ? undefined : Promise.reject(error));
+  const running = known?.workload ?? await read(workload);
+  if (!running) return deployed;
+  const sources = await mapLimit(release.spec.observeOnly ? [] : unknown, async ({ object }) => {
+    const live = await read(object);
+    // An operator's object has defaults that its manifest lacks, so it counts as unchanged.
+    return !live ? [] : object.apiVersion === "v1" && !isPreview ? live : object;
+  });
+  const found = readConfigs([running, ...sources.flat()], release).get(id)?.reads ?? [];
+  return { workload: running, reads: [...known?.reads ?? [], ...found.map((one) => withoutForeignKeys(one, reader))] };
+}
+
+/** An apply leaves the keys that another client has added, and the empty keys of a Secret that it has filled in. */
+function withoutForeignKeys(live: ConfigRead, reader: ConfigReader): ConfigRead {
+  const data = Object.entries(findRead(reader, live)?.data ?? {})
+    .map(([key, value]) => [key, isSecret(live.object) && !value ? value : live.data[key] ?? null]);
+  return { ...live, data: Object.fromEntries(data) };
 }
 
 /** A rollout does not change a password that was rotated on the cluster, and that the chart has taken from there. */
 async function isChanged(old: ConfigReader, reader: ConfigReader, options: DigestOptions): Promise<boolean> {
   const isRotated = async (read: ConfigRead): Promise<boolean> => {
-    if (!options.dependsOnTarget || !isSecret(read.object)) return false;
-    const live = secretData(await options.readLive?.(read.object));
+    if (!options.dependsOnTarget || options.hasPlaceholders || !isSecret(read.object)) return false;
+    const live = secretData(await options.readLive(read.object));
     const before = findRead(old, read)?.data ?? {};
     return live.size > 0 && Object.keys({ ...before, ...read.data })
       .every((key) => [before[key], live.get(key)].some((value) => equalJson(value, read.data[key])));
@@ -86,24 +150,31 @@ async function isChanged(old: ConfigReader, reader: ConfigReader, options: Diges
 }
 
 /**
- * Returns the objects of a stored Render, in which a workload keeps its live digest if its configuration stays the same.
- * Two Renders can have different digests for that, as those of version 0.4.0 do, which counted data that was never written.
+ * Returns the objects of a stored Render, in which a workload restarts if and only if its configuration changes. The digests
+ * of two Renders do not show that: each depends on the Render before it, and earlier versions wrote none by default.
+ * @param token identifies a rollout that still has to apply the objects
  */
 export async function keepLiveDigests(
   objects: Objects,
   replaced: Objects,
   release: Release,
   readLive: EarlierObject,
+  token: string | undefined,
 ): Promise<Objects> {
   const earlier = readConfigs(replaced, release);
   const replacements = new Map<Unstructured, Unstructured>();
   for (const [id, { workload, reads }] of readConfigs(objects, release)) {
     const old = earlier.get(id);
-    if (!old || readDigest(old.workload) === readDigest(workload)) continue;
-    const own = reads.filter(({ annotation }) => annotation === DIGEST_ANNOTATION);
-    const live = listChangedReads(old, { workload, reads: own }).length === 0 && await readLive(workload);
+    if (!old) continue;
+    const own = reads.filter(({ annotation, effect }) => annotation === DIGEST_ANNOTATION && effect === "Restart");
+    const isSame = listChangedReads(old, { workload, reads: own }).length === 0;
+    if (readDigest(old.workload) === readDigest(workload)) {
+      if (token && !isSame) replacements.set(workload, withAlias(workload, sha256(token).slice(-16)));
+      continue;
+    }
+    const live = isSame && await readLive(workload);
     if (live && (readDigest(live) === readDigest(old.workload) || hasAlias(live, old.workload))) {
-      replacements.set(workload, withAlias(workload, live));
+      replacements.set(workload, withAlias(workload, readDigest(live)));
     }
   }
   return replacements.size > 0 ? objects.map((object) => replacements.get(object) ?? object) : objects;

@@ -1,7 +1,7 @@
 /** Decides which configuration of a Render each workload reads, and whether a rollout can restart it for that. @module */
 import type { Release } from "../../../api/mod.ts";
-import { equalJson, isObject } from "../../../base/json/mod.ts";
-import { getField, getItems } from "../../../base/json_fields/mod.ts";
+import { equalJson } from "../../../base/json/mod.ts";
+import { getField } from "../../../base/json_fields/mod.ts";
 import { DIGEST_ANNOTATION, findSkipMarker, resolveIgnoreRules } from "../../../cluster/apply/mod.ts";
 import { diffPaths } from "../../../cluster/drift/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
@@ -9,21 +9,31 @@ import { sha256 } from "../../artifact/mod.ts";
 import { hookPhases, isHook, selectManagedObjects } from "../annotations/hooks.ts";
 import { getWave } from "../annotations/waves.ts";
 import { ALL_KEYS, type ConfigSource, createSourceFinder } from "./config_sources.ts";
+import { listConfigUses } from "./config_uses.ts";
 
 const OPT_OUT_ANNOTATION = "convoy.kumodo.io/restart-on-config-change";
 /** The kinds whose controllers replace Pods. */
 const WORKLOAD = /^(apps\/\w+ (Deployment|StatefulSet|DaemonSet)|argoproj\.io\/\w+ Rollout)$/;
 
 /**
- * What an upgrade does about a change. `Restart` needs `render.restartOnConfigChange`. `None`: it does not write the data,
- * or the workload has opted out. The others say why Convoy cannot restart the workload with the new data.
+ * What an upgrade does about a change. `None`: it does not write the data, or the workload has opted out. `NotRequested`:
+ * `render.restartOnConfigChange: true` would restart the workload. The others say why Convoy cannot do that with the new data.
  */
-export type ConfigEffect = "Restart" | "None" | "WrittenLater" | "OtherOperator" | "OtherKind";
+export type ConfigEffect =
+  | "Restart"
+  | "None"
+  | "NotRequested"
+  | "NotUpdated"
+  | "WrittenLater"
+  | "OtherOperator"
+  | "OtherKind";
 
-/** A ConfigMap or Secret that a workload reads. `data` has only the keys that it reads. */
+/** A ConfigMap or Secret that a workload reads in one way. `data` has only the keys that it reads in that way. */
 export interface ConfigRead extends ConfigSource {
   /** `Kind/name`. */
   reference: string;
+  /** Whether running containers mount the keys as a directory, instead of getting them at their start. */
+  isDirectory: boolean;
   effect: ConfigEffect;
   /** The annotation with the digest. An operator's Secret has its own, so that its restart can wait separately. */
   annotation: string;
@@ -36,6 +46,11 @@ export interface ConfigReader {
   reads: ConfigRead[];
 }
 
+/** Returns `render.restartOnConfigChange`. It is off for a converted application, because Argo CD and Flux restart nothing. */
+export function getRestartSetting({ spec: { render, convertedFrom } }: Release): boolean | undefined {
+  return render.restartOnConfigChange ?? (render.argocd || convertedFrom ? false : undefined);
+}
+
 /** Maps the objects with long-running Pods to what they read from these objects. Each run of a Job reads the current data. */
 export function readConfigs(objects: readonly Unstructured[], release: Release): Map<string, ConfigReader> {
   const { targetNamespace = "default" } = release.spec.render;
@@ -44,27 +59,32 @@ export function readConfigs(objects: readonly Unstructured[], release: Release):
     const { kind, metadata: { namespace = targetNamespace, name } } = workload;
     const pod = kind === "Pod" ? workload.spec : getField(workload, "spec", "template", "spec");
     if (!pod || kind === "Job" || (kind === "Pod" && selectManagedObjects([workload]).length === 0)) return [];
-    const reads = [...Map.groupBy(listReads(pod), (one) => `${one.kind}/${one.name}`)].flatMap(([reference, uses]) => {
-      const sources = findSources(namespace, uses[0]!.kind, uses[0]!.name);
+    const groups = Map.groupBy(listConfigUses(pod), (use) => `${use.kind}/${use.name}/${use.isDirectory}`);
+    const reads = [...groups.values()].flatMap((uses): ConfigRead[] => {
+      const use = uses[0]!;
+      const reference = `${use.kind}/${use.name}`;
+      const sources = findSources(namespace, use.kind, use.name);
       // A chart can have an install hook and an upgrade hook with one name.
       const source = sources.find(({ object }) => findWriteOrder(object) !== undefined) ?? sources[0];
       if (!source) return [];
-      const isRead = (key: string): boolean => uses.some(({ keys }) => keys.length === 0 || keys.includes(key));
-      const data = Object.entries(source.data).filter(([key]) =>
-        key === ALL_KEYS || (isRead(key) && !isIgnored(source, namespace, key, release))
-      );
+      const isRead = (key: string): boolean => uses.some(({ keys }) => keys?.includes(key) ?? true);
+      const isIgnored = createIgnoreCheck(source, namespace, release);
+      const data = Object.entries(source.data).filter(([key]) => key === ALL_KEYS || (isRead(key) && !isIgnored(key)));
       const suffix = source.writer === "Convoy" ? "" : `-${sha256(reference).slice(-8)}`;
-      const reloader = readReloader(workload, source.object, uses[0]!);
-      return [
-        {
-          ...source,
-          data: Object.fromEntries(data),
-          reference,
-          effect: reloader === false ? "None" : decideEffect(workload, source),
-          annotation: DIGEST_ANNOTATION + suffix,
-          isReloaded: reloader === true,
-        } as const,
-      ];
+      const reloader = readReloader(workload, source.object, use);
+      // The kubelet does not watch an immutable object, and a workload that asks Reloader does not reload its files.
+      const needsRestart = !use.isDirectory || source.object.immutable === true || reloader === true;
+      return [{
+        ...source,
+        data: Object.fromEntries(data),
+        reference,
+        isDirectory: use.isDirectory,
+        effect: reloader === false
+          ? "None"
+          : decideEffect(workload, source, getRestartSetting(release) ?? needsRestart),
+        annotation: DIGEST_ANNOTATION + suffix,
+        isReloaded: reloader === true,
+      }];
     });
     return [[`${namespace}/${kind}/${name}`, { workload, reads }]];
   }));
@@ -72,19 +92,30 @@ export function readConfigs(objects: readonly Unstructured[], release: Release):
 
 /** Lists the reads whose data a rollout from `earlier` changes. */
 export function listChangedReads(earlier: ConfigReader, { reads }: ConfigReader): ConfigRead[] {
-  return reads.filter((read) => read.effect !== "None" && !equalJson(findRead(earlier, read)?.data, read.data));
+  return reads.filter((read) => {
+    const before = findRead(earlier, read);
+    // The operator now acts on the changes that it has ignored.
+    const isResumed = before?.isWrittenOnce && !read.isWrittenOnce;
+    return read.effect !== "None" && (isResumed || !equalJson(before?.data, read.data));
+  });
 }
 
-export function findRead({ reads }: ConfigReader, { reference }: ConfigRead): ConfigRead | undefined {
-  return reads.find((read) => read.reference === reference);
+export function findRead({ reads }: ConfigReader, { reference, isDirectory }: ConfigRead): ConfigRead | undefined {
+  return reads.find((read) => read.reference === reference && read.isDirectory === isDirectory);
 }
 
-function decideEffect(workload: Unstructured, { object, writer }: ConfigSource): ConfigEffect {
+function decideEffect(
+  workload: Unstructured,
+  { object, writer, isWrittenOnce }: ConfigSource,
+  isRequested: boolean,
+): ConfigEffect {
   const order = findWriteOrder(object);
   if (order === undefined || readAnnotation(workload, OPT_OUT_ANNOTATION) === "false") return "None";
+  if (isWrittenOnce) return "NotUpdated";
   if (!WORKLOAD.test(`${workload.apiVersion} ${workload.kind}`)) return "OtherKind";
   if (order > (findWriteOrder(workload) ?? Infinity)) return "WrittenLater";
-  return writer === "OtherOperator" ? writer : "Restart";
+  if (writer === "OtherOperator") return writer;
+  return isRequested ? "Restart" : "NotRequested";
 }
 
 /** Returns the wave in which an upgrade writes the object, or undefined if it does not. */
@@ -97,31 +128,17 @@ function findWriteOrder(object: Unstructured): number | undefined {
   return phases.includes("PostApply") ? Infinity : undefined;
 }
 
-/** Whether `spec.drift.ignore` keeps a rollout from writing the key. */
-function isIgnored({ object, writer }: ConfigSource, namespace: string, key: string, release: Release): boolean {
-  if (writer !== "Convoy" || isHook(object)) return false;
+/** Returns a function that tells whether `spec.drift.ignore` keeps a rollout from writing a key. */
+function createIgnoreCheck(
+  { object, writer }: ConfigSource,
+  namespace: string,
+  release: Release,
+): (key: string) => boolean {
+  if (writer !== "Convoy" || isHook(object)) return () => false;
   const located = { ...object, metadata: { ...object.metadata, namespace } };
   const ignore = resolveIgnoreRules(release, located, located, { ignoreRules: undefined }).paths;
-  return ignore.length > 0 && diffPaths({ data: { [key]: "a" } }, { data: { [key]: "b" } }, { ignore }).length === 0;
-}
-
-/** Without `keys`, the Pod reads all of the object. */
-function* listReads(spec: unknown): Generator<{ kind: string; name: string; keys: unknown[] }> {
-  const containers = ["containers", "initContainers"].flatMap((list) => getItems(spec, list));
-  const holders = [
-    ...getItems(spec, "volumes").flatMap((volume) => [volume, ...getItems(volume, "projected", "sources")]),
-    ...containers.flatMap((
-      one,
-    ) => [...getItems(one, "envFrom"), ...getItems(one, "env").map(({ valueFrom }) => valueFrom)]),
-  ];
-  for (const [field, source] of holders.filter(isObject).flatMap((holder) => Object.entries(holder))) {
-    if (!isObject(source) || !/^(configMap|secret)(Ref|KeyRef)?$/.test(field)) continue;
-    yield {
-      kind: field.startsWith("secret") ? "Secret" : "ConfigMap",
-      name: `${source.secretName ?? source.name}`,
-      keys: [source, ...getItems(source, "items")].flatMap(({ key }) => key ?? []),
-    };
-  }
+  return (key) =>
+    ignore.length > 0 && diffPaths({ data: { [key]: "a" } }, { data: { [key]: "b" } }, { ignore }).length === 0;
 }
 
 /** Returns whether the annotations of https://github.com/stakater/Reloader ask for a restart, if they say either. */

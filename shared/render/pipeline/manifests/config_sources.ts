@@ -12,6 +12,8 @@ export interface ConfigSource {
   writer: "Convoy" | "KnownOperator" | "OtherOperator";
   /** What determines each key. {@link ALL_KEYS} holds what can affect any of them. */
   data: Record<string, unknown>;
+  /** Whether the operator leaves an existing Secret as it is, whatever changes in the object. */
+  isWrittenOnce?: boolean;
 }
 
 /** No key of a ConfigMap or Secret can have this name. */
@@ -39,11 +41,11 @@ export function createSourceFinder(
   ];
 }
 
-/** Returns undefined unless the object makes an operator update the Secret with this name. */
+/** Returns undefined unless the object makes an operator write the Secret with this name. */
 function readRequest(object: Unstructured, name: string): ConfigSource | undefined {
   const spec = omit(object.spec);
   const known = (target: unknown, data: JsonObject): ConfigSource | undefined =>
-    target === name ? { object, writer: "KnownOperator", data } : undefined;
+    target === name ? { object, writer: "KnownOperator", data, isWrittenOnce: isWrittenOnce(object) } : undefined;
   switch (`${getGroupVersionKind(object).group}/${object.kind}`) {
     case "bitnami.com/SealedSecret": {
       const template = omit(getField(spec, "template", "data"));
@@ -52,7 +54,6 @@ function readRequest(object: Unstructured, name: string): ConfigSource | undefin
     }
     case "external-secrets.io/ExternalSecret": {
       const target = omit(spec.target);
-      if (spec.refreshPolicy === "CreatedOnce" || target.immutable) return undefined;
       const template = omit(target.template, "metadata", "type", "engineVersion", "mergePolicy");
       const isTemplated = Object.keys(template).length > 0;
       const keys = Object.fromEntries(getItems(spec, "data").map((item) => [item.secretKey, item]));
@@ -66,6 +67,15 @@ function readRequest(object: Unstructured, name: string): ConfigSource | undefin
   }
   const isRequested = object.metadata.name === name || stringifyJson(spec).includes(`:"${name}"`);
   return isRequested ? { object, writer: "OtherOperator", data: { [ALL_KEYS]: spec } } : undefined;
+}
+
+/** Whether this is an ExternalSecret whose changes do not reach its Secret. */
+function isWrittenOnce({ kind, spec }: Unstructured): boolean {
+  if (kind !== "ExternalSecret") return false;
+  const { refreshPolicy, refreshInterval, target } = omit(spec);
+  if (getField(target, "immutable") || getField(target, "creationPolicy") === "None") return true;
+  if (refreshPolicy === "CreatedOnce" || refreshPolicy === "OnChange") return refreshPolicy === "CreatedOnce";
+  return /^[^1-9]*0[^1-9]*$/.test(`${refreshInterval}`);
 }
 
 function omit(value: unknown, ...keys: string[]): JsonObject {

@@ -113,7 +113,12 @@ export class ConvoyInstaller {
           suspend,
           source: { git: { repository: name, path: "chart" } },
           createNamespace: {},
-          render: { targetNamespace: name, helm: { releaseName: chart.name, values: chart.values } },
+          // Helm restarts no workload for its configuration.
+          render: {
+            targetNamespace: name,
+            restartOnConfigChange: false,
+            helm: { releaseName: chart.name, values: chart.values },
+          },
         },
       });
     // Suspending makes the commit, the values and the end of a pin one change, as they are for Helm.

@@ -49,7 +49,7 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
     return `its objects are ${JSON.stringify(live)}`;
   }
   if (app.has("reloads") && live.objects["web"]) {
-    const first = release.snapshots.find(({ configDigest, objects }) => configDigest && objects["config"]);
+    const first = release.snapshots.find(({ objects }) => objects["web"] && objects["config"]);
     const isSame = first?.objects["config"] === live.objects["config"];
     if (!first || isSame !== (first.configDigest === live.configDigest)) {
       return "its Pods do not follow its configuration";

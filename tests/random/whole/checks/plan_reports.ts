@@ -138,7 +138,7 @@ function lacksGeneratedInput(world: World, app: App): boolean {
 }
 
 function listDifferences(app: App, before: Objects, after: Objects): string[] {
-  const restarts = app.has("reloads") && before["config"] !== after["config"];
+  const restarts = app.has("reloads") && !app.currentSettings.observeOnly && before["config"] !== after["config"];
   return Object.keys({ ...before, ...after }).filter((suffix) =>
     before[suffix] !== after[suffix] || suffix === "web" && restarts
   )

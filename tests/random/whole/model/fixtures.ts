@@ -11,6 +11,8 @@ import { buildSetSpec } from "./set_spec.ts";
 
 export type Files = Record<string, string>;
 
+type PodFields = { container?: object; [field: string]: unknown };
+
 export const TARGET_NAMESPACE = "shop";
 /** The name of the GitRepository, the HelmRegistry and the OCIRegistry. */
 export const SOURCE = "apps";
@@ -70,8 +72,9 @@ function guardToken({ fallbacks }: App, token: string): string {
 }
 
 /** Returns a pod template. With the tag `broken`, a simulated cluster cannot pull it and a real one cannot schedule it. */
-function buildPod(app: App, name: string, own: string, tag: string, labels: object, spec: object = {}): object {
-  const containers = [{ name, image: `${name}:${tag}` }];
+function buildPod(app: App, name: string, own: string, tag: string, labels: object, fields: PodFields = {}): object {
+  const { container, ...spec } = fields;
+  const containers = [{ name, image: `${name}:${tag}`, ...container }];
   // Mutations change only this container, so the other one still shows the revision.
   if (name === "web") containers.push({ name: "side", image: "side:v0" });
   if (app.has("tagged")) containers.push({ name: "agent", image: "agent:unselected" });
@@ -79,6 +82,11 @@ function buildPod(app: App, name: string, own: string, tag: string, labels: obje
     metadata: { labels, annotations: { own } },
     spec: { containers, ...spec, ...tag === "broken" && { nodeSelector: { missing: "true" } } },
   };
+}
+
+/** Pods that mount a directory restart only on request. The others read variables, and rely on the default. */
+function mountsConfig(app: App): boolean {
+  return app.has("reloads") && app.has("kustomize");
 }
 
 /** Returns the manifests, with each input written as the renderer's expression for it. */
@@ -103,13 +111,16 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
     name,
     configMap: { name: `${prefix}-${name}`, optional: name === "unwritten" },
   }));
+  const container = mountsConfig(app)
+    ? { volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })) }
+    : { envFrom: volumes.map(({ configMap }) => ({ configMapRef: configMap })) };
   const template = buildPod(
     app,
     "web",
     own,
     DEFECT_TAGS[defect ?? ""] ?? own,
     labels,
-    app.has("reloads") ? { volumes } : {},
+    app.has("reloads") ? { volumes, container } : {},
   );
   const replicas = !app.has("scaled") && { replicas: 1 };
   const found = `{{ lookup \`v1\` \`Namespace\` \`\` \`${own}\` | empty | not }}`;
@@ -268,7 +279,7 @@ function buildRender(app: App, settings: Settings): object {
   };
   return {
     targetNamespace: TARGET_NAMESPACE,
-    ...app.has("reloads") && { restartOnConfigChange: true },
+    ...mountsConfig(app) && { restartOnConfigChange: true },
     ...app.has("helm") ? { helm } : { substitute: { variables: { option }, variablesFrom: references } },
     ...app.has("jsonnet") && { jsonnet: { libraries: [shared, `${shared}-override`] } },
     ...imageTag && { kustomize: { images: [{ name: "web", newTag: imageTag }] } },
