@@ -42,7 +42,7 @@ export async function testRoughStarts(t: Deno.TestContext, { cluster }: { cluste
   cleanup.defer(async () =>
     void await cluster.kubectl(`delete namespace ${STAGING} ${PROD} --ignore-not-found --wait=false`)
   );
-  await using system = await startSystem();
+  await using system = await startSystem({ hasRealSettling: true });
   const wait = (commit: string) =>
     runConvoy(system.ready.kubeconfig!, "wait", "releaseset/shop", "--revision", commit, "--timeout", "400");
   const readWorkers = (namespace: string, path: string) =>
