@@ -7,7 +7,7 @@
 import { isProductSource, readTypeScriptFiles } from "../repository.ts";
 import { code, codeBlock, table } from "./markdown.ts";
 
-const METRIC_NAME = /"((?:convoy|process)_\w+)"/g;
+const METRIC_NAME = /"((?:convoy|process)_\w*[^\W_])"/g;
 /** Matches `counter("name", "help", labels)`, where `labels` is an array literal or a constant in the same file. */
 const DECLARATION = /\b(counter|gauge|histogram)\(\s*"(\w+)",\s*"([^"]+)"\s*[,)] *\n? *(\[[^\]]*\]|\w+)?/g;
 
