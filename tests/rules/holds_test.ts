@@ -421,6 +421,7 @@ const REMOVALS: Record<Exclude<Rule, keyof typeof UNINSTALLED>, RemovalRow[] | `
     cause: /waits for Release default\/db.*RenderFailed/,
   }],
   Frozen: "gates/freeze_test.ts",
+  Paused: "prune/paused_deletion_test.ts",
   Fallback: "gates/freeze_test.ts",
   NotReadYet: "prune/handover_test.ts",
   Unknown: "prune/prune_test.ts",

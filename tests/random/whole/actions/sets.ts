@@ -99,7 +99,9 @@ export async function approve(world: World, app: App, age?: string): Promise<voi
     : waiting.length > 1
     ? ["--step", String(waiting[0]!.step)]
     : [];
-  const { code } = await world.run(["approve", app.name, "--namespace", app.namespace, ...flags]);
+  const { code, err } = await world.run(["approve", app.name, "--namespace", app.namespace, ...flags]);
+  const newest = /revisions wait .* run "convoy (approve .*?)"/.exec(err)?.[1];
+  if (newest) await world.run(newest.split(" "));
   if (code !== 0 || !named || !step) return;
   const { steps, step: last } = world.readSet(app)!.spec.approvals ?? {};
   const stored = (steps?.find((entry) => entry.step === step) ?? last)?.revision;
