@@ -1,6 +1,6 @@
 /** The kinds that a standalone server serves. @module */
 import { asRecord } from "../shared/base/json_fields/mod.ts";
-import { DELETION_POLICY_ANNOTATION } from "../shared/release/common/mod.ts";
+import { DELETION_POLICY_ANNOTATION } from "../shared/api/mod.ts";
 import { kindDefinitions } from "./convoy/mod.ts";
 import { builtinKinds } from "./builtin/mod.ts";
 import type { ActionHandler, KindDefinition, ReadHandler } from "./generic/mod.ts";

@@ -2,9 +2,11 @@
 import {
   awaitsFetch,
   clusterKey,
+  DELETION_POLICY_ANNOTATION,
   FINALIZER,
   getClusterAccess,
   isHubOnly,
+  isOrphaned,
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
@@ -16,15 +18,7 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { ignoreNotFound, keyOf } from "../../shared/kube/client/mod.ts";
 import { managedEntries, membershipWriter } from "../../shared/status/inventory/mod.ts";
 import type { CacheStore } from "./caches/cache_store.ts";
-import {
-  Blocked,
-  checkGrants,
-  DELETION_POLICY_ANNOTATION,
-  isFrozen,
-  isOrphaned,
-  isUnchecked,
-  toObjectKey,
-} from "../../shared/release/common/mod.ts";
+import { Blocked, checkGrants, isFrozen, isUnchecked, toObjectKey } from "../../shared/release/common/mod.ts";
 import { getSourceObject } from "../../shared/hub/source_use/mod.ts";
 import type { ReconcileContext, ReconcilerDeps, Uses } from "./context.ts";
 import { currentArtifact, getRevisions } from "../../shared/release/render/source.ts";

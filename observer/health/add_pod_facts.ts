@@ -15,7 +15,6 @@ import { type Informer, StatusError } from "../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, isObserved } from "../../shared/status/inventory/mod.ts";
 import type { EntryResult, InventoryHealth } from "./assess_entries.ts";
 import type { HealthCache } from "./cache.ts";
-import type { LiveObject } from "./causes/finder.ts";
 import { followCronJob, listJobs } from "./indirect/cron_jobs.ts";
 import { followCanary } from "./indirect/flagger.ts";
 import { findReferences, followHealth, resolveWorkloadRef } from "./indirect/other_controllers.ts";
@@ -24,7 +23,7 @@ import { markLostPods } from "./pods/lost_pods.ts";
 import { getSetKey } from "./pods/soaks.ts";
 import { readStanding, type Standing } from "./standing.ts";
 import { omitUnset, type PodFacts, PodTracker, type WorkloadState } from "./pods/tracker.ts";
-import { isAutoscaled, listPods, readWantedPods } from "../live/mod.ts";
+import { isAutoscaled, listPods, type LiveObject, readWantedPods } from "../live/mod.ts";
 
 interface PodContext {
   release: Release;

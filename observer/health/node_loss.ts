@@ -2,7 +2,7 @@
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { EntryResult } from "./assess_entries.ts";
 import type { EntryCache } from "./cache.ts";
-import type { LiveObject } from "./causes/finder.ts";
+import type { LiveObject } from "../live/mod.ts";
 import { type NodeLoss, NodeLossWatch } from "./pods/lost_nodes.ts";
 import { omitUnset, type WorkloadState } from "./pods/tracker.ts";
 

@@ -10,7 +10,8 @@ import { type PodSample, samplePod } from "./pod_sample.ts";
 const PAGE_SIZE = 500;
 const RESTART_ANNOTATIONS = ["kubectl.kubernetes.io/restartedAt", "convoy.kumodo.io/restart"];
 
-type LiveObject = Unstructured & JsonObject;
+/** A live object whose fields can be read as JSON. */
+export type LiveObject = Unstructured & JsonObject;
 
 export interface WantedPods {
   template: string;

@@ -54,6 +54,7 @@ export * from "./requests/fetch_request.ts";
 export * from "./queries/active_render.ts";
 export * from "./queries/set_renders.ts";
 export * from "./queries/deleted_sets.ts";
+export * from "./queries/deletion.ts";
 export * from "./queries/remediation.ts";
 export { toOpenApi } from "./schema/openapi.ts";
 export { requireConvoyApi } from "./require_api.ts";

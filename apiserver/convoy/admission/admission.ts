@@ -1,11 +1,9 @@
 /** Admits writes to Convoy's objects, and returns warnings when they are created, updated or deleted. @module */
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { warnAboutUnpinnedValues } from "./sets/unpinned_values.ts";
-import { GROUP, type Release } from "../../../shared/api/mod.ts";
+import { describePausedUninstall, GROUP, isDeletionPaused, type Release } from "../../../shared/api/mod.ts";
 import { kindDefinitions } from "../kinds.ts";
 import { type Logger, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { isDeletionPaused } from "../../../shared/release/common/mod.ts";
-import { describePausedUninstall } from "../../../shared/release/gates/pause.ts";
 import type { NamespaceLimits } from "../../../shared/role/mod.ts";
 import type { AdmissionRequest, ApiServerOptions, Authorizer, DeletionNotice } from "../../generic/mod.ts";
 import { follow } from "../../storage/mod.ts";

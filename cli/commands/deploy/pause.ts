@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import * as api from "../../../shared/api/mod.ts";
 import { describeFreeze, readFreeze } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { isDeletionPaused } from "../../../shared/release/common/mod.ts";
+import { isDeletionPaused } from "../../../shared/api/mod.ts";
 import { withConnection } from "../../common/connect.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat } from "../../common/output.ts";

@@ -1,7 +1,14 @@
 /** Implements `convoy delete`. @module */
 import type { Command } from "commander";
-import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../../shared/release/common/mod.ts";
-import { GROUP, type Release, RELEASE_SET, RELEASES, SOURCE_RESOURCES } from "../../../shared/api/mod.ts";
+import {
+  DELETION_POLICY_ANNOTATION,
+  GROUP,
+  isOrphaned,
+  type Release,
+  RELEASE_SET,
+  RELEASES,
+  SOURCE_RESOURCES,
+} from "../../../shared/api/mod.ts";
 import { describeFreeze } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";

@@ -1,7 +1,7 @@
 /** The other Releases on a cluster, as a change leaves them. @module */
 import { isStaleChild } from "../../../shared/release/peers/peers.ts";
 import { canTakeOver } from "../../../shared/release/peers/sharing.ts";
-import { type Release, tenantKey } from "../../../shared/api/mod.ts";
+import { isOrphaned, type Release, tenantKey } from "../../../shared/api/mod.ts";
 import { getOwner, type Target } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -15,7 +15,7 @@ import {
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import type { PlanContext, PlannedPeer } from "./types.ts";
-import { Blocked, isDeletedOrRetired, isOrphaned, isPassive } from "../../../shared/release/common/mod.ts";
+import { Blocked, isDeletedOrRetired, isPassive } from "../../../shared/release/common/mod.ts";
 import { resolveItems } from "../../../shared/release/desired/mod.ts";
 import type { Peer } from "../../../shared/release/peers/peers.ts";
 import { type Edit, listEdits } from "./diff.ts";

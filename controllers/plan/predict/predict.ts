@@ -3,7 +3,14 @@
  * the cluster and the merge, so they include what the Release has not deployed yet.
  * @module
  */
-import { activeRender, clusterKey, getRestoreState, type Release, SET_ROLLOUT } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  clusterKey,
+  getRestoreState,
+  isOrphaned,
+  type Release,
+  SET_ROLLOUT,
+} from "../../../shared/api/mod.ts";
 import { OBSERVING_HOLD } from "../../../shared/api/plan/mod.ts";
 import { selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
@@ -11,7 +18,7 @@ import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/clie
 import { computeRenderRef, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { entryKey, managedEntries, toEntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { PlanContext, PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
-import { getTarget, isDeletedOrRetired, isOrphaned } from "../../../shared/release/common/mod.ts";
+import { getTarget, isDeletedOrRetired } from "../../../shared/release/common/mod.ts";
 import type { ClusterContext } from "./cluster/cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { compareSides, listChangedSettings, toDiff } from "./diff.ts";

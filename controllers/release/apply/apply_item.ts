@@ -1,5 +1,5 @@
 /** Applies one object of a Render and classifies the result. @module */
-import { GROUP, type Release } from "../../../shared/api/mod.ts";
+import { GROUP, isDeletionPaused, type Release } from "../../../shared/api/mod.ts";
 import { isObject } from "../../../shared/base/json/mod.ts";
 import {
   applyObject,
@@ -15,7 +15,6 @@ import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
-import { isDeletionPaused } from "../../../shared/release/common/mod.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import type { AcceptedOutcome } from "./apply_events.ts";
 import type { OperatorWait } from "./operator_secrets.ts";

@@ -1,9 +1,11 @@
 /** Mode Delete: removes the objects, the inventory, a disposable namespace and the finalizer. Each step is idempotent. @module */
 import {
   clusterKey,
+  DELETION_POLICY_ANNOTATION,
   durationMs,
   FINALIZER,
   isHubOnly,
+  isOrphaned,
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
@@ -25,11 +27,9 @@ import {
   Blocked,
   catchTargetErrors,
   checkGrants,
-  DELETION_POLICY_ANNOTATION,
   earliestRequeue,
   findOutage,
   getTarget,
-  isOrphaned,
   POLL_MS,
   type TargetDeps,
   toObjectKey,

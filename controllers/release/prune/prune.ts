@@ -21,11 +21,11 @@ import {
   POLL_MS,
   requeueDelay,
 } from "../../../shared/release/common/mod.ts";
-import type { Uses } from "../context.ts";
+import type { PruneContext } from "./types.ts";
 import type { ApplyItem } from "../../../shared/release/desired/mod.ts";
 import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { handOver } from "./handover.ts";
-import { findContent, type RemoveContext, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
+import { findContent, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
 import { orphanChildren, orphanEntries, removeEntries } from "./remove.ts";
 import { deleteSets } from "./removed_sets.ts";
 import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
@@ -39,31 +39,9 @@ import {
 } from "../../../shared/release/changes/change_set.ts";
 import { NO_OBJECTS } from "../../../shared/release/changes/fleet_limit/release_effect.ts";
 
-/** Objects that are in the inventory but no longer in the Render. */
-export interface StaleObjects {
-  entries: readonly ManagedEntry[];
-  /** The error message for each object that could not be handed over to the Release that claims it, by entry ID. */
-  handoverErrors: ReadonlyMap<string, string>;
-}
-
 /** A wait for another Release is reported in an event only after it has lasted this long. */
 const MIN_REPORTED_WAIT_MS = 3_000;
 const MIN_POLL_MS = 500;
-
-export type PruneContext =
-  & RemoveContext
-  & Uses<
-    | "events"
-    | "status"
-    | "now"
-    | "rendered"
-    | "objects"
-    | "artifacts"
-    | "metrics"
-    | "pruneCache"
-    | "inventory"
-    | "writer"
-  >;
 
 /**
  * Deletes the stale objects, or orphans them with `spec.prune: false`. Call only when `nextStep` asks for it.

@@ -18,8 +18,7 @@ import {
   type RemoveOptions,
   walkRemovals,
 } from "../../../shared/release/changes/removal.ts";
-import { RELEASES } from "../../../shared/api/mod.ts";
-import { DELETION_POLICY_ANNOTATION } from "../../../shared/release/common/mod.ts";
+import { DELETION_POLICY_ANNOTATION, RELEASES } from "../../../shared/api/mod.ts";
 
 /** A reconcile deletes at most this many objects, so that it can report progress and yield to a newer commit. */
 export const MAX_DELETIONS = 250;

@@ -20,7 +20,7 @@ import {
   toMembershipEntry,
 } from "../../../shared/status/inventory/mod.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
-import type { PruneContext, StaleObjects } from "./prune.ts";
+import type { PruneContext, StaleObjects } from "./types.ts";
 import { removeEntries } from "./remove.ts";
 
 /**

@@ -1,6 +1,7 @@
 /** Keeps a restored Release from changing its cluster until its state is known to be current. See docs/operations/backup.md. @module */
 import {
   getRestoreState,
+  isOrphaned,
   type Release,
   RELEASE_SET,
   RELEASES,
@@ -27,7 +28,6 @@ import {
   type ConnectedCluster,
   getTarget,
   isActionRunning,
-  isOrphaned,
   isUnchecked,
   rolloutStatus,
   toObjectKey,

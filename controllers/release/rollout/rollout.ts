@@ -32,7 +32,7 @@ import { rolloutEntries, type RolloutResult, toRolloutResult } from "./result.ts
 import type { PruneResult } from "../caches/prune_cache.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { dropEntries, handOver, type HandoverContext } from "../prune/handover.ts";
-import type { StaleObjects } from "../prune/prune.ts";
+import type { StaleObjects } from "../prune/types.ts";
 import { loadOrRecoverEntries } from "../prune/remove_all.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findUnchangedManifests } from "../../../shared/release/changes/unchanged_manifests.ts";

@@ -1,10 +1,9 @@
 /** Triggers for changes of Releases. A status write never enqueues the Release that was written. @module */
-import { GROUP, type Release, SET_NEXT } from "../../../shared/api/mod.ts";
+import { GROUP, isOrphaned, type Release, SET_NEXT } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import {
   dependencyKeys,
-  isOrphaned,
   releasesDependingOn,
   releasesInLaterWaves,
   releasesOfTenant,

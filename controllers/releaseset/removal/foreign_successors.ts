@@ -1,8 +1,8 @@
 /** Delays the deletions that would wait at their gate, because a revert cannot bring a terminating Release back. @module */
-import type { Release } from "../../../shared/api/mod.ts";
+import { isOrphaned, type Release } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { describeSuccessorWait, findSuccessorWait } from "../../../shared/release/changes/successors.ts";
-import { addIndexes, isOrphaned } from "../../../shared/release/common/mod.ts";
+import { addIndexes } from "../../../shared/release/common/mod.ts";
 import { RecordedPeers } from "../../../shared/release/peers/stored_peers.ts";
 import type { SetOrder } from "../../../shared/releaseset/order/mod.ts";
 import type { SetDeps } from "../deps.ts";

@@ -1,6 +1,7 @@
 /** Reads a workload's Pods and Events to find out why it is unhealthy. @module */
 import { getItems, getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import type { LiveObject } from "../../live/mod.ts";
 import {
   describePod,
   describeRejection,
@@ -20,9 +21,6 @@ import {
 } from "../../../shared/kube/client/mod.ts";
 import { EVENTS } from "../../../shared/kube/controller/mod.ts";
 import { formatOutdatedPod, keepsPodsRunning } from "../../../shared/api/state/mod.ts";
-
-/** A live object whose fields can be read as JSON. */
-export type LiveObject = Unstructured & JsonObject;
 
 const CLAIMS: Resource = { ...PODS, plural: "persistentvolumeclaims", kind: "PersistentVolumeClaim" };
 const REPLICA_SETS: Resource = { ...PODS, group: "apps", plural: "replicasets", kind: "ReplicaSet" };

@@ -2,7 +2,8 @@
 import { type Clock, type Logger, redactText, type Semaphore, sleep } from "../../../shared/base/runtime/mod.ts";
 import { type KubeClient, type RateLimiter, StatusError } from "../../../shared/kube/client/mod.ts";
 import { hasFinished } from "../hooks.ts";
-import { CauseFinder, isFailingJob, type LiveObject } from "./finder.ts";
+import { CauseFinder, isFailingJob } from "./finder.ts";
+import type { LiveObject } from "../../live/mod.ts";
 import { hasHealthPrefix, HEALTH_PREFIXES } from "../../../shared/api/state/mod.ts";
 
 /**

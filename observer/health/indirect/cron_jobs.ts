@@ -4,9 +4,8 @@ import { getField, getItems, getNumber, getString } from "../../../shared/base/j
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
 import { type KubeClient, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
-import { digestSpec } from "../../live/mod.ts";
+import { digestSpec, type LiveObject } from "../../live/mod.ts";
 import type { EntryCache } from "../cache.ts";
-import type { LiveObject } from "../causes/finder.ts";
 import type { Standing } from "../standing.ts";
 import { AWAIT_POLL_MS, LAST_READ_MS, omitUnset, type PodFacts, POLL_MS } from "../pods/tracker.ts";
 

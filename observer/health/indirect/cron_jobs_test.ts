@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import type { LiveObject } from "../causes/finder.ts";
+import type { LiveObject } from "../../live/mod.ts";
 import type { PodFacts } from "../pods/tracker.ts";
 import { followCronJob } from "./cron_jobs.ts";
 

@@ -6,9 +6,8 @@
 import { hash } from "node:crypto";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { getField, getItems, getString } from "../../../shared/base/json_fields/mod.ts";
-import { digestSpec } from "../../live/mod.ts";
+import { digestSpec, type LiveObject } from "../../live/mod.ts";
 import type { EntryResult } from "../assess_entries.ts";
-import type { LiveObject } from "../causes/finder.ts";
 import { omitUnset, type PodFacts } from "../pods/tracker.ts";
 
 const PROMOTED = ["Initialized", "Succeeded"];

@@ -2,8 +2,7 @@
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import { getNumber, getString } from "../../../shared/base/json_fields/mod.ts";
 import { matchCondition } from "../../../shared/cluster/health/mod.ts";
-import type { PodSample } from "../../live/mod.ts";
-import type { LiveObject } from "../causes/finder.ts";
+import type { LiveObject, PodSample } from "../../live/mod.ts";
 import { AWAIT_POLL_MS, MS_PER_POD, POLL_MS, type WorkloadState } from "./tracker.ts";
 
 export interface NodeLoss {

@@ -2,9 +2,8 @@ import assert from "node:assert/strict";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { type Clock, rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
-import type { LiveObject } from "../causes/finder.ts";
 import { PodTracker, type WorkloadState } from "./tracker.ts";
-import { listPods } from "../../live/mod.ts";
+import { listPods, type LiveObject } from "../../live/mod.ts";
 
 const START = Date.UTC(2026, 0, 1);
 const WANTED = { template: "t", instance: "i", replicas: 2 };

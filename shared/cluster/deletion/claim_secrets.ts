@@ -6,10 +6,7 @@ import { allowsDataLoss, deleteDataHint } from "./markers.ts";
 import { formatObject, holdsData } from "./objects.ts";
 import { podReferences } from "./pods.ts";
 import { CLAIMS, type ClusterReader, unlessForbidden } from "./reader.ts";
-import type { DeletionScope, Denial } from "./types.ts";
-
-/** The name of a claim. For a claim template, `*` takes the place of the ordinal. */
-export type ClaimUse = string;
+import type { ClaimUse, DeletionScope, Denial } from "./types.ts";
 
 /** Lists the claims of the workloads that use the Secret. @param objects of its namespace */
 export function listClaimUses(secret: string, objects: readonly Unstructured[]): ClaimUse[] {

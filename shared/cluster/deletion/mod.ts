@@ -4,7 +4,8 @@
  *
  * @module
  */
-export { type ClaimUse, listClaimUses, selectBoundClaims } from "./claim_secrets.ts";
+export { listClaimUses, selectBoundClaims } from "./claim_secrets.ts";
+export type { ClaimUse } from "./types.ts";
 export { DeletionGuard } from "./guard.ts";
 export { findKeepMarker, PRUNE_ANNOTATION } from "./markers.ts";
 export { dataLossWarning, isContainerKind, isStorage } from "./objects.ts";

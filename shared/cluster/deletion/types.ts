@@ -1,7 +1,9 @@
 import type { Release } from "../../api/mod.ts";
 import type { Unstructured, WriteOptions } from "../../kube/client/mod.ts";
-import type { ClaimUse } from "./claim_secrets.ts";
 import type { Target } from "../target/mod.ts";
+
+/** The name of a claim. For a claim template, `*` takes the place of the ordinal. */
+export type ClaimUse = string;
 
 /** The operation that deletes an object. `uninstall` covers both deleting and retiring a Release. */
 export type DeletionCause = "prune" | "uninstall" | "recreate" | "hook";

@@ -1,8 +1,7 @@
 /** The decision about each object that a Release no longer needs. The controller executes it, and previews display it. @module */
 import type { ManagedEntry } from "../../status/inventory/mod.ts";
 import { formatList, formatObjectRef } from "../../base/format/mod.ts";
-import { goesToHub, type Release } from "../../api/mod.ts";
-import { isOrphaned } from "../common/mod.ts";
+import { goesToHub, isOrphaned, type Release } from "../../api/mod.ts";
 
 const MAX_HOLDERS = 10;
 

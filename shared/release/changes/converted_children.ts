@@ -1,9 +1,8 @@
 /** Decides whether a following root uninstalls an application that it no longer renders. @module */
-import { type ConvertedFrom, formatOrigin, type Release, RELEASES } from "../../api/mod.ts";
+import { type ConvertedFrom, formatOrigin, isOrphaned, type Release, RELEASES } from "../../api/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { ifReadable, keyOf } from "../../kube/client/mod.ts";
 import { entryId, managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
-import { isOrphaned } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import { readPeersOf } from "../peers/stored_peers.ts";
 import type { ChangeSet } from "./change_set.ts";

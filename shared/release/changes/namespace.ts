@@ -9,6 +9,7 @@ import {
   type Cluster,
   clusterKey,
   CLUSTERS,
+  isOrphaned,
   NAMESPACES,
   type Release,
   RELEASE_INVENTORIES,
@@ -28,7 +29,7 @@ import { DeletionGuard, type Denial, unlessForbidden } from "../../cluster/delet
 import { getOwner, unconfined } from "../../cluster/target/mod.ts";
 import { ignoreNotFound, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { wasCreatedAsHook } from "../../render/pipeline/mod.ts";
-import { isOrphaned, toObjectKey } from "../common/mod.ts";
+import { toObjectKey } from "../common/mod.ts";
 import { deletionScope, type RemoveContext } from "./removal.ts";
 
 /**

@@ -1,11 +1,9 @@
 /** Lets a parent finish its rollouts while the uninstall of a child that it has deleted waits for a user. @module */
-import { GROUP } from "../../api/mod.ts";
+import { describePausedUninstall, GROUP, isDeletionPaused } from "../../api/mod.ts";
 import { keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import type { ManagedEntry } from "../../status/inventory/mod.ts";
-import { isDeletionPaused } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
-import { describePausedUninstall } from "../gates/pause.ts";
 import type { ChangeSet } from "./change_set.ts";
 
 export async function waitForPausedChildren(

@@ -29,10 +29,10 @@ import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../../statu
 import { forEachLimit } from "../../base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
 import { isKnownApplied, type LastManifests, loadStoredObjects } from "../../hub/mod.ts";
-import { activeRender, type Release } from "../../api/mod.ts";
+import { activeRender, isOrphaned, type Release } from "../../api/mod.ts";
 import { checkRollbackHold } from "./rollback_hold.ts";
 import { locateEntry } from "./live.ts";
-import { groupByRank, isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
+import { groupByRank, isDeletedOrRetired } from "../common/mod.ts";
 import { formatObjectRef } from "../../base/format/mod.ts";
 import { Buffer } from "node:buffer";
 import { stringifyJson } from "../../base/json/mod.ts";

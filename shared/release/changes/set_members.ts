@@ -3,6 +3,7 @@ import {
   type Cluster,
   clusterKey,
   CLUSTERS,
+  isOrphaned,
   type Release,
   RELEASE_SET,
   RELEASES,
@@ -18,7 +19,6 @@ import { keyOf } from "../../kube/client/mod.ts";
 import { wouldKeepObjects } from "../../releaseset/removal/protections.ts";
 import { loadRevision } from "../../releaseset/resolve/mod.ts";
 import { type ManagedEntry, toEntryKey } from "../../status/inventory/mod.ts";
-import { isOrphaned } from "../common/mod.ts";
 import type { Uses } from "../context.ts";
 import type { SetMember } from "./change_set.ts";
 

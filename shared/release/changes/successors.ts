@@ -23,6 +23,7 @@ import {
   getPullRequestRef,
   goesToHub,
   GROUP,
+  isOrphaned,
   type Release,
   RELEASES,
   type ReleaseSet,
@@ -33,7 +34,7 @@ import { getOwner } from "../../cluster/target/mod.ts";
 import { ignoreNotFound, keyOf } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import type { ManagedEntry } from "../../status/inventory/mod.ts";
-import { isDeletedOrRetired, isOrphaned } from "../common/mod.ts";
+import { isDeletedOrRetired } from "../common/mod.ts";
 import { readPeersOf } from "../peers/stored_peers.ts";
 import type { ChangeSet } from "./change_set.ts";
 import { listTemplates } from "./future_siblings.ts";

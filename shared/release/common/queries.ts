@@ -62,20 +62,6 @@ export function isPassive(release: Pick<Release, "metadata" | "spec">): boolean 
   return selectMode(release) !== "Manage";
 }
 
-/** The Release annotation that, when set to `Orphan`, lets a deletion finish without deleting the Release's objects. */
-export const DELETION_POLICY_ANNOTATION = "convoy.kumodo.io/deletion-policy";
-
-/** Whether deleting the Release orphans its objects. */
-export function isOrphaned({ metadata, spec }: Pick<Release, "metadata" | "spec">): boolean {
-  const policy = metadata.annotations?.[DELETION_POLICY_ANNOTATION]?.trim().toLowerCase();
-  return spec.observeOnly || spec.deletionPolicy === "Orphan" || policy === "orphan";
-}
-
-/** Whether the Release is deleted, and keeps its objects until a user unpauses or orphans it. */
-export function isDeletionPaused(release: Pick<Release, "metadata" | "spec">): boolean {
-  return release.metadata.deletionTimestamp !== undefined && release.spec.suspend && !isOrphaned(release);
-}
-
 /** Whether a parent has rendered specs that it has yet to send to its children. */
 export function isApplyingChildren({ status = {} }: Release): boolean {
   return status.sourceRender?.renderRef !== status.renderRef &&

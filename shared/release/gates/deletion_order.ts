@@ -1,5 +1,6 @@
 /** Releases that are deleted together are uninstalled in the reverse order of their rollout. @module */
-import { Blocked, isOrphaned, POLL_MS, releasesOfTenant } from "../common/mod.ts";
+import { isOrphaned } from "../../api/mod.ts";
+import { Blocked, POLL_MS, releasesOfTenant } from "../common/mod.ts";
 import { formatList } from "../../base/format/mod.ts";
 import type { Uses } from "../context.ts";
 import { relatedReleases } from "../peers/foreign_releases.ts";

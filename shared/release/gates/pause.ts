@@ -1,7 +1,7 @@
 /** Holds a Release back at a user's request. @module */
 import type { Uses } from "../context.ts";
 import { Blocked } from "../common/mod.ts";
-import { activeRender, clusterKey, goesToHub, GROUP, isHubOnly, type Release } from "../../api/mod.ts";
+import { activeRender, clusterKey, describePausedUninstall, goesToHub, isHubOnly } from "../../api/mod.ts";
 import { getDisposableNamespace } from "../../cluster/apply/mod.ts";
 import { managedEntries, recordedHooks } from "../../status/inventory/mod.ts";
 import type { PendingRollout } from "../desired/mod.ts";
@@ -24,11 +24,6 @@ export function checkPausedUninstall(ctx: Uses<"release" | "status" | "inventory
   const mayHaveMore = activeRender(status) && !isHubOnly(release) && (!inventory || getDisposableNamespace(release));
   if (!hasObjects && !mayHaveMore) return undefined;
   return new Blocked("Suspended", `The uninstall waits, because ${describePausedUninstall(release)}`);
-}
-
-export function describePausedUninstall({ metadata: { namespace, name } }: Release): string {
-  return `the Release is paused. To uninstall it, run "convoy unpause ${name} -n ${namespace}". To keep its objects, ` +
-    `run "kubectl delete releases.${GROUP} ${name} -n ${namespace} --cascade=orphan"`;
 }
 
 export function checkClusterPause({ release, clusters }: Uses<"release" | "clusters">): Blocked | undefined {

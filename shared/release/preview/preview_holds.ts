@@ -1,10 +1,10 @@
 /** Asks the controller's gates what a rollout or an uninstall would wait for. @module */
 import { type Mode, readFreeze, type Revisions, selectMode } from "../../api/state/mod.ts";
 import type { GateContext, Uses } from "../context.ts";
-import { Blocked, isOrphaned } from "../common/mod.ts";
+import { Blocked } from "../common/mod.ts";
 import { type PendingRollout, planApply } from "../desired/mod.ts";
 import { DELETION_GATES, evaluateGates, RETIREMENT_GATES, ROLLOUT_GATES } from "../gates/gates.ts";
-import { clusterKey, isHubOnly, type Release, SYNC_REQUESTED_AT } from "../../api/mod.ts";
+import { clusterKey, isHubOnly, isOrphaned, type Release, SYNC_REQUESTED_AT } from "../../api/mod.ts";
 import { OBSERVING_HOLD } from "../../api/plan/mod.ts";
 import { bindFreeze } from "../gates/freeze.ts";
 import { bindApproval } from "../gates/manual_sync.ts";

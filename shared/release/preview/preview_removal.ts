@@ -19,7 +19,7 @@ import { previewRemoval, type RemoveContext, type RemoveOptions } from "../chang
 import { createManifestFinder, loadLastManifests } from "../../hub/mod.ts";
 import { getGroupVersionKind } from "../../render/pipeline/mod.ts";
 import type { RenderHook } from "../diff/mod.ts";
-import { Blocked, isOrphaned } from "../common/mod.ts";
+import { Blocked } from "../common/mod.ts";
 import type { Denial } from "../../cluster/deletion/mod.ts";
 import type { Uses } from "../context.ts";
 import { findNewOwners } from "../changes/handover.ts";
@@ -27,7 +27,7 @@ import { keyOf } from "../../kube/client/mod.ts";
 import { previewNamespaceRemoval } from "../changes/namespace.ts";
 import { findSkipReason, isRetired, selectDeleteHooks } from "../changes/delete_hooks.ts";
 import { mapLimit } from "../../base/runtime/mod.ts";
-import { goesToHub } from "../../api/mod.ts";
+import { goesToHub, isOrphaned } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { getField } from "../../base/json_fields/mod.ts";
 import { previewAdoptions } from "../changes/unfinished_sets.ts";

@@ -3,9 +3,8 @@
  * a cluster, the set never updates that cluster's Release, and deleting it would uninstall the application.
  * @module
  */
-import { type Cluster, type Release, type ReleaseSet, SET_ITEM } from "../../api/mod.ts";
+import { type Cluster, isOrphaned, type Release, type ReleaseSet, SET_ITEM } from "../../api/mod.ts";
 import { selectsCluster } from "../../api/releaseset/mod.ts";
-import { isOrphaned } from "../../release/common/mod.ts";
 import type { ResolvedReleaseSet } from "../resolve/mod.ts";
 
 const PROTECTIONS = { observeOnly: true, deletionPolicy: "Orphan", prune: false, syncPolicy: "Manual" } as const;

@@ -1,8 +1,8 @@
 /** Describes what deleting or retiring a Release does to its objects. @module */
 import { listReferences } from "../../../../shared/api/state/mod.ts";
 import { ignoreForbidden, keyOf } from "../../../../shared/kube/client/mod.ts";
-import { Blocked, isOrphaned } from "../../../../shared/release/common/mod.ts";
-import { activeRender, type Release, RELEASES } from "../../../../shared/api/mod.ts";
+import { Blocked } from "../../../../shared/release/common/mod.ts";
+import { activeRender, isOrphaned, type Release, RELEASES } from "../../../../shared/api/mod.ts";
 import { formatCount } from "../../../../shared/base/format/mod.ts";
 import { getDisposableNamespace, getLive } from "../../../../shared/cluster/apply/mod.ts";
 import {

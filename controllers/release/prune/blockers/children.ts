@@ -7,7 +7,7 @@ import { listRemovedChildren } from "../../../../shared/release/changes/successo
 import type { ApplyItem } from "../../../../shared/release/desired/mod.ts";
 import { apiVersionOf, keyOf } from "../../../../shared/kube/client/mod.ts";
 import type { ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
-import type { PruneContext } from "../prune.ts";
+import type { PruneContext } from "../types.ts";
 
 export async function findBlockingChildren(
   ctx: PruneContext,

@@ -21,7 +21,7 @@ import { POLL_MS, requeueDelay } from "../../../../shared/release/common/mod.ts"
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../../../shared/release/desired/mod.ts";
 import { loadLastManifests } from "../../../../shared/hub/mod.ts";
-import type { PruneContext, StaleObjects } from "../prune.ts";
+import type { PruneContext, StaleObjects } from "../types.ts";
 import { locateEntry } from "../../../../shared/release/changes/live.ts";
 import { previewRemoval, type RemoveOptions } from "../../../../shared/release/changes/removal.ts";
 import { orphanChildren, removeEntries } from "../remove.ts";

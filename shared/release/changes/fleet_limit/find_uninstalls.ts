@@ -1,10 +1,9 @@
 /** Finds the Releases that applying a Render to the hub can uninstall. @module */
-import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../api/mod.ts";
+import { DELETION_POLICY_ANNOTATION, type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../api/mod.ts";
 import { specContains } from "../../../api/releaseset/mod.ts";
 import { isObject } from "../../../base/json/mod.ts";
 import { keyOf } from "../../../kube/client/mod.ts";
 import { HubChanges } from "../../../releaseset/resolve/mod.ts";
-import { DELETION_POLICY_ANNOTATION } from "../../common/mod.ts";
 import type { ApplyItem } from "../../desired/mod.ts";
 import { explainLoosenedGuard, hasGuard, setsGuard, toGuarded } from "./guards.ts";
 import { type ChangeContext, listHubItems, listRemovals, predictChange, readLive } from "./hub_changes.ts";

@@ -1,7 +1,6 @@
 /** Compares the settings with which a Release or a ReleaseSet limits its own deletions. @module */
-import { durationMs, type Release, type ReleaseSet, type ReleaseSpec } from "../../../api/mod.ts";
+import { durationMs, isOrphaned, type Release, type ReleaseSet, type ReleaseSpec } from "../../../api/mod.ts";
 import { equalJson } from "../../../base/json/mod.ts";
-import { isOrphaned } from "../../common/mod.ts";
 
 type Limit = number | string;
 

@@ -1,5 +1,12 @@
 /** Predicts what applying a Render would do to the objects in the hub. @module */
-import { goesToHub, grantSpec, GROUP, releaseSetSpec, releaseSpec } from "../../../api/mod.ts";
+import {
+  DELETION_POLICY_ANNOTATION,
+  goesToHub,
+  grantSpec,
+  GROUP,
+  releaseSetSpec,
+  releaseSpec,
+} from "../../../api/mod.ts";
 import { findUnapplied, MAX_UNAPPLIED } from "../../../api/state/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { APPLY_MANAGER } from "../../../cluster/apply/mod.ts";
@@ -8,7 +15,6 @@ import { keyOf, StatusError, type Unstructured } from "../../../kube/client/mod.
 import { entryId, type EntryKey, managedEntries } from "../../../status/inventory/mod.ts";
 import { createManifestFinder, getRelease } from "../../../hub/mod.ts";
 import type { HubChange } from "../../../releaseset/resolve/mod.ts";
-import { DELETION_POLICY_ANNOTATION } from "../../common/mod.ts";
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../desired/mod.ts";
 import { GUARD_FIELDS } from "./guards.ts";
