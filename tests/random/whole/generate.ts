@@ -35,6 +35,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   limited: 0.2,
   crowded: 0.05,
   traced: 0.3,
+  password: 0.08,
   twin: 0.12,
   relay: 0.06,
   neighbor: 0.2,

@@ -13,6 +13,7 @@ import { checkImages } from "./checks/images.ts";
 import { checkStatusIsolation } from "./checks/isolation.ts";
 import { checkLiveReads } from "./checks/live_reads.ts";
 import { checkMember, recordPass } from "./checks/members.ts";
+import { watchPasswords } from "./checks/passwords.ts";
 import { checkPredictions } from "./checks/predictions.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
 import { checkSetStatus, probeSet } from "./checks/set_status.ts";
@@ -56,6 +57,7 @@ export class Oracle {
       signal.addEventListener("abort", () => setSpanSink(undefined));
     }
     await this.#environments?.start(signal);
+    await watchPasswords(world, signal);
     await world.convoy.watchStorage((event) => {
       noteActivity();
       this.#onStored(event);

@@ -78,7 +78,9 @@ async function run(
     .sort();
   if (apps.some((app) => app.has("previews"))) clusters.push(PREVIEW);
   await using platform = await (options.startPlatform?.() ??
-    startSimulatedPlatform(clusters, apps.some((app) => !app.isInGit || app.has("tagged"))));
+    startSimulatedPlatform(clusters, apps.some((app) => !app.isInGit || app.has("tagged")), {
+      repeatsRenders: apps.some((app) => app.has("password")),
+    }));
   await using convoy = await FullInstallation.start(platform, options.tamper);
   convoy.maxUndeferredReleases = 0;
   using stack = new DisposableStack();

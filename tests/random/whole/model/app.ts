@@ -16,6 +16,7 @@ export const TRAITS = {
   sibling: "reads a value from a ConfigMap that another Release applies from the same commit",
   generated: "has a sibling on its own cluster, whose kustomization generates that ConfigMap",
   secret: "reads a value from a Secret",
+  password: "is a chart that generates another value of that Secret",
   hook: "has a PreApply Job",
   tested: "is a chart whose hook is a Helm test instead",
   unverified: "has an object whose status no health rule recognizes",
@@ -265,6 +266,7 @@ export class App {
     exclude("set", "generated");
     if (traits.has("generated")) traits.add("sibling");
     exclude("sibling", "values", "chart", "oci", "tenant", "configmap");
+    if (traits.has("password")) traits.add("secret").add("helm");
     if (traits.has("values")) traits.add("chart");
     if (traits.has("tested")) traits.add("hook").add("helm");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");

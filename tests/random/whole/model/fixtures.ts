@@ -160,9 +160,10 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
   }
   if (app.has("secret")) {
     const encoded = isChart ? "{{ b64enc .Values.password }}!" : "${password^^}!";
+    const generated = app.has("password") && { generated: "{{ randAlphaNum 16 }}" };
     const spec = { url: input("password"), own, fails: defect === "status" };
     manifests.push(
-      object("v1", "Secret", "secret", { stringData: { password: input("password") } }),
+      object("v1", "Secret", "secret", { stringData: { password: input("password"), ...generated } }),
       object("demo.example/v1", "Widget", "widget", { spec }, defect === "label" ? { labels: { encoded } } : {}),
     );
   }
