@@ -8,7 +8,7 @@ import { runConvoy } from "../harness/run_convoy.ts";
 import { NS } from "../harness/system.ts";
 import { FOLLOWING_RELEASES, holdFiles } from "./applications.ts";
 import { type Fixture, FIXTURES, openFixture, startConvoy } from "./fixture.ts";
-import { allIn, listObjects, waitForSet, waitForStates } from "./state.ts";
+import { allIn, approveNewest, listObjects, waitForSet, waitForStates } from "./state.ts";
 
 /** The replicas and the image of each application when the fixture was recorded, by cluster and namespace. */
 const RECORDED: Readonly<Record<string, string>> = {
@@ -114,7 +114,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
     });
 
     await t.step("every hold can be ended", async () => {
-      await run("approve", "stepped");
+      await run(...await approveNewest(client, "stepped"));
       const commit = await repository.commit(Object.fromEntries(files));
       await run("unpin", "pinned");
       await run("unpause", "paused");

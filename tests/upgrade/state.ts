@@ -87,3 +87,10 @@ export async function waitForSet(client: KubeClient, name: string, commit: strin
     return true;
   }, { timeout: 60_000, every: 100 });
 }
+
+/** Returns the arguments of `convoy` that approve the newest waiting revision, as the upgrade page does. */
+export async function approveNewest(client: KubeClient, name: string): Promise<string[]> {
+  const { status } = await client.get<api.ReleaseSet>(api.RELEASE_SETS, { namespace: NS, name });
+  const { nextRevision } = status!.steps!.find(({ state }) => state === "WaitingForApproval")!;
+  return ["approve", name, "--revision", nextRevision!];
+}

@@ -6,7 +6,7 @@ import { runConvoy } from "../harness/run_convoy.ts";
 import { NS } from "../harness/system.ts";
 import { applyObject, STEP_CLUSTERS, STEP_SETS } from "./deploy_steps.ts";
 import { type Fixture, FIXTURES, openFixture, startConvoy } from "./fixture.ts";
-import { listObjects, waitForSet, waitForStates } from "./state.ts";
+import { approveNewest, listObjects, waitForSet, waitForStates } from "./state.ts";
 
 /** The version and the referenced value of each set on c1, c2 and c3 when the fixture was recorded. */
 const RECORDED = { soaking: "2 1 1", waiting: "2a 1a 1a", approved: "2 1 1", items: "2a 1a 1a", paused: "2 1 1" };
@@ -91,7 +91,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
       await waitForTargets(fixture, changed);
       for (const set of ["waiting", "items"]) await waitForSet(client, set, commit, "WaitingForApproval");
       assert.deepEqual(await readStates(fixture), changed);
-      for (const set of ["waiting", "paused"]) await run("approve", set);
+      for (const set of ["waiting", "paused"]) await run(...await approveNewest(client, set));
       await waitForTargets(fixture, { ...changed, waiting: "2b 2b 2b", paused: "2 2 2" });
     });
   });

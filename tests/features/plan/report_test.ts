@@ -230,7 +230,8 @@ Deno.test("an approval shows an object that moves between Releases as neither ad
   assert.match(JSON.stringify(limited), /img:2.*TakenOver/);
   assert.doesNotMatch(JSON.stringify(limited), /img:1/);
 
-  await run(system, "approve web --wait");
+  const { status } = await system.client.get<ReleaseSet>(RELEASE_SETS, SET);
+  await run(system, `approve web --revision ${status!.steps![0]!.nextRevision} --wait`);
   assert.equal(await readUid(), uid);
 
   await t.step("holds and errors in a comment do not depend on the base commit", async () => {
