@@ -66,7 +66,7 @@ export function inventoryOwners(path: string): string[] | undefined {
     if (field === "" || /^\.(group|kind|namespace|name)$/.test(field)) {
       return ["convoy-release-inventory", "convoy-health", "convoy-drift"];
     }
-    if (/^\.(version|renderRef|observedRenderRef|wave|unchanged|stale)$/.test(field)) {
+    if (/^\.(version|renderRef|observedRenderRef|wave|unchanged|stale|removedSet|keepsObjects)$/.test(field)) {
       return ["convoy-release-inventory"];
     }
     if (HEALTH_FIELD.test(field)) return ["convoy-health"];

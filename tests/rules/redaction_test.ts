@@ -6,6 +6,8 @@ import { type SourceFile, walkSource } from "./source_files.ts";
 const EXEMPT: Readonly<Record<string, string>> = {
   "Cannot apply spec.createNamespace": "the Namespace is made from the spec",
   "Cannot read ${title}": "a read sends no object",
+  "Cannot read ${formatObjectRef(item)}": "a read sends no object",
+  "cannot be deleted with its ReleaseSet": "the patch has only the parent's name and UID",
   "cannot get ${resource.plural}": "a read sends no object",
   "cannot ${verb} ${this.resource.plural}": "a read sends no object",
   "error: isHidden ?": "a preview is printed by the CLI for a user who can read the Render, and is not stored",

@@ -33,6 +33,8 @@ const WRITERS: Record<string, readonly string[]> = {
     "controllers/release/restore/restore.ts",
     // A following root annotates a child whose objects stay, before it deletes that child.
     "controllers/release/prune/remove.ts",
+    // A parent labels the Releases of a set that it removes, so that it prunes them like its children.
+    "controllers/release/prune/removed_sets.ts",
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",
     "controllers/releaseset/writes.ts",
