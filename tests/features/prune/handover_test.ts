@@ -154,6 +154,7 @@ Deno.test("a deleted Release hands over an object that another Release renders",
   await t.fixture.untilApplied("b", "OwnershipConflict");
   const { uid } = (await live(t.target, "cfg")).metadata;
   await t.fixture.server.client.delete(RELEASES, { namespace: NS, name: "a" });
+  await suspend(t.fixture, "a", false);
   await t.fixture.untilApplied("b");
   const { metadata } = await live(t.target, "cfg");
   assert.deepEqual([metadata.uid, metadata.annotations?.["convoy.kumodo.io/release"]], [uid, `${NS}/b`]);

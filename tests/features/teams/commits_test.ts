@@ -191,8 +191,7 @@ testShop("applications are added and removed while another one fails", {
   await shop.run("sync root --confirm-prune --wait");
   await shop.expect("web/app", "- -");
   await shop.expectStatus(removal, "success");
-  const [, command] = /ReleaseSet mail no longer exists.*?convoy (delete [^\n]*)/s.exec(await fleet.output("status"))!;
-  assert.match(await shop.run(command!), /mail-c2/);
+  await shop.expect("mail/app", "- -");
 });
 
 testShop("a removed application stays while the one that the same commit adds fails", {

@@ -87,9 +87,8 @@ function formatCronJob(name: string): string {
 }
 
 /** Describes the objects in the application's namespace, as {@link readObjects} must find them. */
-export function describeObjects({ workload, image, setting, cronJobs, isRemoved, clusters }: Application): string {
-  // The Releases of a removed set keep running.
-  if (isRemoved && clusters.length === 1) return "";
+export function describeObjects({ workload, image, setting, cronJobs, isRemoved }: Application): string {
+  if (isRemoved) return "";
   return [`${workload} img:${image}`, `setting ${setting}`, ...cronJobs].sort().join(", ");
 }
 
