@@ -198,8 +198,9 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     if (skipped) fleet.skippedHooks = [...new Set([...fleet.skippedHooks ?? [], ...skipped])];
     const set = sets.get(getMemberSetKey(release));
     if (set) memberStates.getOrInsert(set, []).push(overview.overall);
-    else if (release.metadata.labels?.[RELEASE_SET]) orphans.push({ ...release, status: {} });
-    else if (!release.spec.hub) fleet.applications.push(toApplication(release, overview.overall));
+    else if (release.metadata.labels?.[RELEASE_SET] && !release.metadata.deletionTimestamp) {
+      orphans.push({ ...release, status: {} });
+    } else if (!release.spec.hub) fleet.applications.push(toApplication(release, overview.overall));
     const isEffect = !states && isExplainedBySet(set, release.spec.cluster.name, overview.overall) || undefined;
     const { problems, holds } = inspectRelease(state, overview);
     const added = problems.map((finding) => add(release, { ...finding, isEffect }, release.spec.cluster.name));

@@ -112,6 +112,7 @@ testFleet(
     await untilPruned(fleet);
     await fleet.expect({ web: "1 1" }, 30);
     assert.equal(await listReleases(fleet), "web-c1 web-c2");
+    assert.match(await fleet.output("status"), /ReleaseSet web no longer exists. Its Releases keep running/);
   },
 );
 
@@ -298,6 +299,7 @@ testFleet("a pause holds the removal of a set, and then that of its Release", FI
   await fleet.expect({ web: "- 1" }, 30);
   assert.match(await readApplied(fleet), /^Applied.*convoy unpause web-c2/);
   assert.match(await fleet.describe(RELEASES, "root", "RolloutSucceeded"), /^Succeeded/);
+  assert.doesNotMatch(await fleet.output("status"), /keep running/);
   await fleet.cli("unpause", "web-c2");
   await fleet.expect({ web: "- -" });
   await untilPruned(fleet);
