@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import * as fc from "fast-check";
 import { runs } from "../../tests/support/base/long.ts";
+import { RESIZE_CLAIMS } from "../cluster/apply/mod.ts";
 import type { Unstructured } from "../kube/client/mod.ts";
 import { createRedactor } from "./mod.ts";
 import { findFragments, maskForms } from "./search.ts";
@@ -25,6 +26,7 @@ Deno.test("with Secret inputs, messages that quote no value stay as they are", (
       "being deleted, waiting for finalizers: example.com/cleanup, kubernetes.io/pvc-protection",
       "waiting for generation 1234 to be observed (currently 1233)",
       "1200 of 1500 available",
+      RESIZE_CLAIMS,
       "pod web-0 has an outdated template: kubectl delete pod web-0 -n apps",
       "Ready=False: GearboxJammed: the operator's request timed out (rule: cert-manager)",
     ]

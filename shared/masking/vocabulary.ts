@@ -3,6 +3,7 @@
 /** Words of Kubernetes, Helm and Convoy messages. Do not add words that are common as passwords, such as `admin`. */
 const WORDS: ReadonlySet<string> = new Set(
   `
+  --no-fetch
   -n 65535 a able aborted about above accept access account accumulate accumulation acknowledge acl across action
   active actual adapter add addition additional address adjust admission admit admitted advertised affinity after
   again against agent ago alias alive all allocate allow allowance along alphabetic alphanumeric already also although

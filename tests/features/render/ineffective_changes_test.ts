@@ -106,7 +106,7 @@ testFleet(
     assert.equal(await deploy(fleet, statefulSet("1024Mi", { serviceName: "other" })), "");
     assert.match(await applied(), /failed: spec cannot be updated in place/);
     await deploy(fleet, statefulSet("9Gi"));
-    assert.match(await applied(), /spec\.volumeClaimTemplates cannot be updated in place: .*Enabled.* by hand/);
+    assert.match(await applied(), /spec\.volumeClaimTemplates cannot be updated in place: .*Enabled.* manually/);
     const annotations = { "convoy.kumodo.io/recreate": "Enabled" };
     await deploy(fleet, statefulSet("9Gi", { annotations }));
     await fleet.cli("wait", "web");

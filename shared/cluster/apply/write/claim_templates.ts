@@ -3,7 +3,7 @@ import { getField, getItems } from "../../../base/json_fields/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { hasFields } from "../../drift/mod.ts";
 
-export const RESIZE_CLAIMS = "the existing PersistentVolumeClaims do not change, so resize or replace them by hand";
+export const RESIZE_CLAIMS = "the existing claims do not change, so resize or replace them manually";
 
 export function listClaimTemplates({ apiVersion, kind, spec }: Unstructured): Map<unknown, unknown> {
   const templates = apiVersion === "apps/v1" && kind === "StatefulSet" ? getItems(spec, "volumeClaimTemplates") : [];
