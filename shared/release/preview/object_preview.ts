@@ -42,7 +42,10 @@ export interface ObjectPreview {
   error?: string;
   /** Why the cluster does not accept the change. An `error` without it means that the object could not be read. */
   cause?: StatusError | "NotGranted" | "Conflict" | "Unserved" | "Irreversible" | "PodSecurity" | "Quota";
+  /** Why the apply is not an ordinary update. */
   note?: string | undefined;
+  /** The fields that an update leaves, because the cluster cannot change them back. */
+  kept?: string[];
   /** What the server has said about a request that it accepts. It is not redacted. */
   warnings?: string[] | undefined;
   added?: string[];

@@ -77,7 +77,7 @@ export async function compareDrift(input: PreviewInput): Promise<RolloutPreview>
     (item) =>
       orUnknown(entryKey(item), async () => {
         const applied = await dryRunItem(input, item, { skipsValidation: true });
-        const { live, desired, isIgnored, ...preview } = applied ?? { desired: item.object };
+        const { live, desired, isIgnored, kept: _, ...preview } = applied ?? { desired: item.object };
         const names = live === desired || isIgnored ? [] : findMutationNames(item.object, release, now);
         const note = names.length > 0 ? `is patched by mutation ${names.join(", ")}, which is not drift` : undefined;
         return { ...preview, live, desired: isIgnored ? live : desired, note };
@@ -93,9 +93,10 @@ function toSides(results: readonly ObjectPreview[]): RolloutPreview {
     desired: results.flatMap(({ desired }) => desired ? stripServerFields(desired) : []),
     unknown: results.flatMap(({ key, error }) => error ? { ...key, change: "Unknown", message: error } : []),
     addedFields: results.flatMap(({ key, added }) => added?.length ? { ...key, paths: added } : []),
-    notes: results.flatMap(({ key, note, effect }) =>
-      note ? { ...key, message: note, effect: effect === "HandOver" ? "Keep" : effect } : []
-    ),
+    notes: results.flatMap(({ key, note, kept, effect }) => {
+      const message = kept?.length ? describeKeptFields(kept) : note;
+      return message ? { ...key, message, effect: effect === "HandOver" ? "Keep" : effect } : [];
+    }),
   };
 }
 
@@ -310,8 +311,7 @@ function describeOutcome(
   const isChanged = changed.length > 0 || diffPaths(live, object).length > 0;
   const added = ignoresDrift(manifest, live) ? [] : findAddedPaths(live, manifest, ignore, changed);
   const kept = isChanged ? listKeptFields(object) : [];
-  const note = kept.length > 0 && { note: describeKeptFields(kept) };
-  return { live, desired: isChanged ? object : live, added, isIgnored: changed.length === 0, ...note };
+  return { live, desired: isChanged ? object : live, added, isIgnored: changed.length === 0, kept };
 }
 
 function stripServerFields({ status: _, metadata, ...rest }: Unstructured): Unstructured {

@@ -71,6 +71,11 @@ testFleet("a rollback restores the Pods and keeps enlarged volumes, and later co
   await fleet.run(10);
   await fleet.cli("unpin", "web");
   await fleet.cli("wait", "web", "--revision", revert);
+  const { consequences } = (await fleet.plan(storageApp("app:3", "1Gi"))).releases[0]!;
+  assert.deepEqual(
+    consequences.filter(({ object }) => object?.name === "db").map(({ type }) => type).sort(),
+    ["Image", "Note", "Restart"],
+  );
   await deploy(fleet, storageApp("app:3", "1Gi"));
   await fleet.cli("sync", "web", "--wait");
   assert.equal(await read(fleet), "app:3 app:3 9Gi 9Gi");

@@ -1,4 +1,5 @@
 /** Turns the previews of objects into consequences. No part of a live object or of a dry run's result leaves this module. @module */
+import { describeKeptFields } from "../../../../shared/api/state/mod.ts";
 import { formatList } from "../../../../shared/base/format/mod.ts";
 import {
   checkOwnership,
@@ -116,6 +117,7 @@ export async function reportPreviews(ctx: ReportContext, previews: readonly Chec
       );
     } else if (effect === "Recreate") findings.add("Recreate", key, "an immutable field changes");
     else if (note) findings.add("Note", key, note);
+    else if (preview.kept?.length) findings.add("Note", key, describeKeptFields(preview.kept));
   }
   const unknown = deleted.length > 0 ? peers.listUnknown() : [];
   if (unknown.length > 0) {
