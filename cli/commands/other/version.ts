@@ -38,7 +38,9 @@ export function addVersion(program: Command, print: Print, version: Version): vo
  */
 export function rejectVersionFlag(program: Command, args: readonly string[]): void {
   const flag = args.find((word) => /^--(version(=|$)|$)/.test(word));
-  if (args.length === 1 || !flag || flag === "--") return;
+  // Any other word may be the value of a flag.
+  const hasCommand = args.some((word, i) => !word.startsWith("-") && !/^-(?!-version$)[^=]+$/.test(args[i - 1] ?? ""));
+  if (!hasCommand || !flag || flag === "--") return;
   const { options } = args.reduce(
     (parent, word) => parent.commands.find((one) => one.name() === word) ?? parent,
     program,

@@ -8,6 +8,7 @@ Deno.test("--version prints the version only by itself", async () => {
   const { code, out } = await run("--version");
   assert.deepEqual([code, out], [0, (await run("version")).out]);
   assert.match(out, /^convoy /);
+  assert.equal((await run("--version --kubeconfig hub.yaml")).out, out);
   assert.equal((await run("complete -- wait web --version 1 --time")).code, 0);
 });
 
