@@ -106,12 +106,12 @@ Deno.test("a plan predicts what a real cluster accepts", async (t) => {
       "web/new.yaml": configMap("new", { debug: "1" }),
     };
     const plan = await planChange(system, files);
-    assertPlan(plan, "Failing", ["Reject ConfigMap/first", "Reject ConfigMap/new"]);
+    assertPlan(plan, "Failing", ["Reject ConfigMap/first", "Reject ConfigMap/new", "Restart Deployment/web"]);
     assert.match(readText(plan), /ValidatingAdmissionPolicy 'no-debug'.*debugging is not allowed here/);
     assertPlan(
       await planChange(system, { ...files, "platform/policy.yaml": POLICY.replace("[Deny]", "[Warn]") }),
       "Incomplete",
-      [],
+      ["Restart Deployment/web"],
     );
   });
 

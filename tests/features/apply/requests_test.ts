@@ -86,7 +86,12 @@ Deno.test("an updated object costs one request, and an unchanged one none", coun
   await using s = await Scenario.start(true);
   await t.step("install", async () => {
     const requests = await s.commit({ ...maps({ a: "1", b: "1" }), web: deployment("web") });
-    assert.deepEqual(requests, [...Array(4).fill("list pods"), "patch a", "patch apps", "patch b", "patch web"]);
+    // Until their kinds are watched, the objects are read to find those of a lost hub.
+    assert.deepEqual(requests, [
+      ...["get a", "get b", "get web"],
+      ...Array(4).fill("list pods"),
+      ...["patch a", "patch apps", "patch b", "patch web"],
+    ]);
   });
   await t.step("a commit that changes one object", async () => {
     assert.deepEqual(await s.commit(maps({ a: "2" })), ["patch a"]);

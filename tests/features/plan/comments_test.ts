@@ -33,6 +33,7 @@ for (const { expression, files, result } of CASES) {
     const comments = Object.fromEntries(files.map((path) => [path, "# A comment\n{size: 1}"]));
     assertPlan(await planChange(system, comments), result, []);
     const after = await mergeAndRollOut(system, "web");
-    assert.equal(after.status!.renderRef === before.status!.renderRef, result === "Unchanged");
+    // A new random value alone starts no rollout.
+    assert.equal(after.status!.renderRef !== before.status!.renderRef, expression.startsWith(".Files"));
   });
 }

@@ -199,8 +199,8 @@ Deno.test("an approver sees the commits, images and grouped diffs of the waiting
 
   await t.step("the approval deploys the previewed Render", async () => {
     await applySet(PRODUCTION);
-    const { renderRef } = await untilPreviews(second);
-    await convoy("approve", "web");
+    const { renderRef, setRevision } = await untilPreviews(second);
+    await convoy("approve", "web", "--revision", setRevision);
     await untilSet("Succeeded", second);
     const { status } = await system.release("web-eu");
     assert.deepEqual([status?.renderRef, status?.setPreview, await hasRender(renderRef)], [renderRef, undefined, true]);
@@ -222,7 +222,7 @@ Deno.test("an approver sees the commits, images and grouped diffs of the waiting
       await system.until("web-eu", ({ status }) => status?.freeze !== undefined, "the freeze");
       const third = await system.repository.commit(files(3));
       const { setRevision: revision } = await untilPreviews(third);
-      await convoy("approve", "web");
+      await convoy("approve", "web", "--revision", revision);
       await untilSet("Frozen", third);
       assert.equal(await readImage(), "img:2");
       await eventually(async () => /^=== Cluster eu$/m.test((await convoy("diff", "releaseset/web")).out), {

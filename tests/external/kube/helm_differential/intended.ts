@@ -15,6 +15,7 @@ export interface DifferenceContext {
   /** The same for Helm. */
   createdByHelm: readonly string[];
   followsRollback: boolean;
+  hasClaim: boolean;
 }
 
 const onlyUnder = (tool: "helm" | "convoy", difference: Difference): boolean =>
@@ -59,6 +60,12 @@ const INTENDED: Record<string, (difference: Difference, context: DifferenceConte
 
   "Convoy keeps bound volume claims on uninstall": (d, { step }) =>
     onlyUnder("convoy", d) && step.operation === "uninstall" && d.object.startsWith("PersistentVolumeClaim/"),
+
+  "Convoy keeps a generated password while a claim stays": (d, { step, hasClaim }) =>
+    onlyUnder("convoy", d) && step.operation === "uninstall" && d.object.startsWith("Secret/") && hasClaim,
+
+  "The checksum of a generated password stays with it": ({ path, helm, convoy }) =>
+    /\.checksum\/secrets?$/.test(path) && helm === "<value 2>" && convoy === "<value 1>",
 
   "Convoy keeps objects that the chart drops in the takeover itself": (d, { step, hooks, created }) =>
     onlyUnder("convoy", d) && step.name === "take over" && step.variant.chart > 0 && !hooks.has(d.object) &&

@@ -130,6 +130,7 @@ async function compareClusters(
       hooks,
       created: convoy!.created,
       createdByHelm: helm!.created,
+      hasClaim: [...convoy!.objects.keys()].some((id) => id.startsWith("PersistentVolumeClaim/")),
       followsRollback: steps.some(({ operation }) => operation === "rollback"),
     };
     unexpected = all.filter((difference) =>
