@@ -3,7 +3,13 @@
  * store. Only that Release knew whether the source's version was rolled back or held.
  * @module
  */
-import { activeRender, goesToHub, type ReleaseStatus, SYNC_APPROVES } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  getRestoreState,
+  goesToHub,
+  type ReleaseStatus,
+  SYNC_APPROVES,
+} from "../../../shared/api/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { checkOwnership, findSkipMarker } from "../../../shared/cluster/apply/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
@@ -30,8 +36,9 @@ export async function recordOverwrites(
   const ctx = { ...reconcile, target };
   const { release, status, applyCache } = ctx;
   const { overwrites, ...rest } = status;
-  // A converted Release that has observed takes over from its tool, and `convoy switch` has reviewed that.
-  if (activeRender(status) || (release.spec.convertedFrom && status.observedSince)) return overwrites ? rest : status;
+  // A restore has its own check. So has `convoy switch`, after which a converted Release takes over from its tool.
+  const isChecked = getRestoreState(release) || (release.spec.convertedFrom && status.observedSince);
+  if (activeRender(status) || isChecked) return overwrites ? rest : status;
   if (overwrites?.renderRef === renderRef && status.approval?.renderRef === renderRef) return status;
   const inputs = `${renderRef} ${release.metadata.generation}`;
   if (applyCache.overwritesNothing === inputs) return rest;
