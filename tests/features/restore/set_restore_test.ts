@@ -69,11 +69,11 @@ Deno.test("a restored step stays as it runs until its next approval, and its pre
   assert.doesNotMatch(await system.run("status web-prod"), /--revision REVISION/);
   assert.match(await readCondition(system, "InSync"), /^Drifted/);
 
-  await system.push("4");
+  const fourth = await system.push("4");
   await system.run("sync releaseset/web --step staging --wait");
   await system.advance(20);
   assert.equal(await system.readVersions(), "4 2");
-  await system.run("approve web --wait");
+  await system.run(`approve web --revision ${fourth} --wait`);
   assert.equal(await system.readVersions(), "4 4");
   for (const target of ["releaseset/web --step prod", "web-prod"]) {
     assert.match(await system.run(`history ${target}`), /warning: .*history has a gap/);
@@ -109,10 +109,10 @@ Deno.test("a restored step returns to the commit that it runs through its gates"
 
 Deno.test("a restored step needs a confirmation for a new revision that sets a field back", async () => {
   await using system = (await startRestored()).system;
-  await system.push("1", { "web/other.yaml": configMap("other", { version: "1" }) });
+  const commit = await system.push("1", { "web/other.yaml": configMap("other", { version: "1" }) });
   await system.run("sync releaseset/web --step staging --wait");
   await system.advance(20);
-  await system.run("approve web");
+  await system.run(`approve web --revision ${commit}`);
   await system.advance(20);
   const applied = await readCondition(system, "Applied");
   assert.match(applied, /^RestoreBlocked.*revert ConfigMap/);
