@@ -1,4 +1,5 @@
 /** The words in which tables, `convoy status`, the web UI and the metrics show the state of a Release. @module */
+import { describePausedUninstall, isDeletionPaused } from "../queries/deletion.ts";
 import { describeImages, findChangedImages } from "../queries/input_revisions.ts";
 import { describePauseRequest } from "../history/mod.ts";
 import type { Release } from "../kinds/types.ts";
@@ -238,7 +239,10 @@ export function describeUnpause({ metadata }: Release): string {
 
 function describePause({ release }: ReleaseState): string {
   const request = describePauseRequest(release);
-  return `${request && `Paused${request}. `}Nothing is applied or pruned, and workloads keep running`;
+  const effect = isDeletionPaused(release)
+    ? `The uninstall waits, because ${describePausedUninstall(release)}`
+    : "Nothing is applied or pruned, and workloads keep running";
+  return `${request && `Paused${request}. `}${effect}`;
 }
 
 function describePin({ release: { status } }: ReleaseState): string {

@@ -289,6 +289,16 @@ testFleet("the removal of a set that only observes needs no confirmation", {
   assert.equal(await fleet.read("web"), "1 1");
 });
 
+testFleet("the status says at once that unpausing a removed set's Release uninstalls it", FILES, async (fleet) => {
+  await installRoot(fleet);
+  await fleet.run(30);
+  await fleet.cli("pause", "release/web-c1");
+  await fleet.commit(REMOVE);
+  await confirm(fleet);
+  await fleet.run(1);
+  assert.match(await fleet.output("status"), /^Paused: Release web-c1 .*\n.*The uninstall waits/m);
+});
+
 testFleet("a pause holds the removal of a set, and then that of its Release", FILES, async (fleet) => {
   await installRoot(fleet);
   await fleet.cli("pause", "releaseset/web", "release/web-c2");
