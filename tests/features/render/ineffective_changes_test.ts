@@ -110,7 +110,7 @@ testFleet(
     const annotations = { "convoy.kumodo.io/recreate": "Enabled" };
     await deploy(fleet, statefulSet("9Gi", { annotations }));
     await fleet.cli("wait", "web");
-    assert.match(await readWarnings(fleet), /^StatefulSet "db" .*volumeClaimTemplates.* by hand$/);
+    assert.match(await readWarnings(fleet), /^StatefulSet "db" .*volumeClaimTemplates.* manually$/);
     assert.equal(await deploy(fleet, { "web/more.yaml": versioned("more", "1") }), "");
   },
 );
