@@ -1,4 +1,5 @@
 /** Reads the problems of a Release from its conditions. @module */
+import { isFailedResult } from "../../api/history/mod.ts";
 import { getRestoreState, type NotificationEvent, type Release } from "../../api/mod.ts";
 import {
   type ConditionState,
@@ -39,7 +40,9 @@ export function readSignals(release: Release, heartbeats: Staleness): Record<Pro
     if (current && statuses.includes(current.status)) return current;
     return hasNothingToCheck(state, type) ? Applied.current : undefined;
   };
-  const observation = Applied.current?.reason === "ObserveOnly" ? Applied.current : undefined;
+  // Starting to observe does not repair what a failed rollout has left.
+  const isLeftBroken = isFailedResult(release.status?.history?.at(-1)?.result) && !ifCurrent("Healthy", "True");
+  const observation = Applied.current?.reason === "ObserveOnly" && !isLeftBroken ? Applied.current : undefined;
   return {
     Failed: {
       present: ifFalse(Applied) ?? ifFalse(RolloutSucceeded),

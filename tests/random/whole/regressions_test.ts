@@ -204,6 +204,8 @@ const SCRIPTS = {
     "app a three checked queue child; sleep 70; pause a-c2; plan a:option; sleep 18; sleep 8; option a; sleep 18",
   "a user can delete what a broken neighbor holds after a restore has lost the commits":
     "app a c2; app c sibling c2 neighbor; sleep 18; backup; commit a:extra; restore",
+  "a failed Release that starts to observe has not recovered":
+    "app a set; plan a:image; plan a:extra; narrow a observe; sleep 3",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
