@@ -32,7 +32,7 @@ export async function testDefaultLayout(t: Deno.TestContext, tools: Tools): Prom
     async function snapshot(): Promise<unknown> {
       const { metadata, status } = await app.release();
       // The step's own drift correction is recorded in the last entry.
-      const history = status?.history?.map(({ operations: _, ...entry }) => entry);
+      const history = status?.history?.map(({ operations: _, isSettling: _settling, ...entry }) => entry);
       return { uid: metadata.uid, history, containers: await app.containers() };
     }
     return convoy.step(name, async () => {

@@ -108,7 +108,8 @@ testFleet(
     await fleet.commit(REMOVE);
     await untilBlocked(fleet);
     await fleet.convoy.client.delete(RELEASE_SETS, key("web"));
-    await fleet.cli("sync", "root", "--confirm-prune");
+    // The root refuses this if it has already noticed the deletion.
+    await fleet.output("sync root --confirm-prune");
     await untilPruned(fleet);
     await fleet.expect({ web: "1 1" }, 30);
     assert.equal(await listReleases(fleet), "web-c1 web-c2");
