@@ -1,5 +1,6 @@
 /** Keeps a rollback without a named version from undoing a healthy one for a change that has never reached it. @module */
 import {
+  type GitRepository,
   GROUP,
   type Release,
   RELEASE_SET,
@@ -14,15 +15,18 @@ import {
   findStep,
   findStoppedChange,
   formatStepFlags,
+  getRolloutCondition,
   isNewerRevision,
   isReachedBySet,
   isUnfinishedRollback,
   isUnrenderedEntry,
   listActivePins,
   listSteps,
+  parseAwaitedParent,
   parseStepRevision,
   planRollback,
   type StoppedChange,
+  UNRENDERED,
 } from "../../../shared/api/state/mod.ts";
 import { equalJson, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
@@ -34,12 +38,12 @@ import { isWell, requireFault } from "../actions/rollback.ts";
 import { setConflict } from "../actions/set_step.ts";
 import type { FreezeDeps } from "./freeze.ts";
 
-const UNRENDERED_MANIFEST = "its parent could not render the newest commit, which may change its manifest";
+const UNRENDERED_MANIFEST = "its parent could not fetch or render the newest commit, which may change its manifest";
 const CAUSES: Record<StoppedChange["cause"], string> = {
   Unrendered: "could not be rendered",
   Failed: "has failed",
   Withdrawn: "was withdrawn",
-  RollingOut: "is still rolling out",
+  Stalled: "is still rolling out",
 };
 
 /** @throws StatusError 409 */
@@ -71,19 +75,39 @@ async function hasUnrenderedManifest({ storage }: FreezeDeps, child: Application
   const parent = parseJson(stored.value) as unknown as Release;
   const { source, render } = isSet(child) ? child.spec.template.spec : child.spec;
   const repositories = [source?.git?.repository, render?.helm?.valuesRepository].filter(Boolean);
-  return findCondition(parent.status?.conditions, "Applied")?.reason === "RenderFailed" &&
+  return UNRENDERED.includes(findCondition(parent.status?.conditions, "Applied")?.reason ?? "") &&
     (!repositories.includes(parent.spec.source.git?.repository) || awaitsParent(child, parent));
 }
 
 /** Describes the change of a Release's set that has stopped before the Release. */
-async function describeMissedChange({ storage }: FreezeDeps, release: Release): Promise<string | undefined> {
+async function describeMissedChange(deps: FreezeDeps, release: Release): Promise<string | undefined> {
   const { namespace, labels } = release.metadata;
   if (!labels?.[RELEASE_SET]) return undefined;
-  const set = (await storage.list(`/${GROUP}/releasesets/${namespace}/`)).items
+  const set = (await deps.storage.list(`/${GROUP}/releasesets/${namespace}/`)).items
     .map(({ value }) => parseJson(value) as unknown as ReleaseSet).find((set) => isMember(set, release));
   const step = set && findReleaseStep(set, release);
-  const change = step && findStoppedChange(set, step);
-  return change && !hasChange(set, release, change) && !hasFailed(set, step) ? describeChange(set, change) : undefined;
+  if (!step || hasFailed(set, step)) return undefined;
+  const change = findStoppedChange(set, step, deps.clock.now());
+  if (!change) return await describeUnreadInputs(deps, set);
+  return hasChange(set, release, change) ? undefined : describeChange(set, change);
+}
+
+/** Says why the set cannot make a revision of its newest commit, which no step then knows about. */
+async function describeUnreadInputs(deps: FreezeDeps, set: ReleaseSet): Promise<string | undefined> {
+  const { reason, message = "" } = getRolloutCondition(set) ?? {};
+  const isWaiting = reason === "WaitingForSource" && !parseAwaitedParent(message);
+  const failure = isWaiting || reason === "LimitExceeded" ? message : await findFailedRepository(deps, set);
+  if (failure) return `its newest revision could not be fetched or rendered (${failure})`;
+  return await hasUnrenderedManifest(deps, set) ? UNRENDERED_MANIFEST : undefined;
+}
+
+async function findFailedRepository({ storage }: FreezeDeps, set: ReleaseSet): Promise<string | undefined> {
+  for (const { kind, name, namespace = set.metadata.namespace } of set.status?.sources ?? []) {
+    const stored = kind === "GitRepository" && await storage.get(`/${GROUP}/gitrepositories/${namespace}/${name}`);
+    const { status } = stored ? parseJson(stored.value) as Partial<GitRepository> : {};
+    const ready = findCondition(status?.conditions, "Ready");
+    if (ready?.status === "False") return `GitRepository ${name}: ${ready.reason}`;
+  }
 }
 
 /** @throws StatusError 409 if the rollback would not undo the change that has stopped, and the Releases are well */
@@ -92,8 +116,8 @@ async function requireSetFault(deps: FreezeDeps, set: ReleaseSet, only: number |
   const now = deps.clock.now();
   const steps = listSteps(set).filter(({ step, ownClusters }) => only ? step === only : ownClusters !== 0)
     .map(({ step }) => step);
-  const change = steps.map((step) => findStoppedChange(set, step)).find(Boolean);
-  const cause = change ? describeChange(set, change) : await hasUnrenderedManifest(deps, set) && UNRENDERED_MANIFEST;
+  const change = steps.map((step) => findStoppedChange(set, step, now)).find(Boolean);
+  const cause = change ? describeChange(set, change) : await describeUnreadInputs(deps, set);
   const rollback = planRollback(set, only, now);
   if (!cause || typeof rollback === "string" || steps.some((step) => hasFailed(set, step))) return;
   // These rollbacks only confirm one that is under way, or that was automatic.

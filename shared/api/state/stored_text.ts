@@ -158,7 +158,7 @@ export function parseAwaitedParent(message: string): string | undefined {
 
 /** Returns the reason of the first failed cluster, from the message of a set's history entry. */
 export function parseStepFailureReason(message: string): string | undefined {
-  return /^Failed on [^;]*; (\w+): /.exec(message)?.[1];
+  return /^(?:Failed on|No cluster of the current step) [^;]*; (\w+): /.exec(message)?.[1];
 }
 
 /** Returns the name of the first Release that `spec.dependsOn` waits for. */

@@ -90,7 +90,7 @@ export async function testLostSources(
 
   await convoy.step("without Git and artifacts, the commands that convoy status suggests roll it back", async () => {
     const status = await findCommand("status", /Next: convoy (status releaseset\/cart)/);
-    await succeed(`${await findCommand(status, /^ {2}convoy (rollback \S+ --step prod)/m)} --wait`);
+    await succeed(`${await findCommand(status, /^ {2}convoy (rollback \S+ --step prod --revision \S+)/m)} --wait`);
     await waitUntilServed("v1");
     for (
       const name of ["releaseset/cart", `release/cart-${PRODUCTION}`, "gitrepository/cart", `cluster/${PRODUCTION}`]

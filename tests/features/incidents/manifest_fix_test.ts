@@ -86,7 +86,7 @@ for (const kind of ["Release", "ReleaseSet"]) {
       let output = "";
       for (let i = 0; i < 2; i++) {
         output = await fleet.output(`rollback ${target}`);
-        assert.match(output, /error: .*parent could not render/);
+        assert.match(output, /error: .*parent could not fetch or render/);
         await team.expect("3 -", 3);
         assert.doesNotMatch(await team.run(`get ${target} -o json`), /"pins?": /);
       }

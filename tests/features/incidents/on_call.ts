@@ -64,6 +64,13 @@ export class OnCall {
     return output;
   }
 
+  /** Runs the command that the refusal of a rollback names, with these flags. */
+  async rollBackAnyway(target: string, flags = "--wait"): Promise<string> {
+    const [, command] = /run "convoy (rollback .*)"/.exec(await this.fleet.output(`rollback ${target}`)) ?? [];
+    assert.ok(command, "the rollback is refused");
+    return await this.run(`${command} ${flags}`.trim());
+  }
+
   /** Runs the first command of this kind that `convoy status` suggests. */
   async follow(verb: string, target = "releaseset/web"): Promise<void> {
     const pattern = new RegExp(`^  convoy (${verb} .*)`, "m");

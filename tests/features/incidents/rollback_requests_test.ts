@@ -288,7 +288,10 @@ for (const onFailure of ["Rollback", "Stop"]) {
 const STOPS: Record<string, [Setup, (team: OnCall) => Promise<unknown>, RegExp, string]> = {
   "outlasts the wait": [
     { template: { timeout: "10m" } },
-    (team) => team.push(version("broken")),
+    async (team) => {
+      await team.push(version("broken"));
+      await team.fleet.run(120);
+    },
     /is still rolling out in step 1/,
     "broken",
   ],
@@ -320,6 +323,53 @@ for (const [title, [setup, stop, cause, staging]] of Object.entries(STOPS)) {
     const command = await expectRefusals(team, ["web --step prod"], cause);
     await team.run(command);
     assert.equal(await fleet.read("web"), `${staging} 1`);
+  });
+}
+
+testIncident("a rollout that has just begun in staging does not stop a rollback of production", {
+  template: { timeout: "10m" },
+}, async (team) => {
+  await team.ship(version("2"));
+  await team.push(version("broken"));
+  await team.fleet.run(60);
+  await team.run(ROLLBACK);
+  await team.expect("broken 1");
+});
+
+testIncident("a commit that a set cannot fetch costs no version", QUICK, async (team, fleet) => {
+  await team.ship(version("2"));
+  fleet.platform.sources.setDown!(true);
+  const commit = await team.push(version("3"));
+  assert.match(await fleet.output(`wait web --revision ${commit} --timeout 30`), /^error/m);
+  await team.run(await expectRefusals(team, ["web-c2", "web --step prod", "web"], /could not be fetched.*FetchFailed/));
+  await team.expect("1 1");
+});
+
+testIncident("a failed version is rolled back at once while its source is down", {
+  ...QUICK,
+  strategy: { onFailure: "Stop" },
+}, async (team, fleet) => {
+  await team.ship(version("2"));
+  await team.push(version("broken"));
+  await team.expectState(/^Failed/);
+  fleet.platform.sources.setDown!(true);
+  await team.push(version("3"));
+  await team.run("rollback web --wait");
+  await team.expect("2 2");
+});
+
+for (
+  const [title, spec] of Object.entries({
+    "names a source that does not exist": { source: { git: { repository: "aps" } } },
+    "has an expression that fails": { source: { git: { path: "${{ cluster.labels.none }}" } } },
+  })
+) {
+  testIncident(`a template that ${title} costs no version`, QUICK, async (team, fleet) => {
+    await team.ship(version("2"));
+    const body = { spec: { template: { spec } } };
+    await fleet.convoy.client.patch(RELEASE_SETS, { namespace, name: "web" }, { type: "merge", body });
+    await fleet.run(10);
+    await expectRefusals(team, ["web-c2", "web --step prod", "web"], /could not be (fetched or )?rendered/);
   });
 }
 

@@ -66,7 +66,7 @@ for (const [format, files] of Object.entries(FORMATS)) {
       await loseSources(fleet);
       assert.deepEqual((await fleet.getSet("web")).status!.steps!.map(({ state }) => state), ["Done", "Done"]);
       assert.doesNotMatch(await team.run("get releasesets"), /Failing/);
-      assert.match(await team.run("rollback web --step prod --dry-run"), /^\+ +- image: web:1/m);
+      assert.match(await team.rollBackAnyway("web --step prod", "--dry-run"), /^\+ +- image: web:1/m);
       assert.match(await fleet.output("status"), /1 ReleaseSet: web\n {2}Next: convoy status releaseset\/web/);
       assert.doesNotMatch(await fleet.output("status"), /GitRepositories|GitRepository web-apps-/);
       await team.follow("rollback");
@@ -137,15 +137,15 @@ testIncident("two rollbacks and their reversal outlast the retention limit", {
   await team.ship({ "web/app.yaml": `# A comment\n${version("2")["web/app.yaml"]}` });
   const third = await team.ship(version("3"));
   await loseSources(fleet);
-  await team.run(ROLLBACK);
+  await team.rollBackAnyway("web --step prod");
   await team.expect("3 2");
   await team.run("wait web-c2");
-  await team.run(ROLLBACK);
+  await team.rollBackAnyway("web --step prod");
   await team.expect("3 1");
   await team.run(`pin releaseset/web --step prod --revision ${third} --wait`);
   await team.expect("3 3");
   assert.equal((await getProd(fleet)).status!.history!.at(-1)!.action, "Upgrade");
-  await team.run("rollback web --wait");
+  await team.rollBackAnyway("web");
   await team.expect("2 1");
 });
 
@@ -160,7 +160,7 @@ testIncident("the last pass outlasts any number of failed revisions", {
   const { status } = await fleet.convoy.client.get<Release>(RELEASES, { namespace, name: "web-c1" });
   assert.ok(status!.renders!.length < 9, "the Renders of revisions that the set has dropped are deleted");
   await loseSources(fleet);
-  await team.run("rollback web --step staging --wait");
+  await team.rollBackAnyway("web --step staging");
   await team.expect("1 1");
 });
 
@@ -186,7 +186,7 @@ testIncident(
       await fleet.convoy.client.update(RELEASES, release, { subresource: "status" });
     });
     assert.match(await fleet.describe(RELEASES, "web-c2", "Applied"), /^Applied/);
-    await team.run(`${ROLLBACK} --override-freeze outage`);
+    await team.rollBackAnyway("web --step prod", "--wait --override-freeze outage");
     await team.expect("2 1");
   },
 );
@@ -217,7 +217,7 @@ testIncident("the return from a pin needs no source", {
   await team.run(`wait releaseset/web --revision ${await team.push(version("2"))}`);
   await team.run("pause cluster/c2 --freeze --for 2m --reason sale");
   await loseSources(fleet);
-  await team.run("rollback web --step prod");
+  await team.rollBackAnyway("web --step prod", "");
   await team.expect("1 2");
   await team.run("unpin releaseset/web");
   await team.expect("1 2", 30);

@@ -62,7 +62,7 @@ for (const [target, files, name] of [["web", child("web"), "web"], ["releaseset/
     );
     const broken = await fleet.commit({ "hub/apps.yaml": BROKEN });
     assert.match(await fleet.output(`wait ${target} --revision ${broken} --timeout 30`), /^error: .*RenderFailed/m);
-    assert.match(await fleet.output(`rollback ${target}`), /^error: .*parent could not render/m);
+    assert.match(await fleet.output(`rollback ${target}`), /^error: .*parent could not fetch or render/m);
     await fleet.run(10);
     assert.match(await fleet.read(name), /^2 /);
 

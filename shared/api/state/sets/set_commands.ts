@@ -51,14 +51,12 @@ export function suggestSetCommands(set: ReleaseSet, now: number, only?: number):
 /** No fix can arrive while the source fails. A rollback is not the first suggestion, because the version may be fine. */
 function suggestWithoutSource(set: ReleaseSet, now: number, only: number | undefined): SetCommand[] {
   const target = `releaseset/${set.metadata.name}`;
-  const rollbacks = listSteps(set).filter(({ step, trigger, ownClusters }) =>
-    step === (only ?? step) && trigger !== "Pin" && ownClusters !== 0 &&
-    typeof planRollback(set, step, now) !== "string"
-  ).map(({ step }) => ({
-    command: `convoy rollback ${target}${formatStepFlags(set, step)}`,
-    purpose: "if its version is bad, go back, which needs no source",
-  }));
-  return rollbacks.reverse();
+  return listSteps(set).flatMap(({ step, trigger, ownClusters }) => {
+    const rollback = step === (only ?? step) && trigger !== "Pin" && ownClusters !== 0 && planRollback(set, step, now);
+    if (typeof rollback !== "object") return [];
+    const command = `convoy rollback ${target}${formatStepFlags(set, step, rollback.revision)}`;
+    return { command, purpose: "if its version is bad, go back, which needs no source" };
+  }).reverse();
 }
 
 function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCommand[] {
@@ -131,7 +129,7 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
     case "Failed":
     case "ClustersLost":
       // Neither a rollback nor a skip helps a revision that cannot be rendered.
-      if (findStoppedChange(set, step)?.step === step) return [tree];
+      if (findStoppedChange(set, step, now)?.step === step) return [tree];
       return status.trigger === "Pin"
         ? [tree, ...rollBack, run("unpin", flag, "let a newer revision replace the one that has failed")]
         : [tree, ...rollBack.length > 0 || status.passed ? rollBack : [skip]];

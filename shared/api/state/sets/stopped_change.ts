@@ -6,16 +6,31 @@ import { parseStepFailureReason } from "../stored_text.ts";
 import { listSetRevisions } from "./archived_revisions.ts";
 import { listSteps } from "./promotion.ts";
 
+/**
+ * A rollout whose Pods never start fails only at its timeout, which a wait may not outlast. It counts as stalled after this
+ * time, in which an ordinary one has finished.
+ */
+const STALLED_MS = 120_000;
+
+/** The reasons of a Release, and those for which the set cannot build its spec. */
+const UNBUILT = [
+  ...UNRENDERED,
+  "ConfigMapIncomplete",
+  "InvalidItem",
+  "InvalidOverride",
+  "InvalidTemplate",
+  "SourceNotReady",
+];
+
 export interface StoppedChange {
-  /** `RollingOut` counts because a rollout whose Pods never start fails only at its timeout, which a wait may not outlast. */
-  cause: "Unrendered" | "Failed" | "Withdrawn" | "RollingOut";
+  cause: "Unrendered" | "Failed" | "Withdrawn" | "Stalled";
   revision: string;
   /** Where it has stopped. That is an earlier step, unless the cause is `Unrendered`. */
   step: number;
 }
 
 /** Ignores a revision that only waits, and a failure in a step that a later revision has passed since. */
-export function findStoppedChange(set: ReleaseSet, step: number): StoppedChange | undefined {
+export function findStoppedChange(set: ReleaseSet, step: number, now: number): StoppedChange | undefined {
   let passedSteps = 0;
   for (const revision of listSetRevisions(set).filter(({ discarded }) => !discarded)) {
     const own = findLastEntry(set, step, revision);
@@ -23,23 +38,24 @@ export function findStoppedChange(set: ReleaseSet, step: number): StoppedChange 
     if (own || revision.revision === listSteps(set)[step - 1]?.revision) return undefined;
     if (revision.passedSteps < passedSteps) continue;
     passedSteps = revision.passedSteps;
-    const cause = passedSteps + 1 < step && findCause(set, revision);
+    const cause = passedSteps + 1 < step && findCause(set, revision, now);
     if (cause) return { cause, revision: revision.revision, step: passedSteps + 1 };
   }
   return undefined;
 }
 
-/** Whether the entry is that of a promoted revision which a Release could not fetch or render. */
+/** Whether the entry is that of a promoted revision that could not be built, fetched or rendered. */
 export function isUnrenderedEntry({ trigger, result, message = "" }: SetHistoryEntry): boolean {
-  return trigger === "Promotion" && result === "Failed" && UNRENDERED.includes(parseStepFailureReason(message) ?? "");
+  return trigger === "Promotion" && result === "Failed" && UNBUILT.includes(parseStepFailureReason(message) ?? "");
 }
 
-function findCause(set: ReleaseSet, revision: SetRevisionStatus): StoppedChange["cause"] | undefined {
+function findCause(set: ReleaseSet, revision: SetRevisionStatus, now: number): StoppedChange["cause"] | undefined {
   const entry = findLastEntry(set, revision.passedSteps + 1, revision);
   if (entry?.result === "Failed") return isUnrenderedEntry(entry) ? "Unrendered" : "Failed";
   if (revision.withdrawn) return "Withdrawn";
   const status = listSteps(set)[revision.passedSteps];
-  return status?.revision === revision.revision && status.state === "Progressing" ? "RollingOut" : undefined;
+  const isRollingOut = entry && status?.revision === revision.revision && status.state === "Progressing";
+  return isRollingOut && now - Date.parse(entry.startedAt) >= STALLED_MS ? "Stalled" : undefined;
 }
 
 /** A revert repeats a revision, so earlier entries are those of another commit. */
