@@ -60,7 +60,7 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
   };
   const before = await load("base");
   const after = await load("merged");
-  const { lifted = [], isEmptied } = subject;
+  const { lifted = [], isEmptied, parentChange } = subject;
   const isAffected = !before || !after || lifted.length > 0 || subject.consequence !== undefined ||
     (await ctx.predictor.hasChangedInputs(before, after) ?? await mayEditSource(ctx, subject));
   const bypassesSet = live && listUnpinnedEdits({ before, after }).length > 0 && lifted.length === 0 &&
@@ -80,7 +80,14 @@ export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: 
     ...candidate,
     holds: holds.slice(bypassesSet ? subject.holds.length : 0),
     // A Release that the base commit has yet to create is still an installation.
-    change: { ...isAffected && !live ? { pending: before } : { before }, after, lifted, exclusion, isEmptied },
+    change: {
+      ...isAffected && !live ? { pending: before } : { before },
+      after,
+      lifted,
+      exclusion,
+      isEmptied,
+      parentChange,
+    },
     isAffected,
     isBehind: !live || (readsChangedRepository(ctx.change, live) && !hasBase),
   };

@@ -2,6 +2,7 @@
 import { formatOrigin, type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
+import { describeParentChange } from "../predict/converted.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { findChangedAccess, listInputEdits, listLiftedFreeze, readsChangedRepository } from "./inputs.ts";
 import { Memo } from "./memo.ts";
@@ -86,9 +87,11 @@ export class SubjectSelector {
     const remaining = origin ? listRemaining(view, key) : [];
     const isEmptied = remaining.some(({ spec }) => spec.convertedFrom?.parents?.includes(formatOrigin(origin!)));
     const isKept = !merged && base && (view.findEdit("Release", key)?.keepsObjects || isKeptByTool(base, remaining));
-    return this.#subjects.get(key, [...inputs, isKept, isEmptied], () => ({
+    const parentChange = live && base && merged && describeParentChange(base, merged, () => listRemaining(view, key));
+    return this.#subjects.get(key, [...inputs, isKept, isEmptied, parentChange], () => ({
       ...subject,
       isEmptied,
+      parentChange,
       ...isKept && { base: { ...base, spec: { ...base.spec, deletionPolicy: "Orphan" } } },
       edits,
       obstacle,
@@ -101,9 +104,9 @@ export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
 }
 
-/** Returns the Releases that the parent of a removed one has after the merge. */
-function listRemaining(view: PlanSides, removed: string): Release[] {
-  const parent = view.findEdit("Release", removed)?.owner;
+/** Returns the Releases that the parent of an edited or removed one has after the merge. */
+function listRemaining(view: PlanSides, edited: string): Release[] {
+  const parent = view.findEdit("Release", edited)?.owner;
   return [...view.objects<Release>("merged", "Release")].flatMap(([key, release]) =>
     (view.findEdit("Release", key)?.owner ?? getOwner(release)?.release) === parent ? release : []
   );

@@ -81,6 +81,8 @@ export interface Subject extends Record<PlanSide, Release | undefined> {
   consequence?: Consequence | undefined;
   /** See `ReleaseChange.isEmptied`. */
   isEmptied?: boolean | undefined;
+  /** See `ReleaseChange.parentChange`. */
+  parentChange?: string | undefined;
   /** Why it must not be rendered. */
   obstacle?: Gap | undefined;
 }

@@ -1,9 +1,9 @@
 /** What a plan reports about a root that follows another tool's repository, and about the Releases that it converts. @module */
 import { activeRender, type ConvertedFrom, formatOrigin, GROUP, type Release } from "../../../shared/api/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { describeNewSwitch, TOOL_NAMES } from "../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { describeNewSwitch, formatSecondParent, TOOL_NAMES } from "../../../shared/api/state/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import { isKeptByTool } from "../../../shared/release/changes/converted_children.ts";
 import type { Findings } from "./findings.ts";
 import type { PlanContext, Prediction } from "./types.ts";
 
@@ -28,15 +28,36 @@ export function reportToolInRemoval(findings: Findings, release: Release, releas
   }
 }
 
-/** Names the object that leaves its parent, as after a rename of that, if the tool then uninstalls the application. */
-export function describeParentChange(before: Release | undefined, after: Release): string | undefined {
-  const from = before?.spec.convertedFrom;
-  if (!from || !after.spec.observeOnly || before.spec.deletionPolicy === "Orphan") return undefined;
-  const { parents = [], keptWithout = [] } = from;
-  const index = parents.findIndex((parent, i) => parent !== after.spec.convertedFrom?.parents?.[i]);
-  const moved = parents[index - 1] ?? formatOrigin(from);
-  if (index < 0 || keptWithout.includes(moved) || isKeptByTool(before, [after])) return undefined;
-  return `${moved} leaves ${parents[index]}`;
+/**
+ * Names the object that leaves its parent, if the tool can then uninstall the application. A parent prunes what it has
+ * applied unless the new parent has already labeled it, and a deleted object passes the deletion on to what is below it.
+ * @param listRemaining returns the Releases that the root has after the merge
+ */
+export function describeParentChange(
+  before: Release,
+  after: Release,
+  listRemaining: () => readonly Release[],
+): string | undefined {
+  const [chain, next] = [listChain(before), listChain(after)];
+  if (!after.spec.observeOnly || before.spec.deletionPolicy === "Orphan" || equalJson(chain, next)) return undefined;
+  // A parent that still lists the application, such as a suspended one, does not prune it.
+  const { differences = [] } = after.spec.convertedFrom ?? {};
+  if (chain[1] && differences.some((text) => text.includes(formatSecondParent(chain[1]!)))) return undefined;
+  const chains = listRemaining().map(listChain);
+  const findChain = (key: string): string[] | undefined => chains.find((one) => one.includes(key));
+  const isDeleted = (key: string, i: number): boolean => {
+    if (before.spec.convertedFrom!.keptWithout?.includes(key)) return false;
+    const [parent, own] = [chain[i + 1], findChain(key)];
+    // If the parent is gone too, its own removal decides.
+    return parent === undefined ? !own : own?.[own.indexOf(key) + 1] !== parent && findChain(parent) !== undefined;
+  };
+  const index = chain.findIndex((key, i) => key !== next[i]);
+  return index > 0 && chain.some(isDeleted) ? `${chain[index - 1]} leaves ${chain[index]}` : undefined;
+}
+
+/** Lists the application and its parents, starting with the closest. */
+function listChain({ spec: { convertedFrom: from } }: Release): string[] {
+  return from ? [formatOrigin(from), ...from.parents ?? []] : [];
 }
 
 /** Says that the change restores a switched application whose switch no longer counts. */

@@ -22,13 +22,7 @@ import { getTarget, isDeletedOrRetired } from "../../../shared/release/common/mo
 import { type ClusterContext, listObserved, type Rollout } from "./cluster/cluster_context.ts";
 import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
 import { compareSides, listChangedSettings, toDiff } from "./diff.ts";
-import {
-  describeParentChange,
-  isPlaceholder,
-  reportDifferences,
-  reportLapsedSwitch,
-  reportToolInRemoval,
-} from "./converted.ts";
+import { isPlaceholder, reportDifferences, reportLapsedSwitch, reportToolInRemoval } from "./converted.ts";
 import { Findings } from "./findings.ts";
 import { isRemovedByTool, PlannedPeers } from "./planned_peers.ts";
 import { createOfflineTarget } from "./offline/offline_target.ts";
@@ -199,7 +193,7 @@ async function predictUpdate(
   const { namespace = "", name } = release.metadata;
   for (const doubt of sides.doubts) findings.addGap("Limitation", undefined, doubt);
   const isUnblocked = await reportLiftedHolds(ctx, change, sides.base, () => toHoldContext(ctx));
-  const parentChange = describeParentChange(change.before?.release, release);
+  const { parentChange } = change;
   prediction.isChanged ||= merged.isChanged || parentChange !== undefined;
   if (!prediction.isChanged) return;
   if (sides.encryptedFiles.size > 0 && deployed) {

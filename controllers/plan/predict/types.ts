@@ -43,6 +43,8 @@ export interface ReleaseChange {
   exclusion?: Exclusion | undefined;
   /** Set if the Release is removed, but its application stays as a parent without objects of its own. */
   isEmptied?: boolean | undefined;
+  /** Set if the other tool can uninstall the application because it, or an object above it, gets another parent. */
+  parentChange?: string | undefined;
 }
 
 /** Whether a Release may pass the check without a render. */

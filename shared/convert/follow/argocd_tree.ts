@@ -1,5 +1,6 @@
 /** Finds what Argo CD reaches from its first Applications and ApplicationSets. @module */
 import { posix } from "node:path";
+import { formatSecondParent } from "../../api/state/mod.ts";
 import { cloneJson, isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { tryDecodeText } from "../../base/text/mod.ts";
 import { isUnsafeEntry } from "../../render/artifact/mod.ts";
@@ -276,7 +277,7 @@ class TreeWalker {
       } else if (existing?.object.kind === "AppProject" && !existing.parent) Object.assign(existing, input);
       else if (existing && existing !== parent) {
         existing.notes.push(
-          `${parent ? getObjectKey(parent.object) : "the root"} has another copy, which is not converted`,
+          `${formatSecondParent(parent ? getObjectKey(parent.object) : "the root")}, and that copy is not converted`,
         );
       } else if (!existing && isReplaced(input.object)) {
         const isKept = Boolean(parent?.problem) && !input.object.spec;

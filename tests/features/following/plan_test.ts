@@ -106,6 +106,20 @@ testFollowing(
   },
 );
 
+testFollowing(
+  "a plan warns when an application leaves a parent that stays and prunes",
+  FLUX_REPOSITORY,
+  async (root) => {
+    await root.push({ "apps/cart.yaml": documents(kustomization("cart", { deletionPolicy: "Orphan" })) });
+    await deploy(root.fleet, "cart", "1");
+    const moved = await root.fleet.plan({ "cart/release.yaml": undefined, "pay/cart.yaml": fluxChart("cart", "1") });
+    assert.match(
+      formatPlanText(moved),
+      /ConfigMap default\/cart: HelmRelease default\/cart leaves Kustomization flux-system\/cart, and Flux can delete it/,
+    );
+  },
+);
+
 testFollowing("a cycle between switched applications fails a plan", FLUX_REPOSITORY, async (root) => {
   await root.push({ "cart/release.yaml": undefined, "pay/release.yaml": configMap("pay", {}, NS) });
   await root.recordSwitched("Kustomization flux-system/cart", "Kustomization flux-system/pay");

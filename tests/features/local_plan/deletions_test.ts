@@ -4,6 +4,7 @@ import { formatPlanText } from "../../../shared/api/plan/mod.ts";
 import {
   ARGO_INPUT,
   argoApplication,
+  deployment,
   type Files,
   FLUX_INPUT,
   fluxKustomization,
@@ -33,6 +34,49 @@ const NESTED = { ...CHART, [APPS]: fluxKustomization("all", "all"), "all/web.yam
 const ARGO = { ...ARGO_INPUT, "cart/claims.yaml": CLAIMS };
 const LOOSE = { "cart.yaml": argoApplication("cart", "cart"), "cart/claims.yaml": CLAIMS };
 const NO_PRUNING = { prune: false };
+const EMPTY = "resources: []\n";
+
+/** The Kustomizations `old` and `new` each have an application. `old` also has `moving`, which {@link move} moves. */
+function fluxParents(moving: string, spec: object = {}, files: Files = {}): Files {
+  return {
+    ...CHART,
+    ...PLAIN,
+    [APPS]: `${fluxKustomization("old", "old", spec)}---\n${fluxKustomization("new", "new")}`,
+    "old/moving.yaml": moving,
+    "old/stays.yaml": fluxKustomization("one", "one"),
+    "new/stays.yaml": fluxKustomization("two", "two"),
+    "one/deployment.yaml": deployment("one", "one:1.0"),
+    "two/deployment.yaml": deployment("two", "two:1.0"),
+    ...files,
+  };
+}
+
+/** Like {@link fluxParents}, for Applications that nothing else applies. */
+function argoParents(moving: string, spec: object = {}): Files {
+  const destination = { server: "https://kubernetes.default.svc", namespace: "argocd" };
+  return {
+    ...fluxParents(moving),
+    [APPS]: argoApplication("old", "old", { destination, ...spec }),
+    "new.yaml": argoApplication("new", "new", { destination }),
+    "old/stays.yaml": argoApplication("one", "one"),
+    "new/stays.yaml": argoApplication("two", "two"),
+  };
+}
+
+function move(moving: string, files: Files = {}): Files {
+  return { "old/moving.yaml": null, "new/moving.yaml": moving, ...files };
+}
+
+const DB = PLAIN[APPS];
+const WEB = FLUX_INPUT["apps/web/release.yaml"]!;
+const WEB_PARENT = FLUX_INPUT[APPS]!;
+const APPLICATION = argoApplication("db", "db");
+const annotate = (text: string, annotation: string): string =>
+  text.replace("metadata:\n", `metadata:\n  annotations: {${annotation}}\n`);
+const KEPT_DB = annotate(DB, "kustomize.toolkit.fluxcd.io/prune: disabled");
+const ORPHANING_DB = fluxKustomization("db", "db", NO_PRUNING);
+const KEPT_APPLICATION = annotate(APPLICATION, "argocd.argoproj.io/sync-options: Prune=false");
+const ORPHANING_APPLICATION = APPLICATION.replace("resources-", "other-");
 
 /** `kept` names the claims that are not deleted. */
 const CASES: Record<string, [files: Files, change: Files, kept: string[] | "all"]> = {
@@ -60,6 +104,63 @@ const CASES: Record<string, [files: Files, change: Files, kept: string[] | "all"
     { [APPS]: fluxKustomization("every", "all") },
     "all",
   ],
+  "a moved Kustomization": [fluxParents(DB), move(DB), ["flux"]],
+  "a moved HelmRelease": [fluxParents(WEB), move(WEB), ["helm"]],
+  "the moved parent of a HelmRelease": [fluxParents(WEB_PARENT), move(WEB_PARENT), ["helm"]],
+  "a move from a parent that prunes and orphans": [fluxParents(DB, { deletionPolicy: "Orphan" }), move(DB), ["flux"]],
+  "a move of the last child of a parent that orphans": [
+    fluxParents(DB, { deletionPolicy: "Orphan" }, { "old/stays.yaml": "" }),
+    move(DB, { "old/kustomization.yaml": EMPTY }),
+    ["flux"],
+  ],
+  "a move from a parent whose own parent orphans and is renamed": [
+    fluxParents(DB, {}, {
+      [APPS]: fluxKustomization("all", "all", { deletionPolicy: "Orphan" }),
+      "all/parents.yaml": fluxParents(DB)[APPS]!,
+    }),
+    move(DB, { [APPS]: fluxKustomization("every", "all") }),
+    ["flux"],
+  ],
+  "a move from a parent that does not prune": [fluxParents(DB, NO_PRUNING), move(DB), "all"],
+  "a move from a suspended parent": [fluxParents(DB, { suspend: true }), move(DB), "all"],
+  "a move from a removed parent that orphans": [
+    fluxParents(DB, { deletionPolicy: "Orphan" }),
+    move(DB, { [APPS]: fluxKustomization("new", "new") }),
+    "all",
+  ],
+  "a moved Kustomization with a keep marker": [fluxParents(KEPT_DB), move(KEPT_DB), "all"],
+  "a moved Kustomization without pruning": [fluxParents(ORPHANING_DB), move(ORPHANING_DB), "all"],
+  "a Kustomization that a second parent applies": [fluxParents(DB), { "new/moving.yaml": DB }, "all"],
+  "an Application that a second parent applies": [
+    {
+      ...argoParents(APPLICATION),
+      [APPS]: `${argoParents("")["new.yaml"]}---\n${argoParents("")[APPS]}`,
+      "new.yaml": "",
+    },
+    { "new/moving.yaml": APPLICATION },
+    "all",
+  ],
+  "a moved Application": [argoParents(APPLICATION), move(APPLICATION), ["delete", "helm"]],
+  "a move of the last Application of a parent": [
+    { ...argoParents(APPLICATION), "old/stays.yaml": "" },
+    move(APPLICATION),
+    "all",
+  ],
+  "a move of the last Application of a parent that allows that": [
+    {
+      ...argoParents(APPLICATION, { syncPolicy: { automated: { prune: true, allowEmpty: true } } }),
+      "old/stays.yaml": "",
+    },
+    move(APPLICATION),
+    ["delete", "helm"],
+  ],
+  "a move from an Application that does not prune": [
+    argoParents(APPLICATION, { syncPolicy: { automated: {} } }),
+    move(APPLICATION),
+    "all",
+  ],
+  "a moved Application with Prune=false": [argoParents(KEPT_APPLICATION), move(KEPT_APPLICATION), "all"],
+  "a moved Application without a finalizer": [argoParents(ORPHANING_APPLICATION), move(ORPHANING_APPLICATION), "all"],
   "objects that leave an Application": [ARGO, { "cart/claims.yaml": null }, ["prune"]],
   "a renamed Application": [ARGO, { "root/cart.yaml": argoApplication("shop", "cart") }, ["delete", "helm"]],
   "the last objects of a parent without a finalizer": [
