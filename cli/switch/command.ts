@@ -20,7 +20,7 @@ import type { RunOptions } from "./attempt.ts";
 import { catchUp } from "./catch_up.ts";
 import { formatPlan, formatRootPlan, toReport } from "./format_plan.ts";
 import { type Action, createSwitchPlan, type Plan, Planner } from "./plan.ts";
-import { listReadOnlyBlockers } from "./read_only.ts";
+import { awaitFirstComparisons, listReadOnlyBlockers } from "./read_only.ts";
 import { createRootPlan, type RootPlan } from "./root_plan.ts";
 import { runRootPlan } from "./run_root_plan.ts";
 import { runPlan } from "./run_plan.ts";
@@ -95,6 +95,7 @@ async function runSwitch(args: string[], options: Options, io: CommandIo): Promi
       ? []
       : await listReadOnlyBlockers(api.client, await readReleases(api, selection), options);
     if (blockers.length > 0) throw new Error(`Cannot switch: ${blockers.join(" ")}`);
+    if (action !== "Back") await awaitFirstComparisons(api, await readReleases(api, selection), timeoutMs);
     if (!options.dryRun && action !== "Back") {
       await catchUp(api, await readReleases(api, selection), { timeoutMs, report: io.printError });
     }

@@ -1,8 +1,23 @@
-/** Refuses a switch on a Cluster that Convoy cannot change. @module */
-import { type Cluster, CLUSTERS, getClusterRef, type Release } from "../../shared/api/mod.ts";
-import { formatGrantCommand, isReadOnly } from "../../shared/api/state/mod.ts";
+/** Refuses a switch on a Cluster that Convoy cannot change, and waits for the comparisons after it gets write access. @module */
+import { type Cluster, clusterKey, CLUSTERS, getClusterRef, type Release } from "../../shared/api/mod.ts";
+import {
+  classifyApplication,
+  comparesSource,
+  formatGrantCommand,
+  isReadOnly,
+  readReleaseState,
+  SECRET_UNREADABLE,
+} from "../../shared/api/state/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
+import { mapLimit } from "../../shared/base/runtime/mod.ts";
 import { ignoreReasons, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import type { ApiConnection } from "../common/connect.ts";
+import { listChildren } from "../follow/outcome.ts";
+import { poll, rereadRelease } from "../wait/poll.ts";
 import type { SiteOptions } from "./sites.ts";
+
+/** The remaining applications are taken as they are when none has been compared for this long. */
+const STALLED_MS = 15_000;
 
 /** Returns one blocker for each read-only Cluster that the switch writes to. For a root, that is the tool's Cluster. */
 export async function listReadOnlyBlockers(
@@ -27,4 +42,33 @@ export async function listReadOnlyBlockers(
     );
   }
   return blockers;
+}
+
+/** Waits for the applications that have no comparison yet, as after their Cluster has got write access. */
+export async function awaitFirstComparisons(
+  api: ApiConnection,
+  selected: readonly Release[],
+  timeoutMs: number,
+): Promise<void> {
+  const { client, clock } = api;
+  const blockers = new Map<string, Promise<string[]>>();
+  async function isDue(release: Release): Promise<boolean> {
+    const state = readReleaseState(release);
+    const { comparison, obstacle } = classifyApplication(state);
+    if (obstacle?.reason !== SECRET_UNREADABLE) return comparesSource(state) && comparison === "Pending";
+    const list = (): Promise<string[]> => listReadOnlyBlockers(client, [release], {});
+    return (await blockers.getOrInsertComputed(clusterKey(release), list)).length === 0;
+  }
+  let last = { count: Infinity, at: 0 };
+  await poll<true>(async (signal) => {
+    const releases = await mapLimit(
+      selected,
+      async (one) =>
+        one.spec.render.convert ? (await listChildren(api, one)).releases : [await rereadRelease(client, one, signal)],
+    );
+    const count = (await mapLimit(releases.flat(), isDue)).filter(Boolean).length;
+    if (count < last.count) last = { count, at: clock.monotonic() };
+    const isDone = count === 0 || clock.monotonic() - last.at >= STALLED_MS;
+    return isDone ? { done: true } : { pending: `${formatCount(count, "application")} left` };
+  }, { clock, timeoutMs, timeoutMessage: "The applications were not compared with their clusters" });
 }

@@ -12,7 +12,13 @@ import {
   RESTORE_CONFIRMED,
   RESTORED,
 } from "../../../shared/api/mod.ts";
-import { describeNotReady, describeRepair, isCurrent, readReleaseState } from "../../../shared/api/state/mod.ts";
+import {
+  describeNotReady,
+  describeRepair,
+  isCurrent,
+  isReadOnly,
+  readReleaseState,
+} from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { type Enqueue, findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, hookId } from "../../../shared/status/inventory/mod.ts";
@@ -149,7 +155,7 @@ function entryKey({ name, reference }: { name: string; reference: string }): str
 }
 
 export function clusterChanged(old: Cluster, cluster: Cluster): boolean {
-  return old.metadata.generation !== cluster.metadata.generation ||
+  return old.metadata.generation !== cluster.metadata.generation || isReadOnly(old) !== isReadOnly(cluster) ||
     hasChanged(
       old,
       cluster,

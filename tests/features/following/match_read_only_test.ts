@@ -1,12 +1,12 @@
 /** Without dry runs, the comparison is an estimate. It knows the schemas of custom kinds, and ends with write access. */
 import assert from "node:assert/strict";
-import { CLUSTERS, GIT_REPOSITORIES, RELEASES } from "../../../shared/api/mod.ts";
+import { CLUSTERS, GIT_REPOSITORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { READ_ONLY } from "../../../shared/api/state/mod.ts";
 import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";
 import { failure, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Tamper } from "../../harness/full_installation.ts";
 import { patch } from "../../harness/platform/patch.ts";
-import { startFleet } from "../../harness/simulated_fleet.ts";
+import { type SimulatedFleet, startFleet } from "../../harness/simulated_fleet.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, targetResource } from "../../harness/system.ts";
 import { DeployedByTool } from "../../support/following/deployed_by_tool.ts";
 import { FLUX_REPOSITORY, fluxChart } from "../../support/following/repositories.ts";
@@ -196,6 +196,12 @@ async function followWithoutPatch(stack: AsyncDisposableStack): Promise<{ argo: 
   return { argo, grant: () => void (isDenied = false) };
 }
 
+/** Marks the Cluster as `convoy cluster add` does. Null stands for write access. */
+async function annotate(fleet: SimulatedFleet, context: string | null): Promise<void> {
+  const body = { metadata: { annotations: { [READ_ONLY]: context } } };
+  await fleet.convoy.client.patch(CLUSTERS, { namespace: "default", name: "c1" }, { type: "merge", body });
+}
+
 Deno.test("a switch is possible as soon as the credentials may patch", async () => {
   await using stack = new AsyncDisposableStack();
   const { argo, grant } = await followWithoutPatch(stack);
@@ -204,16 +210,51 @@ Deno.test("a switch is possible as soon as the credentials may patch", async () 
   assert.match(await argo.run("switch cart.c1 --yes"), /switched from Argo CD/);
 });
 
+Deno.test("a switch right after the grant of write access includes an application that needs a Secret", async () => {
+  await using stack = new AsyncDisposableStack();
+  let isDenied = true;
+  const tamper: Tamper = (transport) => ({
+    ...transport,
+    request: (request) =>
+      isDenied && request.path.includes("/secrets/login")
+        ? Promise.reject(failure(403, "Forbidden", 'cannot get resource "secrets" in API group ""'))
+        : transport.request(request),
+  });
+  const fleet = await startFleet(stack, ["c1"], { tamper });
+  await annotate(fleet, "c1");
+  const files = app("cart", "1", { ignoreDifferences: [{ kind: "Secret", jsonPointers: ["/data"] }] });
+  await fleet.commit({
+    ...files,
+    "cart/1/Chart.yaml": "{apiVersion: v2, name: cart, version: 1.0.0}",
+    "cart/1/templates/map.yaml": files["cart/1/map.yaml"],
+    "cart/1/templates/login.yaml":
+      '{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {key: "{{ randAlphaNum 16 }}"}}',
+  });
+  await fleet.apply(GIT_REPOSITORIES, "apps", { spec: fleet.platform.sources.specs.git });
+  const argo = new SimulatedParents(fleet, files);
+  const metadata = { namespace: "default", name: "login" };
+  await argo.cluster.create(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, data: { key: btoa("hunter22") } });
+  await argo.start(IGNORES_STOP);
+  await fleet.until(() => fleet.describe(RELEASES, "cart.c1", "Applied"), /^SecretUnreadable/);
+  isDenied = false;
+  await annotate(fleet, null);
+  const { clock } = fleet.platform;
+  const grantedAt = clock.now();
+  assert.match(await argo.run("switch c1 --dry-run"), /Switch from Argo CD to Convoy[^]*cart/);
+  assert.ok(clock.now() - grantedAt < 10_000, "it does not wait for the next poll");
+  assert.doesNotMatch(await argo.run("switch c1 --yes"), /read-only|Skipped/);
+  assert.equal((await argo.listWriters())["cart"], "Convoy");
+});
+
 Deno.test("dry runs replace the estimates when a Cluster ceases to be read-only", async () => {
   await using stack = new AsyncDisposableStack();
   const { argo: { fleet }, grant } = await followWithoutPatch(stack);
-  const annotate = async (value: string | null): Promise<string> => {
-    const body = { metadata: { annotations: { [READ_ONLY]: value } } };
-    await fleet.convoy.client.patch(CLUSTERS, { namespace: "default", name: "c1" }, { type: "merge", body });
+  const compare = async (value: string | null): Promise<string> => {
+    await annotate(fleet, value);
     await fleet.run(5);
     return await fleet.describe(RELEASES, "cart.c1", "InSync");
   };
-  assert.match(await annotate("c1"), /Estimated/);
+  assert.match(await compare("c1"), /Estimated/);
   grant();
-  assert.equal(await annotate(null), "InSync: 1 object matches the render");
+  assert.equal(await compare(null), "InSync: 1 object matches the render");
 });
