@@ -39,6 +39,7 @@ import {
   formatState,
   formatVersionChange,
   listConditions,
+  readApplicationName,
   readChart,
   readImages,
   readLastChange,
@@ -139,6 +140,15 @@ const releaseFindings: PrinterColumn = {
   isHidden: true,
 };
 
+const releaseTitle: PrinterColumn = {
+  ...computedColumn(
+    "Title",
+    "The name of a converted Release in Argo CD or Flux. It is internal.",
+    readApplicationName,
+  ),
+  isHidden: true,
+};
+
 const registryColumns = sourceColumns.filter((c) => c.name !== "Revision");
 
 const entries: KindEntry[] = [
@@ -187,6 +197,7 @@ const entries: KindEntry[] = [
       computedColumn("Author", "Who made that change.", (release) => readLastChange(release)?.author),
       computedColumn("Subject", "Its commit's subject, or its trigger.", (release) => readLastChange(release)?.subject),
       releaseMessage,
+      releaseTitle,
       releaseFindings,
     ],
   },

@@ -83,7 +83,7 @@ export function formatCommitReport(report: CommitReport, flag: NamespaceFlag): s
 }
 
 function formatApplication(
-  { namespace, name, state, message, next, undo, clusters }: CommitApplication,
+  { namespace, name, title, state, message, next, undo, clusters }: CommitApplication,
   flag: NamespaceFlag,
 ): string {
   const places = clusters.map((
@@ -100,7 +100,8 @@ function formatApplication(
   const commands = Object.entries({ Next: next, Undo: undo }).flatMap(([title, one]) =>
     one ? listStepRows({ ...one, command: one.command + flag(one.namespace ?? namespace) }, `  ${title}: `) : []
   );
-  return [[[`${flag(namespace) && `${namespace}/`}${name}: ${state}`]], places, [[`  ${message}`]], commands].map(
+  const subject = !flag(namespace) ? title ?? name : title ? `${title} (${namespace})` : `${namespace}/${name}`;
+  return [[[`${subject}: ${state}`]], places, [[`  ${message}`]], commands].map(
     formatRows,
   ).filter(Boolean).join("\n");
 }

@@ -15,7 +15,7 @@ interface ProblemGroup extends Pick<Problem, "summary" | "origin" | "note" | "is
   objects: Omit<ProblemObject, "kind">[];
   /** The Releases and ReleaseSets that wait for a Release because of this problem. */
   waiting?: string[];
-  /** The objects that the problem of a Cluster or a source affects. */
+  /** The objects that the problem of a Cluster or a source affects, or those in `waiting` if one has a title. */
   affected?: ProblemObject[];
   /** The command that the report suggests as the next step, for the first entry of `objects`. */
   next: string;
@@ -54,7 +54,8 @@ function toGroup(problem: Problem, flag: NamespaceFlag): ProblemGroup {
     ...origin && { origin },
     ...note && { note },
     ...kind === "Release" && affected.length > 0 && { waiting: affected.map(({ name }) => name) },
-    ...countAffected(problem) && { affected: affected.map((one) => ({ kind: one.kind, ...toKey(one) })) },
+    ...(countAffected(problem) || affected.some(({ title }) => title)) &&
+      { affected: affected.map((one) => ({ kind: one.kind, ...toKey(one) })) },
     ...isEffect && { isEffect },
     objects: objects.map(toKey),
     next: problem.next + flag(problem.nextNamespace ?? objects[0]!.namespace),
@@ -164,8 +165,10 @@ function formatGroup(
     message.replace(/\s+/g, " "),
     ...origin ? [origin] : [],
     ...note ? [note] : [],
-    ...waiting ? [`Waiting for it: ${formatNames(waiting, maxNames)}`] : [],
-    ...affected.length > 0
+    ...waiting
+      ? [`Waiting for it: ${formatNames(affected.length > 0 ? affected.map(toName) : waiting, maxNames)}`]
+      : [],
+    ...affected.length > 0 && countAffected({ kind, affected })
       ? [`It affects ${countAffected({ kind, affected })}: ${formatNames(affected.map(toName), maxNames)}`]
       : [],
     `Next: ${next}`,

@@ -33,8 +33,7 @@ export function summarizeRows(
 ): CommitSummary {
   const total = formatCount(count, "Release");
   const select = (effect: Commit["state"]): CommitRow[] => rows.filter(({ state }) => EFFECTS[state].status === effect);
-  const format = (list: CommitRow[]): string =>
-    formatNames(list.map(({ application }) => application.split("/")[1]!).sort());
+  const format = (list: CommitRow[]): string => formatNames(list.map(nameRow).sort());
   // An outage after a successful rollout is not the commit's result.
   const failures = select("Failure").filter(({ state }) => state !== "Degraded" || before !== "Success");
   const failed = failures.filter(({ relation, state }) => relation === "Root" && state !== "Stopped");
@@ -106,11 +105,15 @@ export function summarizeRows(
   return { state: "Pending", description: relation === "Root" ? `Rolling out to ${total}` : WAITS[relation] };
 }
 
+function nameRow({ title, application }: CommitRow): string {
+  return title ?? application.split("/")[1]!;
+}
+
 /** Appends as much of the first cause as fits. */
 function addCause(description: string, failed: readonly CommitRow[]): string {
   const [row] = failed.filter(({ cause }) => cause).sort((a, b) => a.application.localeCompare(b.application, "en"));
   if (!row) return description;
-  const subject = failed.length > 1 ? `${row.application.split("/")[1]}: ` : "";
+  const subject = failed.length > 1 ? `${nameRow(row)}: ` : "";
   // The limit counts the bytes of the encoded text.
   for (let max = MAX_DESCRIPTION; max >= MIN_CAUSE_LENGTH; max -= 2) {
     const text = `${description}. ${subject}${shortenCause(row.cause!, max)}`;

@@ -6,6 +6,7 @@ import {
   isObservedApplication,
   mayBeRepaired,
   readDeployer,
+  readPlacedName,
   readSelectedProgress,
   TOOL_NAMES,
 } from "../api/state/mod.ts";
@@ -108,10 +109,12 @@ export async function readCommit(scope: CommitScope, query: CommitQuery): Promis
     if (!hasPassedStep(scope, application)) result = awaitPods(scope, application, result);
     const isParent = !isSet(application) && application.spec.hub !== undefined;
     const tool = isSet(application) ? undefined : findDeployingTool(application);
+    const placedName = readPlacedName(application);
     rows.push({
       ...result,
       ...tool && { deployedBy: TOOL_NAMES[tool] },
       ...tool && readDeployer(application as Release).type === "Unknown" && { isDeployerUnknown: true },
+      ...placedName && { title: placedName },
       application: title,
       relation,
       isParent,

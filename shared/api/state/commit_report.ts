@@ -65,6 +65,8 @@ export interface CommitApplication {
   kind: "Release" | "ReleaseSet";
   namespace: string;
   name: string;
+  /** The name of a converted Release in its tool, with its Cluster. */
+  title?: string | undefined;
   state: Exclude<Placement, "Stopped"> | "Superseded" | "Removed";
   /** What the commit waits for, or why it has failed. */
   message: string;
@@ -95,6 +97,8 @@ export interface MergeInfo {
 export interface OtherBranch extends MergeInfo {
   /** The first ten of `count` applications. */
   names: string[];
+  /** The {@link CommitApplication.title} of those that have one, by name. */
+  titles?: Record<string, string> | undefined;
   count: number;
 }
 
@@ -113,8 +117,9 @@ export interface CommitAnswer {
   branches?: KnownBranch[];
 }
 
-export function describeOtherBranch({ branch, names, count, commit }: OtherBranch): string {
-  const subject = `Branch ${branch} (${formatNames(names, 3, count)})`;
+export function describeOtherBranch({ branch, names, titles = {}, count, commit }: OtherBranch): string {
+  const shown = names.map((name) => Object.hasOwn(titles, name) ? titles[name]! : name);
+  const subject = `Branch ${branch} (${formatNames(shown, 3, count)})`;
   return commit
     ? `${subject} got it with ${describeCommit(commit)}.`
     : `${subject} does not have it: Convoy has recorded no merge that includes it.`;

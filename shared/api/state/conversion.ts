@@ -1,6 +1,6 @@
 /** Presents where a converted Release comes from, and its last change. @module */
 import type { ConvertedFrom } from "../kinds/release_conversion.ts";
-import type { Release } from "../kinds/types.ts";
+import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { OWNER_LABEL, RELEASE_SET } from "../metadata_keys.ts";
 
 export const TOOL_NAMES: Record<ConvertedFrom["tool"], string> = { ArgoCD: "Argo CD", Flux: "Flux" };
@@ -34,6 +34,17 @@ export function readApplicationName({ metadata, spec }: Pick<Release, "metadata"
   if (from.kind !== "Application") return formatOrigin(from);
   const { namespace, name } = from;
   return spec.render.argocd?.application === `${namespace}_${name}` ? `${namespace}/${name}` : name;
+}
+
+/** Adds the Cluster to a result of {@link readApplicationName}, because several clusters can have that application. */
+export function formatPlacedName(title: string | undefined, cluster: string | undefined): string | undefined {
+  return title && `${title} on ${cluster}`;
+}
+
+/** Returns a text such as `shop.web on prod` for a converted Release, and undefined for any other application. */
+export function readPlacedName(application: Release | ReleaseSet | undefined): string | undefined {
+  if (!application || !("cluster" in application.spec)) return undefined;
+  return formatPlacedName(readApplicationName(application as Release), (application as Release).spec.cluster.name);
 }
 
 /** Returns a distinct name for each Release of a root, by the Release's name. Only an ambiguous one is extended. */

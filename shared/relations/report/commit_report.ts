@@ -23,6 +23,7 @@ import {
   NO_DEPLOYER,
   type Placement,
   planRollback,
+  readPlacedName,
   readReleaseState,
   readSetHeadline,
   shortenCause,
@@ -116,7 +117,8 @@ export async function readCommitReport(client: KubeClient, query: ReportQuery): 
       scopes.set(new CommitScope(view, await addLaterCommits(view, branch), commit.sha, query.clock.now()), own);
     }
     for (const one of await listApplications(scopes)) {
-      found.getOrInsert([one.kind, one.namespace, one.name].join(), one);
+      const title = readPlacedName(findApplication(view, one));
+      found.getOrInsert([one.kind, one.namespace, one.name].join(), { ...one, ...title && { title } });
     }
   }
   const applications = [...found.values()].sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state)).slice(

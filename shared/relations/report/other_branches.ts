@@ -1,6 +1,6 @@
 /** A commit has results only on its own branch. This finds the commit to use on the others, and what is known of each. @module */
 import { GIT_REPOSITORIES, type GitRepository, isHash, isSameRemote } from "../../api/mod.ts";
-import type { KnownBranch, MergeInfo, OtherBranch } from "../../api/state/mod.ts";
+import { type KnownBranch, type MergeInfo, type OtherBranch, readPlacedName } from "../../api/state/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import { digestFollowedRef } from "../../hub/source_use/mod.ts";
 import { type Branch, loadBranch } from "../../hub/unaffected/mod.ts";
@@ -55,7 +55,10 @@ export async function listOtherBranches(
     const changes = new Changes(view, branch);
     for (const application of applications.filter((one) => source.touches(age, changes.listPaths(one)))) {
       const other = others.getOrInsert(`${merge.branch} ${merge.commit?.sha}`, { ...merge, names: [], count: 0 });
-      if (other.count++ < MAX_NAMES) other.names.push(application.metadata.name);
+      if (other.count++ >= MAX_NAMES) continue;
+      other.names.push(application.metadata.name);
+      const title = readPlacedName(application);
+      if (title) other.titles = { ...other.titles, [application.metadata.name]: title };
     }
   }
   return others.values().take(MAX_BRANCHES).toArray();

@@ -56,6 +56,8 @@ export interface CommitResult {
 export interface CommitRow extends CommitResult {
   /** As in `Release default/web`. For a supplier, it is the reader that lacks the values. */
   application: string;
+  /** The name of a converted Release in its tool, with its Cluster. */
+  title?: string | undefined;
   /** A `Manager` is a parent that is not among the roots, and may add or change some. */
   relation: "Root" | "Descendant" | "Manager" | "Supplier";
   isParent?: boolean;

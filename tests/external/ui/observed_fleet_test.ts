@@ -71,7 +71,10 @@ Deno.test("the Fleet page shows observed applications under their own names", (t
       assert.match(await row("collections").innerText(), /Raise the memory limit\s+.* ago by Kim/);
       const name = row(LONG_NAME).locator("th a");
       assert.ok(await name.evaluate((link) => link.scrollWidth <= link.clientWidth), "the name is cut");
-      assert.equal(await page.locator(".causes li").count(), 2);
+      assert.deepEqual((await page.locator(".causes li .subject").allInnerTexts()).sort(), [
+        "HelmRelease apps/publisher on prod",
+        "HelmRelease apps/search-api on prod",
+      ]);
       await checkAccessibility(page, "fleet-observed");
     });
 

@@ -42,11 +42,11 @@ testObserved("a GitRepository that is behind another of its branch changes no re
   const read = async (): Promise<string[]> => {
     const results: string[] = [];
     for (const commit of [added, good, broken]) {
-      results.push((await shop.run(`status --revision ${commit}`)).match(/^\S+: \w+$/gm)!.sort().join());
+      results.push((await shop.run(`status --revision ${commit}`)).match(/^\S.*: \w+$/gm)!.sort().join());
     }
     return results;
   };
-  const expected = ["a: Deployed", "db.prod: Observed,plain: Deployed", "web.prod: Failed"];
+  const expected = ["a: Deployed", "db on c1: Observed,plain: Deployed", "web on c1: Failed"];
   assert.deepEqual(await read(), expected);
   await shop.push(notes("1"));
   assert.deepEqual(await read(), expected);
@@ -89,22 +89,22 @@ testObserved("an application whose manifest the cluster rejects is failing", {},
   const cause = `Service default/web: .*98980.*\\s+.*rejected it since ${port!.slice(0, 7)}`;
   assert.match(await shop.run("status web"), new RegExp(`^State: +Failing.*\\nCause: +${cause}`, "m"));
   assert.match(await shop.run("status"), new RegExp(cause));
-  assert.match(await shop.run(`status --revision ${port}`), new RegExp(`^web.prod: Failed\\n.*\\n +${cause}`, "m"));
-  assert.match(await shop.run(`status --revision ${later}`), new RegExp(`^web.prod: Observed\\n.*\\n +${cause}`, "m"));
+  assert.match(await shop.run(`status --revision ${port}`), new RegExp(`^web on c1: Failed\\n.*\\n +${cause}`, "m"));
+  assert.match(await shop.run(`status --revision ${later}`), new RegExp(`^web on c1: Observed\\n.*\\n +${cause}`, "m"));
   assert.match(
     await shop.run(`status --revision ${immutable}`),
-    /^db.prod: Failed\n.*\n.*default\/fixed: .*immutable/m,
+    /^db on c1: Failed\n.*\n.*default\/fixed: .*immutable/m,
   );
 
   await deploy(fleet, "web", "2");
   await shop.push({ "web/service.yaml": objects[0] });
   assert.match(await shop.run("status web"), /^State: +Ready/m);
-  assert.match(await shop.run(`status --revision ${port}`), /^web.prod: Failed\n.*\n +The cluster rejected .*later/m);
+  assert.match(await shop.run(`status --revision ${port}`), /^web on c1: Failed\n.*\n +The cluster rejected .*later/m);
   const replaced = await shop.run(`status --revision ${later}`);
-  assert.match(replaced, /^web.prod: Observed\n.*\n +.*A later commit has changed/m);
+  assert.match(replaced, /^web on c1: Observed\n.*\n +.*A later commit has changed/m);
   await shop.expectStatus(port, "success");
   const [added] = await shop.push({ "web/other.yaml": service("other", 98981) });
-  assert.match(await shop.run(`status --revision ${added}`), /^web.prod: Failed\n.*\n.*default\/other: .*98981/m);
+  assert.match(await shop.run(`status --revision ${added}`), /^web on c1: Failed\n.*\n.*default\/other: .*98981/m);
 });
 
 testFollowing("a root names a rejection, and an application that a commit removes", ARGO_REPOSITORY, async (root) => {

@@ -11,21 +11,21 @@ testObserved("only the commit that breaks an observed application fails", {}, as
   const report = await shop.run(`status --revision ${good}`);
   assert.match(
     report,
-    /^web.prod: Observed\n +c1 +observed, not deployed by Convoy\n +It is unknown whether Argo CD deploys .* differ/m,
+    /^web on c1: Observed\n +c1 +observed, not deployed by Convoy\n +It is unknown whether Argo CD deploys .* differ/m,
   );
 
   const [before, broken, other] = await shop.push(notes("1"), { "web/app.yaml": BROKEN }, content("db", "2"));
   await shop.expectStatus(before, "success: Changes no application");
-  await shop.expectStatus(broken, "failure: 1 of 1 Release failed: web.prod. .*app.yaml");
+  await shop.expectStatus(broken, "failure: 1 of 1 Release failed: web on c1. .*app.yaml");
   await shop.expectStatus(other, RENDERED);
   assert.match(await fleet.output(`wait root --revision ${broken}`), /^error: .*web.prod could not render .*app.yaml/m);
   assert.match(await shop.run(`wait root --revision ${other}`), /warning: Release default\/web.prod is failing/);
   assert.match(await shop.run("wait root"), /warning: Release default\/web.prod is not rendered/);
-  assert.match(await shop.run(`status web --revision ${broken}`), /^web.prod: Failed/m);
+  assert.match(await shop.run(`status web --revision ${broken}`), /^web on c1: Failed/m);
   assert.match(await shop.run("status web"), new RegExp(`cannot be rendered since ${broken!.slice(0, 7)}`));
 
   const [later] = await shop.push({ "web/more.yaml": "" });
-  await shop.expectStatus(later, "success: Left to Argo CD to deploy. Not rendered for web.prod");
+  await shop.expectStatus(later, "success: Left to Argo CD to deploy. Not rendered for web on c1");
   const [fix] = await shop.push(content("web", "3"));
   await shop.expectStatus(fix, RENDERED);
   await shop.expectStatus(broken, "failure");
@@ -47,7 +47,7 @@ testObserved("a failed conversion is the result of its own commit, and an old fa
     ...content("db", "2"),
     ...converted("chart", {}, chart),
   });
-  await shop.expectStatus(old, "success: .*Not rendered for chart.prod, plugin.prod, remote.prod");
+  await shop.expectStatus(old, "success: .*Not rendered for chart on c1, plugin on c1, remote on u");
 
   const [, broken, other] = await shop.push(notes("1"), converted("web", { error: "has no path" }), notes("2"));
   await shop.expectStatus(broken, "failure: .*argo/web.yaml: has no path");

@@ -43,11 +43,11 @@ testFollowing("nothing says that Convoy has deployed a followed repository", ARG
     await shop.run(`wait c1 --revision ${cart}`),
     /^release "c1" converted; it is unknown whether Argo CD deploys/,
   );
-  assert.match(await shop.run(`status --revision ${cart}`), /^Commit .*\n\ncart.c1: Observed\n.*\n.*\n$/);
+  assert.match(await shop.run(`status --revision ${cart}`), /^Commit .*\n\ncart on c1: Observed\n.*\n.*\n$/);
   assert.match(await shop.run("history c1"), /note: these are conversions/);
 
   const [broken, other] = await shop.push({ "charts/app/templates/bad.yaml": "{{ fail" }, { "README.md": "new" });
-  await shop.expectStatus(broken, "failure: 2 of 2 Releases failed: cart.c1, pay.c1");
+  await shop.expectStatus(broken, "failure: 2 of 2 Releases failed: cart on c1, pay on c1");
   await shop.expectStatus(other, "success: Changes no application");
   await fleet.run(60);
   await shop.push({ "charts/app/templates/bad.yaml": undefined });
@@ -145,7 +145,7 @@ testFollowing("a commit reaches a chart from a registry through the root", FLUX_
   await shop.expectStatus(good, "success: Left to Flux to deploy. Rendered for 1 application");
   assert.match(await shop.run("status default/pay"), new RegExp(`^Changed: .*, with ${good!.slice(0, 7)}`, "m"));
   const [broken, other] = await shop.push(pay(""), { "README.md": "2" });
-  await shop.expectStatus(broken, "failure: 1 of 1 Release failed: pay.default.c1. .*no tag");
+  await shop.expectStatus(broken, "failure: 1 of 1 Release failed: HelmRelease default/pay on c1. .*no tag");
   await shop.expectStatus(other, "success: Changes no application");
   const [fix] = await shop.push(pay("2"));
   await shop.expectStatus(fix, "success: Left to Flux to deploy. Rendered for 1 application");

@@ -40,7 +40,7 @@ testFollowing("a switched application that fails is red only for its own commit"
   assert.deepEqual(Object.keys(await root.listSpecs()), ["cart.c1", "pay.c1"]);
   // Argo CD retries an automated sync five times.
   await fleet.run(180);
-  await shop.expectStatus(broken, "failure: .*cart.c1");
+  await shop.expectStatus(broken, "failure: .*cart on c1");
   assert.match(await fleet.output(`wait c1 --revision ${broken}`), /^error: .*cart.c1/m);
 
   const [mixed] = await shop.push({ ...content("pay", "2"), ...argoApp("mail"), ...content("mail", "1") });

@@ -171,12 +171,18 @@ testOrder("a commit's report has the applications that read a Secret which Flux 
   await fleet.expect({ cart: "1 a -", api: "v1 -", pay: "va -" }, 60);
 
   const first = await root.push(files("b"));
-  assert.match(await report(first), /^cart.default.c1: Waiting\n.*not deployed.*\n.*Secret default\/vars.*Flux/m);
-  assert.match(await report(first), /^api.c1: Waiting/m);
+  assert.match(
+    await report(first),
+    /^HelmRelease default\/cart on c1: Waiting\n.*not deployed.*\n.*Secret default\/vars.*Flux/m,
+  );
+  assert.match(await report(first), /^Kustomization flux-system\/api on c1: Waiting/m);
   await apply("b");
   await fleet.expect({ cart: "1 b -", pay: "vb -" });
-  assert.match(await report(first), /^pay.default.c1: Deployed/m);
-  assert.match(await report(first), /^cart.default.c1: Deployed\n +c1 +deployed since[^]*^api.c1: Unchanged/m);
+  assert.match(await report(first), /^HelmRelease default\/pay on c1: Deployed/m);
+  assert.match(
+    await report(first),
+    /^HelmRelease default\/cart on c1: Deployed\n +c1 +deployed since[^]*^Kustomization flux-system\/api on c1: Unchanged/m,
+  );
   const unrelated = await root.push(content("db", "2"));
   assert.doesNotMatch(await report(unrelated), /cart|api/);
 
@@ -184,32 +190,38 @@ testOrder("a commit's report has the applications that read a Secret which Flux 
   await deploy(fleet, "db", "2");
   await apply("c");
   const second = await root.push(files("c"));
-  assert.match(await report(second), /^cart.default.c1: Deployed[^]*^api.c1: Unchanged/m);
+  assert.match(
+    await report(second),
+    /^HelmRelease default\/cart on c1: Deployed[^]*^Kustomization flux-system\/api on c1: Unchanged/m,
+  );
 
   const broken = await root.push(files("["));
   await apply("[");
-  assert.match(await report(broken), /^cart.default.c1: Failed\n.*\n.*Secret default\/vars/m);
-  assert.match(await report(first), /^cart.default.c1: Deployed/m);
+  assert.match(await report(broken), /^HelmRelease default\/cart on c1: Failed\n.*\n.*Secret default\/vars/m);
+  assert.match(await report(first), /^HelmRelease default\/cart on c1: Deployed/m);
   await fleet.cli("pause", "cart.default.c1", "api.c1");
   const held = await root.push(files("d"));
   await apply("d");
-  assert.match(await report(held), /^cart.default.c1: Waiting[^]*convoy unpause/m);
-  assert.match(await report(held), /^api.c1: Unchanged/m);
+  assert.match(await report(held), /^HelmRelease default\/cart on c1: Waiting[^]*convoy unpause/m);
+  assert.match(await report(held), /^Kustomization flux-system\/api on c1: Unchanged/m);
   await fleet.cli("unpause", "cart.default.c1", "api.c1");
-  await fleet.until(() => report(held), /^cart.default.c1: Deployed/m);
-  assert.match(await report(broken), /^cart.default.c1: Deployed\n.*at the later commit/m);
+  await fleet.until(() => report(held), /^HelmRelease default\/cart on c1: Deployed/m);
+  assert.match(await report(broken), /^HelmRelease default\/cart on c1: Deployed\n.*at the later commit/m);
 
   await root.push(content("api", "w${TAG}"));
   await fleet.expect({ api: "w1 -" });
-  assert.match(await report(held), /^cart.default.c1: Deployed[^]*^api.c1: Unchanged/m);
+  assert.match(
+    await report(held),
+    /^HelmRelease default\/cart on c1: Deployed[^]*^Kustomization flux-system\/api on c1: Unchanged/m,
+  );
 
   const removal = await root.push({ "db/vars.yaml": undefined });
   assert.match(
     await report(removal),
-    /^cart.default.c1: Waiting\n.*\n.*Secret default\/vars, which Flux has yet to delete/m,
+    /^HelmRelease default\/cart on c1: Waiting\n.*\n.*Secret default\/vars, which Flux has yet to delete/m,
   );
   await client.delete(SECRETS, { namespace: "default", name: "vars" });
-  await fleet.until(() => report(removal), /^cart.default.c1: Failed\n.*\n.*Secret default\/vars/m);
+  await fleet.until(() => report(removal), /^HelmRelease default\/cart on c1: Failed\n.*\n.*Secret default\/vars/m);
 });
 
 testOrder("a commit's report has a removed Kustomization, and the readers of its only Secret", async (root, fleet) => {
@@ -232,5 +244,5 @@ testOrder("a commit's report has a removed Kustomization, and the readers of its
   await fleet.run(20);
   assert.match(await report(), /^vars.c1: Removed\n +The commit removes it.*up to Flux/m);
   await client.delete(SECRETS, metadata);
-  await fleet.until(report, /^cart.default.c1: Failed\n.*\n.*Secret.*vars/m);
+  await fleet.until(report, /^HelmRelease default\/cart on c1: Failed\n.*\n.*Secret.*vars/m);
 });

@@ -46,7 +46,7 @@ testFollowing("only a removal that uninstalls waits for a confirmation", SHOP, a
   await fleet.expect({ cart: "1 -", pay: "1 -" }, 10);
   const report = await fleet.output(`status --revision ${removal}`);
   assert.match(report, /--confirm-prune/);
-  assert.match(report, /^cart.c1: Waiting\n(?!.*Argo CD).*not uninstalled yet/m);
+  assert.match(report, /^cart on c1: Waiting\n(?!.*Argo CD).*not uninstalled yet/m);
   assert.match(report, /^pay.c1: Removed\n.*Unless it was switched/m);
   await fleet.cli("sync", "c1", "--confirm-prune");
   await fleet.expect({ cart: "- -", pay: "1 -" });

@@ -51,6 +51,8 @@ export interface FleetRelease extends KubeObject {
   application: string;
   /** The Argo CD or Flux object, as `KIND NAMESPACE/NAME`, or "". It tells apart applications with one name. */
   origin: string;
+  /** The name of a converted Release in its tool. */
+  title?: string | undefined;
   lastChange?: LastChange | undefined;
   cluster: string;
   /** The cells of these columns. See `formatVersionChange` for the form of the last three. */
@@ -100,6 +102,7 @@ export function createTableFormat(): ListFormat<FleetRelease> {
           metadata,
           application,
           origin,
+          title: cell("Title") || undefined,
           lastChange: cell("Changed")
             ? { time: cell("Changed"), author: cell("Author"), subject: cell("Subject") }
             : undefined,

@@ -147,7 +147,7 @@ function OtherBranches({ otherBranches = [] }: CommitReport): JSX.Element {
 }
 
 function Application(
-  { kind, namespace, name, state, message, step, next, undo, clusters }: CommitApplication,
+  { kind, namespace, name, title, state, message, step, next, undo, clusters }: CommitApplication,
 ): JSX.Element {
   const page = objectHref(kind === "Release" ? RELEASES : RELEASE_SETS, namespace, name);
   const { data: set } = useGet<ReleaseSet>(
@@ -161,7 +161,7 @@ function Application(
     <section class="card section" aria-label={`${namespace}/${name}`}>
       <div class="toolbar">
         <h2>
-          <a href={page}>{name}</a>
+          <a href={page}>{title ?? name}</a>
         </h2>
         <span class="muted">{namespace}</span>
         <Badge tone={TONES[state]}>{state}</Badge>

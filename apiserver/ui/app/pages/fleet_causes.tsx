@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { Release, ReleaseSet } from "../../../../shared/api/mod.ts";
-import { shortenCause, type StateWord } from "../../../../shared/api/state/mod.ts";
+import { formatPlacedName, shortenCause, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { countAffected, type Problem, type ProblemObject } from "../../../../shared/api/state/problems/mod.ts";
 import { formatNames } from "../../../../shared/base/format/mod.ts";
 import { useGet } from "../api/hooks.ts";
@@ -49,7 +49,7 @@ function Cause({ problem, applications }: { problem: Problem; applications: Flee
   const [isOpen, setOpen] = useState(false);
   const isApplication = kind === "Release" || kind === "ReleaseSet";
   const waiting = kind === "Release" && affected.length > 0 &&
-    `Waiting for it: ${formatNames(affected.map(({ name }) => name))}`;
+    `Waiting for it: ${formatNames(affected.map(nameObject))}`;
   const notes = [note && abbreviateRevision(note), origin, waiting].filter(Boolean).join(". ");
   const count = countAffected(problem);
   const isNamedByState = !isHold && (["Differing", "Uncompared"].includes(state) || reason === "Suspended");
@@ -82,6 +82,10 @@ function Cause({ problem, applications }: { problem: Problem; applications: Flee
   );
 }
 
+function nameObject({ name, title, cluster }: ProblemObject): string {
+  return formatPlacedName(title, cluster) ?? name;
+}
+
 function findPage({ kind, namespace, name }: ProblemObject): string | undefined {
   const resource = PAGES.find((resource) => resource.kind === kind);
   return resource && objectHref(resource, namespace, name);
@@ -89,7 +93,7 @@ function findPage({ kind, namespace, name }: ProblemObject): string | undefined 
 
 function ObjectLink({ object }: { object: ProblemObject }): JSX.Element {
   const { kind, name } = object;
-  const text = kind.startsWith("Release") ? name : `${kind} ${name}`;
+  const text = kind.startsWith("Release") ? nameObject(object) : `${kind} ${name}`;
   const page = findPage(object);
   return page ? <a class="truncate" href={page}>{text}</a> : <strong class="truncate">{text}</strong>;
 }
