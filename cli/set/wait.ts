@@ -73,7 +73,11 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   let result = await waitForPass(client, set, options, false);
   const { step, revision } = options;
   if (result.isRecorded) {
-    for (const text of new Set(result.warnings)) options.report(`warning: ${text}`);
+    // The record says nothing about what later revisions have done to the Releases.
+    const current = selectUpTo(result.set, await ignoreForbidden(listMembers(client, result.set)) ?? [], step);
+    for (const text of new Set([...result.warnings, ...listMemberWarnings(current)])) {
+      options.report(`warning: ${text}`);
+    }
     return { set: result.set, summary: summarize(result, step, []) };
   }
   const { onFailure } = result.set.spec.strategy;

@@ -12,6 +12,7 @@ import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import {
   checkHealth,
+  describeLaterHealth,
   describeSettling,
   describeUnpruned,
   evaluateRolloutWait,
@@ -90,14 +91,15 @@ export async function waitForRollout(
       const progress = standIn.result ? judgeResults([standIn.result]) : await checkFamily();
       if (!("done" in progress)) return progress;
       if (standIn.replacedBy || progress.done.carriedBy) options.onEarlierResult?.(progress.done.carriedBy);
-      return finish(progress.done.warnings);
+      return finish([...progress.done.warnings, ...describeLaterHealth(release)]);
     }
     const replaced = options.evaluateFirst?.(release);
     const earlier = settling && !replaced && judgeReplaced(settling.release, release);
     if (earlier) {
       if (!("done" in earlier)) return earlier;
+      const health = describeLaterHealth(release);
       release = earlier.done;
-      return finish(settling!.warnings);
+      return finish([...settling!.warnings, ...health]);
     }
     const isAttempted = revision !== undefined &&
       listInputs(release, sources.generators).some(({ image, selected }) =>

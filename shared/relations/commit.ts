@@ -26,7 +26,13 @@ import { type CommitResult, type CommitRow, type CommitState, EFFECTS, SUCCEEDED
 import type { CommitScope } from "./scope.ts";
 import { selectReaders, SupplyCheck, type SupplyLag } from "./supply/supply_check.ts";
 import { findUnappliedChild } from "./unapplied_children.ts";
-import { checkHealth, describeDeletions, describeUnpruned, listMemberWarnings } from "./verdicts/warnings.ts";
+import {
+  checkHealth,
+  describeDeletions,
+  describeLaterHealth,
+  describeUnpruned,
+  listMemberWarnings,
+} from "./verdicts/warnings.ts";
 import { type Application, formatApplication, isChildId, isSet } from "./view.ts";
 
 export interface CommitQuery {
@@ -243,7 +249,11 @@ function listProblems(scope: CommitScope, application: Application, isConcerned:
   if (spec.desiredState === "Retired") {
     return applied?.reason === "Deleting" ? [`${title} still waits: ${applied.message}`] : [];
   }
-  if (isConcerned) return describeUnpruned(application).map((text) => `${title}: ${text}`);
+  if (isConcerned) {
+    const isReplaced = scope.locate(application).replacedBy !== undefined && !awaitsOtherDeployer(application);
+    const problems = [...describeUnpruned(application), ...isReplaced ? describeLaterHealth(application) : []];
+    return problems.map((text) => `${title}: ${text}`);
+  }
   const fault = findDeployerFault(application);
   if (fault) return [`${title}: ${fault.message}`];
   const isFailing = applied?.status === "False" ||

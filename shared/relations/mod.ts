@@ -36,6 +36,7 @@ export {
   checkHealth,
   describeCurrentProblem,
   describeDeletions,
+  describeLaterHealth,
   describeUnpruned,
   listMemberWarnings,
 } from "./verdicts/warnings.ts";

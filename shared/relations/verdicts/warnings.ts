@@ -10,6 +10,15 @@ export function describeUnpruned({ status }: Release): string[] {
   return status?.unpruned ? [`objects that were removed from the Render are not pruned: ${status.unpruned}`] : [];
 }
 
+/**
+ * Returns the warning for a wait whose revision has been replaced. The later rollout's result does not show this problem
+ * while that rollout is running or paused. The health of a parent only repeats that of its children.
+ */
+export function describeLaterHealth(release: Release): string[] {
+  const problem = !release.spec.hub && describeCurrentProblem(release, "Healthy");
+  return problem ? [problem] : [];
+}
+
 /** Returns one warning for each kind of problem among the Releases of a set. */
 export function listMemberWarnings(members: readonly Release[]): string[] {
   return [...Map.groupBy(members, describeMemberProblem)].flatMap(([problem, releases]) => {

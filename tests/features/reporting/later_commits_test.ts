@@ -108,6 +108,19 @@ const CASES: Record<string, Case> = {
     commits: [app("web", "2"), app("web", BROKEN)],
     expected: /rolled out.*warning: A later revision than \w+ has failed: Release "web" was not applied/s,
   },
+  "passes with a warning if a later commit is unhealthy, and a user has paused it": {
+    commits: [app("web", "2"), app("web", "3-crash-8s"), "pause web"],
+    pause: 40,
+    targets: ["root", "web"],
+    expected: /rolled out.*warning: .*Healthy was last reported as False: .*crashed/s,
+  },
+  "passes with a warning if a later commit is unhealthy in the Release of a set": {
+    files: { ...set("api"), ...app("api", "1") },
+    commits: [app("api", "2"), app("api", "3-crash-8s"), "mutate api-c1 --image img:4-crash-8s", "pause api-c1"],
+    pause: 80,
+    targets: ["root", "api-c1", "releaseset/api"],
+    expected: /rolled out.*warning: .*last reported as (not healthy|.*crashed)/s,
+  },
   "fails if a set got a later commit while its Pods could not start": {
     files: { ...set("api"), ...app("api", "1") },
     commits: [{ ...settings("1"), ...app("api", "broken") }, app("api", "2")],

@@ -237,6 +237,8 @@ const SCRIPTS = {
     "app a approval late; commit a:lib; approve a 1; sleep 30; narrow a; sleep 30",
   "a plan names no Render for a chart with a lookup": "app a helm; sleep 18; lookup a; plan a:override",
   "a reinstallation needs no restart for its configuration": "app a reloads; delete a; commit a:lib",
+  "a wait for an earlier commit warns while a mutation reapplies a crashing one":
+    "app a; app b c2; commit a:crash polled; wait a 1; mutate b image --wait; mutate a env; wait a 1",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
