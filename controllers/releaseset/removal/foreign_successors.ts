@@ -1,5 +1,6 @@
 /** Delays the deletions that would wait at their gate, because a revert cannot bring a terminating Release back. @module */
-import { isDeletionPostponed, isOrphaned, type Release } from "../../../shared/api/mod.ts";
+import { isDeletionPostponed, isOrphaned, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { describeSuccessorWait, findSuccessorWait } from "../../../shared/release/changes/successors.ts";
 import { addIndexes } from "../../../shared/release/common/mod.ts";
@@ -23,7 +24,9 @@ export async function waitForForeignSuccessors(
   for (const release of candidates) {
     const wait = await findSuccessorWait({ ...deps, peers, release }, await peers.readEntries(keyOf(release)));
     if (!wait) continue;
-    if (wait.holdsHandover && !isDeletionPostponed(release)) postpone.push(release);
+    const mayHoldSuccessor = wait.holdsHandover ||
+      (!wait.isBrief && await hasWaitingWave(peers, sets.findSet(release)));
+    if (mayHoldSuccessor && !isDeletionPostponed(release)) postpone.push(release);
     const message = `The deletion of ${release.metadata.name} waits because ${describeSuccessorWait(wait, release)}`;
     waits.set(release, { reason: "WaitingForSuccessor", message });
   }
@@ -35,4 +38,16 @@ export async function waitForForeignSuccessors(
     delete: groups.filter(({ releases }) => releases.length > 0),
     pending: summarizeWaits([...waits.values()]),
   };
+}
+
+/** Whether an ancestor has yet to start a wave. That wave can contain the successor, and waits for the set's step. */
+async function hasWaitingWave(peers: RecordedPeers, set: ReleaseSet | undefined): Promise<boolean> {
+  const ancestors = new Set([set && getOwner(set)?.release]);
+  for (const key of ancestors) {
+    const parent = await peers.readRelease(key);
+    if (!parent) break;
+    if (parent.status?.waves?.some(({ startedAt }) => !startedAt)) return true;
+    ancestors.add(getOwner(parent)?.release);
+  }
+  return false;
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, GIT_REPOSITORIES, NAMESPACES, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { BROKEN, child, type Files, inOther, installRoot, manifest, set } from "../reporting/commit_cases.ts";
+import { app, BROKEN, child, type Files, inOther, installRoot, manifest, set } from "../reporting/commit_cases.ts";
 
 const marker = (folder: string): Files => ({ [`${folder}/marker.yaml`]: versioned(`in-${folder}`, "1") });
 const FILES = {
@@ -227,6 +227,48 @@ for (const [kind, [before, after]] of Object.entries(RENAMES)) {
     await untilSucceeded(fleet);
     assert.deepEqual(await read(), uids);
   });
+}
+
+const withItems = (items: object, folder?: string): Files =>
+  manifest("ReleaseSet", "apps", {
+    clusters: { names: ["c1"] },
+    items,
+    template: { spec: inGit("${{ item.name }}") },
+    onUnmatch: "Delete",
+    deletionDelay: "1s",
+  }, folder);
+const BOTH = { list: [{ name: "a" }, { name: "kept" }] };
+const KEPT = { list: [{ name: "kept" }] };
+/** Keeps the first wave open until the set has noticed the removal. */
+const SLOW_WAVE = { ...child("slow"), ...app("slow", "1-start-20s") };
+/** The manifests before and after the removal of the item `a`. */
+const REMOVALS: Record<string, [Files, Files]> = {
+  "a listed item": [withItems(BOTH), withItems(KEPT)],
+  "an item's directory": [withItems({ git: { repository: "apps", directories: ["a", "kept"] } }), SLOW_WAVE],
+  "an item below another parent": [
+    { ...parent("team", "c1", "Fleet"), ...withItems(BOTH, "team") },
+    { ...withItems(KEPT, "team"), ...SLOW_WAVE },
+  ],
+};
+
+for (const [kind, [before, after]] of Object.entries(REMOVALS)) {
+  for (const moves of [true, false]) {
+    testWithShards(`a commit removes ${kind} and adds a later wave that ${moves ? "takes" : "lacks"} its object`, {
+      ...FILES,
+      ...REMOVE,
+      ...marker("kept"),
+      ...before,
+    }, async (fleet) => {
+      await installRoot(fleet);
+      const uid = await readUid(fleet);
+      const removal = { ...after, "a/store.yaml": undefined, "a/marker.yaml": undefined };
+      await fleet.commit({ ...removal, ...moves && MOVE, ...inLaterWave(moves ? child("b") : child("b", TEMPLATED)) });
+      await confirmRename(fleet);
+      await fleet.expect({ store: moves ? "2 -" : "- -", "in-a": "- -", "in-b": "1 -" });
+      await untilSucceeded(fleet);
+      if (moves) assert.equal(await readUid(fleet), uid);
+    });
+  }
 }
 
 const TEAM = parent("team", "c1");
