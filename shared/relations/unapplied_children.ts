@@ -1,82 +1,124 @@
-/** Finds the children that are going to read a commit's files once their parent has applied their manifests. @module */
-import { followsSameRef, GROUP, type Release, type ReleaseSet } from "../api/mod.ts";
+/** Finds the children that may read a commit's files once their parent has applied their manifests. @module */
+import { getSourceRef, GROUP, type Release, type ReleaseSet } from "../api/mod.ts";
 import { hasSetExpression } from "../api/releaseset/mod.ts";
-import { cloneJson, type JsonValue } from "../base/json/mod.ts";
+import { isCurrent } from "../api/state/mod.ts";
+import { canonicalJson, cloneJson, equalJson, type JsonValue } from "../base/json/mod.ts";
 import { resolveObjectNamespace } from "../cluster/apply/mod.ts";
 import { loadStoredObjects } from "../hub/mod.ts";
-import { ignoreForbidden } from "../kube/client/mod.ts";
+import { containsPath } from "../hub/unaffected/mod.ts";
+import { ignoreForbidden, keyOf } from "../kube/client/mod.ts";
 import { mergePatch } from "../kube/patch/mod.ts";
 import { entryId } from "../status/inventory/mod.ts";
+import { hasItemsInBranch, judgesCommits } from "./branch_inputs.ts";
 import { toFixedPath } from "./changed.ts";
 import { hasIgnoredHealth } from "./family.ts";
 import type { CommitScope } from "./scope.ts";
-import { type Application, findApplication, isChildId } from "./view.ts";
+import { type Application, findApplication, isChildId, isSet } from "./view.ts";
 import { describeBlock, describeWait } from "./results/parent_result.ts";
 import type { CommitResult } from "./results/states.ts";
 
+/** What a manifest says about the files that its application reads. */
+interface Reads {
+  /** The files and directories of the branch that it names. */
+  paths: string[];
+  /** The other settings that can lead to further files, such as the clusters of a set. */
+  selection: string;
+}
+
+const unreadPaths = new WeakMap<CommitScope, string | undefined>();
+
 /**
  * Returns the parent's result if a commit up to this one adds a child, or moves it to other files, and the parent has yet
- * to apply that. No application reads those files until then, so only the parent's newest Render shows who needs them.
+ * to apply that. The manifest does not name everything that the child reads, such as a Kustomize base or the files of its
+ * own children. A file that no existing application reads therefore counts as one of the child's.
  */
 export async function findUnappliedChild(scope: CommitScope, parent: Release): Promise<CommitResult | undefined> {
   const { view, age } = scope;
   const { next, history, renderRef: applied, source, unapplied } = parent.status ?? {};
-  const renderRef = (next ?? history?.at(-1))?.renderRef;
-  if (age === undefined || !renderRef || renderRef === applied) return undefined;
+  const last = history?.at(-1);
+  const renderRef = (next ?? last)?.renderRef;
+  if (age === undefined || !renderRef || (renderRef === applied && last?.result !== "Progressing")) return undefined;
+  // Until the rollout ends, a child can still report the files of its previous manifest.
+  const since = renderRef === applied ? history?.at(-2) : source;
   const changes = scope.changes!;
-  const open = changes.branch.listSince(source?.revision, age).filter((one) => changes.concerns(parent, one));
+  const open = changes.branch.listSince(since?.revision, age).filter((one) => changes.concerns(parent, one));
   const objects = open.length > 0 ? await ignoreForbidden(loadStoredObjects(renderRef, parent, view.client)) : [];
   for (const object of objects?.filter(({ apiVersion }) => apiVersion.startsWith(`${GROUP}/`)) ?? []) {
     const namespace = resolveObjectNamespace(object, parent, { namespaced: true });
     const key = { group: GROUP, kind: object.kind, namespace, name: object.metadata.name };
     const id = entryId(key);
     const manifest = { ...object, metadata: { ...object.metadata, namespace } } as Application;
-    if (!isChildId(id) || !namesChangedFiles(scope, manifest)) continue;
-    const child = findApplication(view, key);
-    if (child && namesChangedFiles(scope, child)) continue;
     const mayChange = (one: number): boolean =>
       changes.isAwaited(parent, one) || (changes.listObjects(parent, one)?.includes(id) ?? true);
-    if (!open.some(mayChange)) continue;
+    if (!isChildId(id) || !open.some(mayChange)) continue;
+    const child = findApplication(view, key);
+    const [future, current] = [describeReads(scope, manifest), child && describeReads(scope, child)];
+    const isInEffect = child && isCurrent(child.status, child) && equalJson(future, current);
+    const findNamed = (reads: Reads | undefined): string | undefined =>
+      changes.branch.listChanged(age, reads?.paths ?? [])[0];
+    const path = (findNamed(current) ? undefined : findNamed(future)) ??
+      (future && !isInEffect ? unreadPaths.getOrInsertComputed(scope, findUnreadPath) : undefined);
+    if (!path) continue;
     const result = unapplied?.some((one) => one.object === id) ? describeBlock(parent) : describeWait(parent);
     const title = `${key.kind} ${namespace}/${key.name}`;
     return {
       ...result,
-      message: `The manifest with which ${title} reads the commit is not applied. ${result.message}`,
+      message: `${title} may read ${path}, but its manifest is not in effect yet. ${result.message}`,
     };
   }
   return undefined;
 }
 
-function namesChangedFiles(scope: CommitScope, manifest: Application): boolean {
+/** Returns a path of the commit that no existing application is known to read. */
+function findUnreadPath(scope: CommitScope): string | undefined {
+  const { view, changes, age } = scope;
+  const paths = [...[...view.releases.list()].filter(judgesCommits), ...view.sets.list()]
+    .filter((one) => scope.concerns(one))
+    .flatMap((one) => [...changes!.listPaths(one), ...isSet(one) ? listItemPaths(scope, one) : []]);
+  // The whole repository also stands for reads that are unknown.
+  const known = [...new Set(paths)].filter((path) => path !== ".");
+  return changes!.branch.listChanged(age!, ["."]).find((changed) => !known.some((path) => containsPath(path, changed)));
+}
+
+/** Returns undefined if the manifest reads no files of the branch, whether directly or through children. */
+function describeReads(scope: CommitScope, manifest: Application): Reads | undefined {
+  const { metadata, kind } = manifest;
   try {
-    const paths = manifest.kind === "ReleaseSet"
-      ? listSetPaths(scope, manifest as ReleaseSet)
-      : listPaths(scope, manifest, manifest.spec as Release["spec"]);
-    return scope.changes!.branch.touches(scope.age!, paths);
+    const set = kind === "ReleaseSet" ? manifest as ReleaseSet : undefined;
+    const releases = (set ? listSpecs(set) : [manifest.spec as Release["spec"]])
+      .filter((spec) => !spec.observeOnly && spec.desiredState !== "Retired")
+      .map((spec) => ({ metadata, spec: { ...spec, render: spec.render ?? {} } }) as Release);
+    const items = set && releases.length > 0 ? listItemPaths(scope, set) : [];
+    // A path such as that of an item has no fixed part, and the patterns say more.
+    const isVague = items.length > 0 && hasSetExpression(releases[0]!.spec.source.git?.path ?? "");
+    const named = releases.flatMap((one) => scope.changes!.listPaths(one)).filter((path) => path !== "." || !isVague);
+    const paths = [...named, ...items];
+    if (paths.length === 0 && !releases.some((one) => one.spec.hub || lacksRepository(scope, one))) return undefined;
+    const { clusters, items: { list, git } = {}, where } = set?.spec ?? {};
+    const settings = releases.map(({ spec }) => [spec.source.git?.path ?? ".", spec.render.kustomize?.components]);
+    const members = [clusters?.names, clusters?.selector, list?.map(({ name }) => name), git?.exclude, where];
+    return { paths, selection: canonicalJson([settings, members]) };
   } catch (error) {
     // The API server has not validated the manifest, so any field can be missing or have another type.
-    if (error instanceof TypeError) return false;
+    if (error instanceof TypeError) return { paths: [], selection: "" };
     throw error;
   }
 }
 
-function listPaths({ changes }: CommitScope, { metadata }: Application, spec: Release["spec"]): string[] {
-  if (spec.observeOnly || spec.desiredState === "Retired") return [];
-  return changes!.listPaths({ metadata, spec: { ...spec, render: spec.render ?? {} } } as Release);
+/** A GitRepository that the parent has yet to apply can follow the branch. */
+function lacksRepository({ view }: CommitScope, release: Release): boolean {
+  return release.spec.source.git !== undefined && !view.repositories.get(keyOf({ metadata: getSourceRef(release) }));
 }
 
-function listSetPaths(scope: CommitScope, set: ReleaseSet): string[] {
+function listSpecs(set: ReleaseSet): Release["spec"][] {
   const { template, overrides = [], items } = set.spec;
-  const base = template.spec as Release["spec"];
-  if (items?.pullRequests || base.observeOnly || hasIgnoredHealth(set)) return [];
-  const specs = [{}, ...overrides.map(({ spec = {} }) => spec)].map((patch) =>
+  if (items?.pullRequests || template.spec.observeOnly || hasIgnoredHealth(set)) return [];
+  return [{}, ...overrides.map(({ spec = {} }) => spec)].map((patch) =>
     mergePatch(cloneJson(template.spec as JsonValue), cloneJson(patch as JsonValue)) as Release["spec"]
   );
-  const paths = specs.flatMap((spec) => listPaths(scope, set, spec));
-  if (!items?.git) return paths;
-  const { repository, namespace = set.metadata.namespace, directories = [], files = [] } = items.git;
-  const isInBranch = followsSameRef(scope.view.repositories.get(`${namespace}/${repository}`), scope.repository!);
-  // A path such as that of an item has no fixed part, and the patterns say more.
-  const fixed = paths.filter((path) => path !== "." || !hasSetExpression(base.source.git?.path ?? ""));
-  return isInBranch ? [...fixed, ...[...directories, ...files].map(toFixedPath)] : paths;
+}
+
+function listItemPaths({ view, repository }: CommitScope, set: ReleaseSet): string[] {
+  const { directories = [], files = [] } = set.spec.items?.git ?? {};
+  return hasItemsInBranch(view, set, repository!) ? [...directories, ...files].map(toFixedPath) : [];
 }

@@ -4,9 +4,19 @@ import { HELM_REGISTRIES, parseCommit, type Release, RELEASES, SECRETS } from ".
 import type { CommitReport } from "../../../shared/api/state/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../../harness/simulated_fleet.ts";
-import { app, BROKEN, child, type Files, installRoot, manifest, notes, set } from "../reporting/commit_cases.ts";
+import {
+  app,
+  BROKEN,
+  child,
+  type Files,
+  inOther,
+  installRoot,
+  manifest,
+  notes,
+  set,
+} from "../reporting/commit_cases.ts";
 import { CHART, configSet, ON_CLUSTER, onCluster, reading, sibling } from "../reporting/values_fixtures.ts";
-import { testShop } from "./shop.ts";
+import { folder, pipeline, testShop } from "./shop.ts";
 
 const data = (name: string, version: string): Files => ({ [`${name}/map.yaml`]: versioned(name, version) });
 const WEB = { ...child("web"), ...data("web", "1") };
@@ -213,7 +223,7 @@ for (const [title, [before, error, repair]] of Object.entries(UNAPPLIED)) {
       const perform = (step: Files | string) => typeof step === "string" ? shop.run(step) : shop.push(step);
       const [prepared] = await shop.push(edit("1"));
       for (const step of before) await perform(step);
-      const [commit, ...others] = await shop.push(edit("2"), notes("1"), data("db", "2"));
+      const [commit, ...others] = await shop.push(edit("2"), data("db", "2"));
       assert.match(await fleet.output(`wait root --revision ${commit} --timeout 10`), error);
       assert.equal(await fleet.read("new"), "- -");
       assert.equal(await listStates(fleet, commit), "root Waiting");
@@ -230,6 +240,135 @@ for (const [title, [before, error, repair]] of Object.entries(UNAPPLIED)) {
     },
   );
 }
+
+const editBase = (version: string): Files => ({ "base/map.yaml": versioned("new", version) });
+const BASE = {
+  "base/kustomization.yaml": "resources: [map.yaml]",
+  ...editBase("1"),
+  "apps/new/kustomization.yaml": "resources: [../../base]",
+};
+const TEAM = { ...child("team", { hub: {} }), ...child("new", inGit("base"), "team") };
+const perCluster = (...names: string[]): Files =>
+  manifest("ReleaseSet", "new", {
+    clusters: { names },
+    variables: {},
+    template: { spec: inGit("overlays/${{ cluster.name }}") },
+  });
+
+/** The first files, a commit after which a child is going to read `base`, and what the clusters then get. */
+const INDIRECT: Record<string, [files: Files, change: Files, versions?: string]> = {
+  "the base of a new Release": [{}, child("new", IN_NEW)],
+  "the base of a new set's item": [{}, ITEMS],
+  "the base of a moved Release": [{}, child("web", IN_NEW)],
+  "the files of a new parent's child": [{}, TEAM],
+  "a Release's new component": [
+    { "base/kustomization.yaml": "{kind: Component, resources: [map.yaml]}", ...folder("web", "1") },
+    child("web", { render: { targetNamespace: "default", kustomize: { components: ["../base"] } } }),
+  ],
+  "the base of a set's new cluster": [
+    {
+      ...perCluster("c1"),
+      "overlays/c1/map.yaml": versioned("other", "1"),
+      "overlays/c2/kustomization.yaml": "resources: [../../base]",
+    },
+    perCluster("c1", "c2"),
+    "- 2",
+  ],
+};
+
+for (const [title, [files, change, versions = "2 -"]] of Object.entries(INDIRECT)) {
+  for (const isPaused of [true, false]) {
+    testShop(`a commit waits for ${isPaused ? "a paused root" : "a wave"} if it edits only ${title}`, {
+      ...WEB,
+      ...DB,
+      ...BASE,
+      ...files,
+    }, async (shop, fleet) => {
+      if (isPaused) await shop.run("pause root");
+      await shop.push(isPaused ? change : { ...SLOW_WAVE, ...withWave(change) });
+      const [alone, mixed] = await shop.push(editBase("1.5"), { ...editBase("2"), ...data("db", "2") });
+      for (const commit of [alone, mixed]) {
+        assert.match(
+          await fleet.output(`wait root --revision ${commit} --timeout 10`),
+          isPaused ? /^error: .*unpause root/m : /^error: .*may read base\/map.yaml/m,
+        );
+        assert.match(await listStates(fleet, commit), /root Waiting/);
+        await shop.expectStatus(commit, "pending");
+      }
+      assert.equal(await fleet.read("new"), "- -");
+
+      if (isPaused) await shop.run("unpause root");
+      await shop.run(`wait root --revision ${mixed} --timeout 300`);
+      assert.equal(await fleet.read("new"), versions);
+      await shop.expectStatus(mixed, "success");
+    });
+  }
+}
+
+const TAGGED = manifest("ReleaseSet", "tagged", {
+  clusters: { names: ["c1"] },
+  items: { git: { repository: "apps", files: ["tags/*/tag.yaml"] } },
+  template: { spec: { ...inGit("tagged"), render: { substitute: { variables: { TAG: "${{ item.data.tag }}" } } } } },
+});
+
+testShop("a child that is not created holds no commit to the files of existing applications", {
+  ...BASE,
+  ...TAGGED,
+  "tags/one/tag.yaml": "tag: a",
+  ...data("tagged", "${TAG}"),
+  ...child("web"),
+  "web/kustomization.yaml": "resources: [../shared]",
+  "shared/kustomization.yaml": "resources: [map.yaml]",
+  "shared/map.yaml": versioned("web", "1"),
+}, async (shop, fleet) => {
+  await shop.run("pause root");
+  await shop.push({ ...child("new", IN_NEW), ...TEAM });
+  for (
+    const change of [
+      { "shared/map.yaml": versioned("web", "2") },
+      { "tags/one/tag.yaml": "tag: b" },
+      folder("pay", "2"),
+    ]
+  ) {
+    const [commit] = await shop.push(change);
+    await shop.run(`wait root --revision ${commit} --timeout 60`);
+    await shop.expectStatus(commit, "success");
+  }
+  await fleet.expect({ web: "2 -", tagged: "b -", new: "- -" });
+  await shop.expect("pay/app", "2 2");
+});
+
+/** What a paused root has yet to apply. */
+const HARMLESS: Record<string, Files> = {
+  "nothing": {},
+  "another timeout of a child": child("web", { timeout: "6m" }),
+  "another timeout of a set": pipeline("cart", {}, { timeout: "6m" }),
+  "a child that only observes": child("new", { ...IN_NEW, observeOnly: true }),
+  "a chart from a registry": child("new", { source: { chart: { registry: "charts", name: "db", version: "1.0.0" } } }),
+};
+
+for (const [title, change] of Object.entries(HARMLESS)) {
+  testShop(`a commit to a README succeeds while a paused root holds ${title}`, WEB, async (shop, fleet) => {
+    await shop.run("pause root");
+    const [, commit] = await shop.push({ ...change, ...notes("1") }, notes("2"));
+    await shop.run(`wait root --revision ${commit} --timeout 10`);
+    await shop.expectStatus(commit, "success");
+    assert.equal(await fleet.read("web"), "1 -");
+  });
+}
+
+testShop("a commit waits for a child whose GitRepository is not created either", BASE, async (shop, fleet) => {
+  await shop.run("pause root");
+  await shop.push({
+    ...manifest("GitRepository", "other", fleet.platform.sources.specs.git),
+    ...child("new", inOther("apps/new")),
+  });
+  const [commit] = await shop.push(editBase("2"));
+  assert.match(await fleet.output(`wait root --revision ${commit} --timeout 10`), /^error: .*unpause root/m);
+  await shop.run("unpause root");
+  await shop.run(`wait root --revision ${commit} --timeout 60`);
+  assert.equal(await fleet.read("new"), "2 -");
+});
 
 testFleet("a commit does not wait for a set that only observes", {
   ...WEB,
