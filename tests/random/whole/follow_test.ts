@@ -14,6 +14,15 @@ for (const [tool, traits] of [["Argo CD", "followed"], ["Flux", "followed kustom
     assert.ok(result.counts["followed commits"]! >= 5);
   });
 
+  Deno.test(`a local plan predicts the commits to a repository of ${tool}`, async () => {
+    const result = await runScript(parseScript(`
+      app a ${traits}; sleep 18; follow a toggle planned; follow a edit planned; follow a toggle planned
+      follow a repair planned; follow a break planned; follow a repair planned
+    `));
+    assertPassed(result);
+    assert.equal(result.counts["local plans"], 5);
+  });
+
   Deno.test(`applications of ${tool} are switched in both directions, between commits and restarts`, async () => {
     const result = await runScript(parseScript(`
       app a ${traits}; sleep 18; handover a cart; follow a edit; sleep 18; handover a cart back; follow a edit; sleep 18

@@ -4,6 +4,7 @@ import { Http1Agent } from "../../../../shared/kube/client/http/http1.ts";
 import { patch } from "../../../harness/platform/patch.ts";
 import type { CommandResult } from "../../../harness/run_convoy.ts";
 import { checkWriters } from "../checks/deployers.ts";
+import { checkLocalPlan } from "../checks/local_plans.ts";
 import type { App } from "../model/app.ts";
 import { SOURCE } from "../model/fixtures.ts";
 import { buildConvert, type Followed, FOLLOWED_NAMES, nameObject, nameRelease, nameRoot } from "../model/followed.ts";
@@ -27,19 +28,29 @@ export async function installFollowing(world: World, app: App): Promise<void> {
 }
 
 export const FOLLOW: Record<string, Action> = {
-  /** `follow APP edit|toggle|break|repair [late]` commits. Without `late`, the other tool deploys the commit at once. */
+  /**
+   * `follow APP edit|toggle|break|repair [late|planned]` commits. Without `late`, the other tool deploys the commit at once.
+   * With `planned`, `convoy plan --local` runs first.
+   */
   follow: onApp({
     weight: 30,
     followers: ["follow", "kill", "plan", "handover"],
     suits: (app) => app.has("followed"),
-    vary: (random) => [random.pick(["edit", "edit", "toggle", "break", "repair"]), ...random.pick([[], ["late"]])],
-    async run(world, app, [change, late]) {
+    vary: (
+      random,
+    ) => [
+      random.pick(["edit", "edit", "toggle", "break", "repair"]),
+      ...random.pick([[], [], ["planned"], ["late"], ["late"], ["late"]]),
+    ],
+    async run(world, app, [change, option]) {
       if (!app.has("followed")) return;
       const migration = getMigration(world, app);
       // The root may miss a removal that is reverted at once, and Argo CD would not.
       if (change === "toggle" && migration.switched.has("ship")) return;
-      await commit(world, app, applyChange(migration.newest, change, `f${world.step}`));
-      if (!late) await migration.deploy();
+      const next = applyChange(migration.newest, change, `f${world.step}`);
+      if (option === "planned") await checkLocalPlan(world, app, migration.newest, next);
+      await commit(world, app, next);
+      if (option !== "late") await migration.deploy();
       world.count("followed commits");
     },
     finish: (world) =>

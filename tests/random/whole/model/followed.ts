@@ -46,7 +46,7 @@ export function buildFluxEntry(app: App): [KubeObject, KubeObject] {
 }
 
 /** Returns the root's `render.convert`. */
-export function buildConvert(app: App): object {
+export function buildConvert(app: App): Record<string, unknown> & { objects: object[] } {
   const path = `followed/${app.name}/apps`;
   const objects = usesFlux(app)
     ? buildFluxEntry(app)
