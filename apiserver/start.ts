@@ -54,7 +54,7 @@ import { startSharedUi } from "./startup/shared_ui.ts";
 import { refuseNewerStore } from "./startup/newer_store.ts";
 import { switchMode } from "./startup/switch_mode.ts";
 import { rewriteStale } from "./maintenance/rewrite_stale.ts";
-import { isUiPath, withUi } from "./ui/mod.ts";
+import { createNamespaceLister, isUiPath, withUi } from "./ui/mod.ts";
 import { LEASES } from "../shared/kube/controller/mod.ts";
 import type { NamespaceLimits } from "../shared/role/mod.ts";
 import { HeartbeatMonitor, HEARTBEATS } from "../shared/status/heartbeat/mod.ts";
@@ -261,9 +261,10 @@ async function start(
     if (!isWebhookPath(request.path)) audit?.audit.recordRejection(request, status);
   };
   const clientCaPem = () => credentials.clientCaPem + (aggregation?.proxyCaPem() ?? "");
+  const ui = { oidc, listNamespaces: createNamespaceLister(storage, authorizer), logger };
   const https = await serveHttps({
     // In aggregated mode, only the listener of the shared UI serves the Events and access reviews that the UI needs.
-    handler: aggregation ? handler : withUi(handler, oidc, logger),
+    handler: aggregation ? handler : withUi(handler, ui),
     authenticator: instrumentAuthenticator(authenticator, metrics, logRejection),
     authorizer,
     limiter,
@@ -291,7 +292,7 @@ async function start(
     api: audited(outerHandler),
     host: aggregation && audited(aggregation.createHostHandler(authorizer)),
     authenticator: instrumentAuthenticator(uiAuthenticator, metrics, logRejection),
-    oidc,
+    ui,
     limiter,
     onRejected,
     logger,

@@ -3,7 +3,7 @@ import { GROUP } from "../../shared/api/mod.ts";
 import { type Logger, parseListenAddress } from "../../shared/base/runtime/mod.ts";
 import type { ApiHandler } from "../generic/mod.ts";
 import { type HttpsOptions, servePlainHttp } from "../serving/mod.ts";
-import { isPublicUiPath, restrictToUi, type UiOidcOptions, withUi } from "../ui/mod.ts";
+import { isPublicUiPath, restrictToUi, type UiOptions, withUi } from "../ui/mod.ts";
 import { toClientHost } from "./listen_hosts.ts";
 
 export interface SharedUiOptions extends Pick<HttpsOptions, "authenticator" | "limiter" | "onRejected"> {
@@ -12,13 +12,13 @@ export interface SharedUiOptions extends Pick<HttpsOptions, "authenticator" | "l
   api: ApiHandler;
   /** In aggregated mode, serves the requests outside Convoy's group. */
   host: ApiHandler | undefined;
-  oidc: UiOidcOptions | undefined;
+  ui: UiOptions;
   logger: Logger;
 }
 
 /** Impersonation is denied on this listener, because it has no authorizer. @throws Error if it cannot start */
 export async function startSharedUi(
-  { listen, api, host, oidc, ...options }: SharedUiOptions,
+  { listen, api, host, ui, ...options }: SharedUiOptions,
 ): Promise<{ url: string; close(): Promise<void> }> {
   const address = parseListenAddress(listen);
   const routed: ApiHandler = {
@@ -27,7 +27,7 @@ export async function startSharedUi(
   };
   const { port, close } = await servePlainHttp({
     ...options,
-    handler: restrictToUi(withUi(routed, oidc, options.logger)),
+    handler: restrictToUi(withUi(routed, ui)),
     hostname: address.host,
     port: address.port,
     allowsAnonymous: isPublicUiPath,

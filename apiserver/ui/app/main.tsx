@@ -1,8 +1,8 @@
 /** Starts the UI in the browser. @module */
 import { render } from "preact";
-import { CALLBACK_PATH, describeOidcError, findReturnAddress, finishOidcSignIn } from "./api/oidc.ts";
+import { CALLBACK_PATH, describeOidcError, findReturnAddress, finishOidcSignIn, isSigningIn } from "./api/oidc.ts";
 import { startRefreshing } from "./api/refresh.ts";
-import { joinOtherTabs, settings, shareSession, signIn, signOut } from "./api/session.ts";
+import { currentSession, joinOtherTabs, settings, shareSession, signIn, signOut } from "./api/session.ts";
 import { navigate } from "./router.ts";
 import { Shell } from "./shell/shell.tsx";
 import { restoreTheme } from "./shell/theme.tsx";
@@ -22,7 +22,10 @@ takeTokenFromLink();
 addEventListener("hashchange", takeTokenFromLink);
 if (location.pathname === CALLBACK_PATH) {
   const returnTo = findReturnAddress();
-  await finishOidcSignIn().then(signIn, (error) => signOut(`Cannot sign in: ${describeOidcError(error)}`));
+  // The browser's history can return to this address after the sign-in.
+  if (isSigningIn() || !currentSession()) {
+    await finishOidcSignIn().then(signIn, (error) => signOut(`Cannot sign in: ${describeOidcError(error)}`));
+  }
   shareSession();
   navigate(returnTo, { replace: true });
 } else if (location.pathname === "/") {

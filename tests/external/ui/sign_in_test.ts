@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { StartApiServerOptions } from "../../../apiserver/mod.ts";
-import { API_VERSION, CLUSTERS } from "../../../shared/api/mod.ts";
-import { withServer, withTempDir } from "../../support/apiserver/server.ts";
+import { API_VERSION, builtinResource, CLUSTERS, NAMESPACES, RELEASES } from "../../../shared/api/mod.ts";
+import { release, withServer, withTempDir } from "../../support/apiserver/server.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { hasMicromamba } from "../../support/programs/conda.ts";
 import { checkAccessibility, type Page, startBrowser } from "../../support/ui/browser.ts";
@@ -12,6 +12,7 @@ import { CLIENT_SECRET, type Issuer, startIssuer } from "../../support/ui/issuer
 
 type OidcOptions = NonNullable<NonNullable<StartApiServerOptions["tokens"]>["oidc"]>;
 
+const ROLE_BINDINGS = builtinResource("rbac.authorization.k8s.io", "rolebindings", "RoleBinding");
 const WAIT = { timeout: 60_000, every: 20 };
 
 const signInWithOidc = (page: Page): Promise<void> =>
@@ -30,7 +31,7 @@ Deno.test("signing in at the API server", (t) =>
   withTempDir(async (dir) => {
     const tokenFile = join(dir, "tokens.csv");
     const token = "a-static-token-for-the-test";
-    await Deno.writeTextFile(tokenFile, `${token},bob,1,convoy:view\n`);
+    await Deno.writeTextFile(tokenFile, `${token},bob,1,convoy:view\n${token}-2,eve,2\n`);
     await using issuer = await startIssuer(dir);
     await withServer({ tokenFile, tokens: { oidc: oidcOptions(issuer, "public") } }, async (server, as) => {
       issuer.register(server.url);
@@ -82,6 +83,50 @@ Deno.test("signing in at the API server", (t) =>
         await page.getByText("oidc:ann").waitFor();
         await page.getByRole("link", { name: "web-east:" }).waitFor();
         assert.equal(page.url(), `${server.url}/ui/?q=web`);
+      });
+
+      await t.step("the session continues if the history returns to the issuer's redirect", async () => {
+        await page.goto(`${server.url}/ui/callback?code=used&state=old`);
+        await page.getByRole("link", { name: "web-east:" }).waitFor();
+      });
+
+      await t.step("repeats the checks of the identity and of the permissions", async () => {
+        await page.route("**/selfsubjectreviews", (route) => route.fulfill({ status: 503 }), { times: 2 });
+        await page.reload();
+        await page.getByText("oidc:ann").waitFor();
+        await page.route("**/selfsubjectaccessreviews", (route) => route.abort());
+        await page.getByRole("link", { name: "web-east:" }).click();
+        await untilAlert(page, "Disconnected");
+        await page.unroute("**/selfsubjectaccessreviews");
+        await page.locator(".page-header").getByRole("link", { name: "east" }).waitFor();
+        await page.getByRole("button", { name: "Sign out" }).click();
+      });
+
+      await t.step("a user of one namespace starts there, and learns of no other", async () => {
+        const admin = await as("admin", "system:masters");
+        for (const namespace of ["shop", "shop-next", "zoo"]) {
+          await admin.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } });
+          await admin.create(RELEASES, { ...release(namespace), metadata: { name: "cart", namespace } });
+        }
+        await admin.create(ROLE_BINDINGS, {
+          apiVersion: `${ROLE_BINDINGS.group}/v1`,
+          kind: "RoleBinding",
+          metadata: { name: "eve", namespace: "shop-next" },
+          roleRef: { apiGroup: ROLE_BINDINGS.group, kind: "ClusterRole", name: "view" },
+          subjects: [{ apiGroup: ROLE_BINDINGS.group, kind: "User", name: "eve" }],
+        });
+        const read = (token?: string) =>
+          page.evaluate(async (token) => {
+            const headers = token ? { authorization: `Bearer ${token}` } : undefined;
+            const response = await fetch("/ui/namespaces.json", { ...headers && { headers } });
+            return response.ok ? await response.json() : response.status;
+          }, token);
+        await eventually(async () => assert.deepEqual(await read(`${token}-2`), ["shop-next"]) ?? true);
+        assert.equal(await read(), 401);
+        await page.goto(`${server.url}/ui/`);
+        await page.getByLabel("Token").fill(`${token}-2`);
+        await page.keyboard.press("Enter");
+        await page.locator('a[href^="/ui/releases/shop-next/cart"]').first().waitFor();
       });
     });
   }));

@@ -1,6 +1,12 @@
 /** Sends requests to the API server with the user's token. @module */
+import { createStore } from "../store.ts";
 import { canRefresh, refreshSession } from "./refresh.ts";
 import { session, signOut } from "./session.ts";
+
+/** The number of lists and other requests that wait to be sent again. */
+export const disconnectedRequests = createStore(0);
+
+export const MAX_RETRY_MS = 5_000;
 
 /** A failed request. `code` is the HTTP status, or 0 if there was no response. */
 export class ApiError extends Error {
@@ -68,6 +74,25 @@ function explainRejectedToken(): string {
 /** @throws ApiError */
 export async function requestJson<T>(path: string, options?: RequestOptions): Promise<T> {
   return await (await request(path, options)).json();
+}
+
+/**
+ * Repeats a request until the server answers it, and reports a lost connection meanwhile.
+ * @param refused the result if the server refuses the request
+ */
+export async function untilAnswered<T>(signal: AbortSignal, run: () => Promise<T>, refused: T): Promise<T> {
+  for (let failures = 0;; failures++) {
+    signal.throwIfAborted();
+    try {
+      return await run();
+    } catch (error) {
+      const { code } = toApiError(error);
+      if (code >= 400 && code < 500 && code !== 429) return refused;
+    }
+    disconnectedRequests.set(disconnectedRequests.get() + 1);
+    await new Promise((resolve) => setTimeout(resolve, Math.min(MAX_RETRY_MS, 250 * 2 ** failures)));
+    disconnectedRequests.set(disconnectedRequests.get() - 1);
+  }
 }
 
 export function toApiError(error: unknown): ApiError {

@@ -1,6 +1,6 @@
 /** Hooks that read from the API server. @module */
 import { useEffect, useState } from "preact/hooks";
-import { ApiError, request, requestJson, toApiError } from "./client.ts";
+import { ApiError, request, requestJson, toApiError, untilAnswered } from "./client.ts";
 import { listAndWatch, type ListFormat, type Loaded } from "./list_watch.ts";
 import { apiPath, type KubeObject, RELEASES, type Resource } from "./resources.ts";
 import { parseStaleWarnings } from "../../../../shared/api/state/mod.ts";
@@ -100,9 +100,12 @@ const reviews = new Map<string, Promise<boolean>>();
 /** Returns whether the user has a permission, or undefined until that is known. */
 export function useCanI(access: Access): boolean | undefined {
   const key = JSON.stringify(access);
-  return useLoaded<boolean>(key, async (_, set) => {
-    if (!reviews.has(key)) reviews.set(key, canI(access).finally(() => reviews.delete(key)));
-    set({ data: await reviews.get(key) });
+  return useLoaded<boolean>(key, async (signal, set) => {
+    function review(): Promise<boolean> {
+      if (!reviews.has(key)) reviews.set(key, canI(access).finally(() => reviews.delete(key)));
+      return reviews.get(key)!;
+    }
+    set({ data: await untilAnswered(signal, review, false) });
   }).data;
 }
 

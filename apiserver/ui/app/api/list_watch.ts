@@ -1,6 +1,5 @@
 /** Keeps a list of objects current with list and watch requests. @module */
-import { createStore } from "../store.ts";
-import { ApiError, requestJson, toApiError } from "./client.ts";
+import { ApiError, disconnectedRequests, MAX_RETRY_MS, requestJson, toApiError } from "./client.ts";
 import { GROUP, type KubeObject } from "./resources.ts";
 import { readWatch } from "./watch_stream.ts";
 import { hasFewConnections, takeTurn, TURN_SECONDS } from "./watch_turns.ts";
@@ -23,13 +22,9 @@ export interface ListFormat<T> {
   decode(body: unknown): T[];
 }
 
-/** Number of lists that are reconnecting. */
-export const disconnectedLists = createStore(0);
-
 const PAGE_SIZE = 2_000;
 const BATCH_MS = 100;
 const POLL_MS = 10_000;
-const MAX_RETRY_MS = 5_000;
 /** The server ends each watch after this time. A watch that lasts much longer has lost its connection. */
 const WATCH_SECONDS = 45;
 /** Convoy sends a bookmark every 5 s. kube-apiserver, which serves the other groups in aggregated mode, does not. */
@@ -81,7 +76,7 @@ export async function listAndWatch<T extends KubeObject>(
     if (!signal.aborted) onChange({ data: objects && [...objects.values()], error });
   }
   function setDisconnected(value: boolean): void {
-    if (value !== isDisconnected) disconnectedLists.set(disconnectedLists.get() + (value ? 1 : -1));
+    if (value !== isDisconnected) disconnectedRequests.set(disconnectedRequests.get() + (value ? 1 : -1));
     isDisconnected = value;
   }
   function onLine(line: string): void {

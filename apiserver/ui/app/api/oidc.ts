@@ -94,6 +94,10 @@ export function findReturnAddress(): string {
   return readAttempt()?.returnTo ?? "/ui/";
 }
 
+export function isSigningIn(): boolean {
+  return readAttempt() !== null;
+}
+
 function readAttempt(): Attempt | null {
   return JSON.parse(sessionStorage.getItem("oidc") ?? "null");
 }

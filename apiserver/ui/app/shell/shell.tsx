@@ -1,29 +1,23 @@
 /** The frame around every page. @module */
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { disconnectedLists } from "../api/list_watch.ts";
+import { disconnectedRequests } from "../api/client.ts";
+import { useGet } from "../api/hooks.ts";
 import { signOutAndRevoke } from "../api/refresh.ts";
-import { session, settings } from "../api/session.ts";
+import { apiPath, type KubeObject, NAMESPACES } from "../api/resources.ts";
+import { session } from "../api/session.ts";
 import { Empty, Icon, Loading, PageHeader } from "../components/mod.ts";
 import { defaultNamespace } from "../namespace.ts";
 import { matchPath, navigate, useLocation, withQuery } from "../router.ts";
 import { type Route, ROUTES } from "../routes.tsx";
 import { useStore } from "../store.ts";
 import { Brand } from "./brand.tsx";
+import { type Identity, loadIdentity, rememberNamespace } from "./identity.ts";
 import { SignInPage } from "./sign_in.tsx";
 import { ThemeButton } from "./theme.tsx";
-import { requestJson } from "../api/client.ts";
-import { canI, useGet } from "../api/hooks.ts";
-import { apiPath, type KubeObject, NAMESPACES, RELEASES } from "../api/resources.ts";
 
 /** The first route of each section, which lists its objects. */
 const SECTIONS = ROUTES.filter((route) => ROUTES.find(({ section }) => section === route.section) === route);
-
-interface Identity {
-  user: string;
-  /** Empty if the user may list Releases in all namespaces. */
-  namespace: string;
-}
 
 export function Shell(): JSX.Element {
   const { token, startedAt, notice } = useStore(session);
@@ -32,10 +26,10 @@ export function Shell(): JSX.Element {
 
 function Frame(): JSX.Element {
   const { pathname, searchParams } = useLocation();
-  const [user, setUser] = useState<string>();
+  const [{ user, namespaces = [] }, setIdentity] = useState<Partial<Identity>>({});
   const route = ROUTES.find(({ path }) => matchPath(path, pathname));
   const list = SECTIONS.find(({ section }) => section === route?.section) ?? SECTIONS[0]!;
-  const isDisconnected = useStore(disconnectedLists) > 0;
+  const isDisconnected = useStore(disconnectedRequests) > 0;
   const main = useRef<HTMLElement>(null);
   // The choice of the last list page stays selected while the user looks at an object.
   const chosen = useRef("");
@@ -44,10 +38,13 @@ function Frame(): JSX.Element {
     namespace ? `${path}?namespace=${encodeURIComponent(namespace)}` : path;
 
   useLayoutEffect(() => {
-    loadIdentity().then(({ user, namespace }) => {
-      defaultNamespace.set(namespace);
-      setUser(user);
-    });
+    const abort = new AbortController();
+    loadIdentity(abort.signal).then((identity) => {
+      if (abort.signal.aborted) return;
+      defaultNamespace.set(identity.namespace);
+      setIdentity(identity);
+    }, () => {});
+    return () => abort.abort();
   }, []);
   // As after a page load, keyboard and screen reader users continue at the top of the new page.
   useEffect(() => void (user !== undefined && main.current?.focus()), [pathname]);
@@ -74,7 +71,7 @@ function Frame(): JSX.Element {
         ))}
       </nav>
       <header class="topbar">
-        <NamespacePicker value={chosen.current} onChange={chooseNamespace} />
+        <NamespacePicker value={chosen.current} permitted={namespaces} onChange={chooseNamespace} />
         <span class="user muted truncate">{user}</span>
         <ThemeButton />
         <button type="button" onClick={signOutAndRevoke}>
@@ -109,31 +106,12 @@ function Page({ route, pathname }: { route: Route | undefined; pathname: string 
   );
 }
 
-/**
- * Finds out who the user is and where to start.
- * Never rejects. If the server is unreachable, the pages report that and retry.
- */
-async function loadIdentity(): Promise<Identity> {
-  const [user, seesAll] = await Promise.all([
-    requestJson<{ status: { userInfo: { username: string } } }>("/apis/authentication.k8s.io/v1/selfsubjectreviews", {
-      method: "POST",
-      body: { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" },
-    }).then(({ status }) => status.userInfo.username).catch(() => ""),
-    canI({ verb: "list", resource: RELEASES }).catch(() => true),
-  ]);
-  const ofAccount = /^system:serviceaccount:([^:]+):/.exec(user)?.[1];
-  const namespace = settings.namespace ?? localStorage.getItem(`namespace of ${user}`) ?? ofAccount ?? "default";
-  return { user, namespace: seesAll ? "" : namespace };
-}
-
-/** Makes a namespace the starting point of the user's next visit. */
-function rememberNamespace(user: string, namespace: string): void {
-  if (namespace) localStorage.setItem(`namespace of ${user}`, namespace);
-}
-
 /** Selects the namespace of list pages. It takes free text, because a user may be unable to list namespaces. */
-function NamespacePicker({ value, onChange }: { value: string; onChange(value: string): void }): JSX.Element {
+function NamespacePicker(
+  { value, permitted, onChange }: { value: string; permitted: string[]; onChange(value: string): void },
+): JSX.Element {
   const { data } = useGet<{ items: KubeObject[] }>(apiPath(NAMESPACES));
+  const names = permitted.length > 0 ? permitted : data?.items.map(({ metadata }) => metadata.name) ?? [];
   return (
     <label class="namespace">
       Namespace
@@ -146,7 +124,7 @@ function NamespacePicker({ value, onChange }: { value: string; onChange(value: s
         onChange={(event) => onChange(event.currentTarget.value.trim())}
       />
       <datalist id="namespaces">
-        {data?.items.map(({ metadata: { name } }) => <option key={name} value={name} />)}
+        {names.map((name) => <option key={name} value={name} />)}
       </datalist>
     </label>
   );

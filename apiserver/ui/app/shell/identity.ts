@@ -1,0 +1,41 @@
+/** Finds out who the user is, and in which namespace the lists start. @module */
+import { requestJson, untilAnswered } from "../api/client.ts";
+import { canI } from "../api/hooks.ts";
+import { RELEASES } from "../api/resources.ts";
+import { settings } from "../api/session.ts";
+
+export interface Identity {
+  user: string;
+  /** Empty if the user may list Releases in all namespaces. */
+  namespace: string;
+  /** The namespaces of a user who may list Releases in only some. */
+  namespaces: string[];
+}
+
+/** Rejects only if the signal aborts. */
+export async function loadIdentity(signal: AbortSignal): Promise<Identity> {
+  const [user, seesAll] = await Promise.all([
+    untilAnswered(signal, readUser, ""),
+    untilAnswered(signal, () => canI({ verb: "list", resource: RELEASES }), true),
+  ]);
+  if (seesAll) return { user, namespace: "", namespaces: [] };
+  const namespaces = settings.loopback
+    ? []
+    : await untilAnswered(signal, () => requestJson<string[]>("/ui/namespaces.json"), []);
+  const preferred = settings.namespace ?? localStorage.getItem(`namespace of ${user}`) ??
+    /^system:serviceaccount:([^:]+):/.exec(user)?.[1] ?? "default";
+  return { user, namespaces, namespace: namespaces.includes(preferred) ? preferred : namespaces[0] ?? preferred };
+}
+
+/** Makes a namespace the starting point of the user's next visit. */
+export function rememberNamespace(user: string, namespace: string): void {
+  if (namespace) localStorage.setItem(`namespace of ${user}`, namespace);
+}
+
+async function readUser(): Promise<string> {
+  const { status } = await requestJson<{ status: { userInfo: { username: string } } }>(
+    "/apis/authentication.k8s.io/v1/selfsubjectreviews",
+    { method: "POST", body: { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" } },
+  );
+  return status.userInfo.username;
+}
