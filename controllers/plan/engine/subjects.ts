@@ -104,11 +104,11 @@ export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
 }
 
-/** Returns the Releases that the parent of an edited or removed one has after the merge. */
+/** Returns the parent of an edited or removed Release, and the Releases that it has after the merge. */
 function listRemaining(view: PlanSides, edited: string): Release[] {
   const parent = view.findEdit("Release", edited)?.owner;
   return [...view.objects<Release>("merged", "Release")].flatMap(([key, release]) =>
-    (view.findEdit("Release", key)?.owner ?? getOwner(release)?.release) === parent ? release : []
+    key === parent || (view.findEdit("Release", key)?.owner ?? getOwner(release)?.release) === parent ? release : []
   );
 }
 

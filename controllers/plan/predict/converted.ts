@@ -1,9 +1,10 @@
 /** What a plan reports about a root that follows another tool's repository, and about the Releases that it converts. @module */
 import { activeRender, type ConvertedFrom, formatOrigin, GROUP, type Release } from "../../../shared/api/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { equalJson } from "../../../shared/base/json/mod.ts";
+import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { describeNewSwitch, formatSecondParent, TOOL_NAMES } from "../../../shared/api/state/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import { getObjectKey } from "../../../shared/convert/objects.ts";
 import type { Findings } from "./findings.ts";
 import type { PlanContext, Prediction } from "./types.ts";
 
@@ -31,7 +32,7 @@ export function reportToolInRemoval(findings: Findings, release: Release, releas
 /**
  * Names the object that leaves its parent, if the tool can then uninstall the application. A parent prunes what it has
  * applied unless the new parent has already labeled it, and a deleted object passes the deletion on to what is below it.
- * @param listRemaining returns the Releases that the root has after the merge
+ * @param listRemaining returns the root and its Releases, as they are after the merge
  */
 export function describeParentChange(
   before: Release,
@@ -43,7 +44,10 @@ export function describeParentChange(
   // A parent that still lists the application, such as a suspended one, does not prune it.
   const { differences = [] } = after.spec.convertedFrom ?? {};
   if (chain[1] && differences.some((text) => text.includes(formatSecondParent(chain[1]!)))) return undefined;
-  const chains = listRemaining().map(listChain);
+  // An entry point also stays if no application is left below it.
+  const chains = listRemaining().flatMap((one) =>
+    one.spec.render.convert?.objects.map((entry) => [getObjectKey(entry as JsonObject)]) ?? [listChain(one)]
+  );
   const findChain = (key: string): string[] | undefined => chains.find((one) => one.includes(key));
   const isDeleted = (key: string, i: number): boolean => {
     if (before.spec.convertedFrom!.keptWithout?.includes(key)) return false;

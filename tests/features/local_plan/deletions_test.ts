@@ -1,6 +1,7 @@
 /** A plan lists the deletions that Argo CD or Flux makes, which are not those that Convoy would make. */
 import assert from "node:assert/strict";
 import { formatPlanText } from "../../../shared/api/plan/mod.ts";
+import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import {
   ARGO_INPUT,
   argoApplication,
@@ -34,6 +35,7 @@ const NESTED = { ...CHART, [APPS]: fluxKustomization("all", "all"), "all/web.yam
 const ARGO = { ...ARGO_INPUT, "cart/claims.yaml": CLAIMS };
 const LOOSE = { "cart.yaml": argoApplication("cart", "cart"), "cart/claims.yaml": CLAIMS };
 const NO_PRUNING = { prune: false };
+const NO_DELETION = { applicationsSync: "create-update" };
 const EMPTY = "resources: []\n";
 
 /** The Kustomizations `old` and `new` each have an application. `old` also has `moving`, which {@link move} moves. */
@@ -61,6 +63,25 @@ function argoParents(moving: string, spec: object = {}): Files {
     "old/stays.yaml": argoApplication("one", "one"),
     "new/stays.yaml": argoApplication("two", "two"),
   };
+}
+
+/** Returns an ApplicationSet with one Application for each folder. */
+function applicationSet(name: string, folders: string[], syncPolicy: object = {}): string {
+  const { metadata, spec } = parseYaml(argoApplication("{{name}}", "{{name}}")).value as Record<string, object>;
+  return toDocuments({
+    apiVersion: "argoproj.io/v1alpha1",
+    kind: "ApplicationSet",
+    metadata: { name, namespace: "argocd" },
+    spec: {
+      generators: [{ list: { elements: folders.map((name) => ({ name })) } }],
+      template: { metadata, spec },
+      syncPolicy,
+    },
+  });
+}
+
+function sets(from: string[], to: string[], syncPolicy: object = {}): Files {
+  return { "old.yaml": applicationSet("old", from, syncPolicy), "new.yaml": applicationSet("new", to) };
 }
 
 function move(moving: string, files: Files = {}): Files {
@@ -161,6 +182,16 @@ const CASES: Record<string, [files: Files, change: Files, kept: string[] | "all"
   ],
   "a moved Application with Prune=false": [argoParents(KEPT_APPLICATION), move(KEPT_APPLICATION), "all"],
   "a moved Application without a finalizer": [argoParents(ORPHANING_APPLICATION), move(ORPHANING_APPLICATION), "all"],
+  "a move of the last Application of a set": [
+    { ...sets(["db"], []), "db/claims.yaml": CLAIMS },
+    sets([], ["db"]),
+    ["delete", "helm"],
+  ],
+  "a move from a set that deletes nothing": [
+    { ...sets(["db"], [], NO_DELETION), "db/claims.yaml": CLAIMS },
+    sets([], ["db"], NO_DELETION),
+    "all",
+  ],
   "objects that leave an Application": [ARGO, { "cart/claims.yaml": null }, ["prune"]],
   "a renamed Application": [ARGO, { "root/cart.yaml": argoApplication("shop", "cart") }, ["delete", "helm"]],
   "the last objects of a parent without a finalizer": [
