@@ -58,6 +58,8 @@ function listRemotes(kustomization: JsonValue): Found {
 function listSources(object: JsonValue): Found {
   if (!isObject(object)) return [];
   const { kind, spec = null } = object;
+  // A chart template with the kind OCIRepository has the fields of that source.
+  if (kind === "HelmRelease") return listSources(getField(spec, "chart") ?? null);
   const url = String(getField(spec, "url"));
   if (kind === "GitRepository") return [toGitAddress(url)];
   const insecure = getField(spec, "insecure") === true;

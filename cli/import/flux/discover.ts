@@ -207,7 +207,7 @@ function linkUnbuiltFolders(cluster: FluxCluster, files: Map<FluxNode, string>, 
 
 /** Whether an object can only be a patch, or needs one. */
 function isFragment(object: JsonObject): boolean {
-  const paths = [["sourceRef"], ["chartRef"], ["chart", "spec", "sourceRef"]];
+  const paths = [["sourceRef"], ["chartRef"], ["chart", "spec", "sourceRef"], ["chart", "spec", "url"]];
   return deploys(object) && !paths.some((path) => getField(object, "spec", ...path));
 }
 

@@ -77,7 +77,7 @@ export function readRegistry(node: FluxNode, conversion: Conversion): Spec & { u
     url: `oci://${normalizeImageName(spec.requireString("image")).split("/")[0]}`,
     ...readStrings(spec, ["interval", "timeout"]),
     insecure: spec.boolean("insecure") || undefined,
-    secretRef: convertCredentials(node, conversion),
+    secretRef: convertCredentials(node, conversion, conversion.fields.at("spec")),
   };
 }
 

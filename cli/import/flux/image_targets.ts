@@ -18,7 +18,7 @@ export type Target =
 type Format = (text: string) => string | undefined;
 
 const VERSION_FIELDS: Record<string, RegExp> = {
-  HelmRelease: /^spec\.chart\.spec\.version$/,
+  HelmRelease: /^spec\.chart\.spec\.(version|ref\.(tag|semver))$/,
   HelmChart: /^spec\.version$/,
   OCIRepository: /^spec\.ref\.(tag|semver)$/,
 };
@@ -90,10 +90,10 @@ function findContainers({ node }: Use, format: string, policy: Policy, toFormat:
 
 function findRange({ node, path }: Use, format: string, { image, selection }: Policy): Target {
   const holder = getField(node.object, ...path.slice(0, -1) as string[]) as JsonObject;
-  const isArtifact = node.kind === "OCIRepository";
   const chart = node.kind === "HelmRelease" ? node.spec.at("chart.spec") : node.spec;
+  const isArtifact = chart.has("url");
   const url = isArtifact
-    ? node.spec.string("url")
+    ? chart.string("url")
     : `${
       node.cluster.find(node.readReference(chart.at("sourceRef")))?.spec.string("url")?.replace(/\/+$/, "")
     }/${holder.chart}`;

@@ -72,7 +72,7 @@ function selects(alert: FluxObject, { kind, metadata: { namespace, name, labels 
 /** Flux appends a revision to the version of some charts. The comparison ignores that, and the takeover removes it. */
 export async function listRestarts({ title, object }: FluxNode, context: SwitchContext): Promise<string[]> {
   const chart = getObject(object.spec, "chart", "spec");
-  const hasSuffix = object.spec.chartRef || chart.reconcileStrategy === "Revision" || chart.valuesFiles;
+  const hasSuffix = object.spec.chartRef || chart.url || chart.reconcileStrategy === "Revision" || chart.valuesFiles;
   const suffix = /\+(.+)$/.exec(object.status?.history?.[0]?.chartVersion ?? "")?.[1];
   if (!hasSuffix || !suffix) return [];
   const entries = context.releases.flatMap(({ objects }) => objects).filter(({ kind }) => WORKLOADS.includes(kind));

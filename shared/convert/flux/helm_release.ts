@@ -15,7 +15,7 @@ import {
   readServiceAccount,
   type ReleaseContext,
 } from "./release.ts";
-import { readVerify } from "./sources.ts";
+import { convertOciRepository, readVerify } from "./sources.ts";
 
 const MAX_RELEASE_NAME = 53;
 const FLUX_CHARTS = /(^|\/)(flux2|flux2-sync|flux-operator|flux-instance)$/;
@@ -132,6 +132,7 @@ function withJobRule(spec: Fields, rules: Spec[]): Spec[] {
 
 async function readChart(context: ReleaseContext): Promise<Chart> {
   const { node, spec } = context;
+  if (spec.string("chart.kind") === "OCIRepository") return readInlineRepository(context);
   if (!spec.has("chartRef")) return await readChartTemplate(context, node, spec.at("chart.spec"));
   const key = node.readReference(spec.at("chartRef"));
   const template = node.cluster.find(key);
@@ -151,7 +152,19 @@ async function readChart(context: ReleaseContext): Promise<Chart> {
   return { source, ignore, name: String((source.oci as Spec | undefined)?.repository) };
 }
 
-const VERSION_SUFFIX = "Flux appends a digest or commit to the version of a chart from chartRef or with " +
+/** helm-controller creates an OCIRepository from such a chart template. */
+function readInlineRepository({ node, conversion, spec }: ReleaseContext): Chart {
+  const template = spec.at("chart.spec");
+  // An API server can add the defaults of a HelmChart, and refuses other values.
+  template.ignore("version", "reconcileStrategy");
+  const { kind, spec: registry, artifact } = convertOciRepository(node, conversion, template);
+  const name = conversion.addSource(kind, { ...registry, interval: registry.interval ?? spec.string("interval") });
+  conversion.remind(VERSION_SUFFIX);
+  return { source: { oci: { registry: name, ...artifact, path: "." } }, name: String(artifact!.repository) };
+}
+
+const VERSION_SUFFIX =
+  "Flux appends a digest or commit to the version of a chart from an OCIRepository, from chartRef or with " +
   "reconcileStrategy Revision, and Convoy does not. Pods that have the version in a label restart on the switch";
 
 async function readChartTemplate(context: ReleaseContext, owner: FluxNode, chart: Fields): Promise<Chart> {

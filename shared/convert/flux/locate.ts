@@ -3,6 +3,7 @@ import { posix } from "node:path";
 import { resolvePath } from "../../render/artifact/mod.ts";
 import { type Checkout, normalizeGitUrl } from "../checkout.ts";
 import { ConversionError, type Fields } from "../fields.ts";
+import { type Captures, fillCaptures, type GeneratedArtifact, listGeneratedArtifacts } from "./generated_artifacts.ts";
 import type { FluxCluster, FluxNode } from "./objects.ts";
 
 export interface SourcePath {
@@ -31,8 +32,7 @@ export function readSourcePath(node: FluxNode, reference: Fields, path: Fields):
   if (!source.startsWith("ExternalArtifact ")) return { source, path: clean };
   for (const generator of [...node.cluster.nodes.values(), ...node.cluster.spareSources.values()]) {
     if (generator.kind !== "ArtifactGenerator") continue;
-    const artifact = generator.spec.items("artifacts")
-      .find((item) => `ExternalArtifact ${generator.namespace}/${item.string("name")}` === source);
+    const artifact = listGeneratedArtifacts(generator, (key) => findCheckout(node.cluster, key, [])).get(source);
     if (artifact) return resolveArtifact(node, generator, artifact, clean);
   }
   return { source, path: clean };
@@ -47,8 +47,13 @@ interface Copy {
 }
 
 /** Supports copies from one source that preserve their relative positions, if the path has the content of one. */
-function resolveArtifact(node: FluxNode, generator: FluxNode, artifact: Fields, path: string): SourcePath {
-  const copies = artifact.items("copy").map(readCopy);
+function resolveArtifact(
+  node: FluxNode,
+  generator: FluxNode,
+  { template, captures }: GeneratedArtifact,
+  path: string,
+): SourcePath {
+  const copies = template.items("copy").map((copy) => readCopy(copy, captures));
   const [first] = copies;
   const contains = (folder: string, path: string): boolean => folder === "" || `${path}/`.startsWith(`${folder}/`);
   const toSource = ({ from, to }: Copy, path: string) => resolvePath(from, posix.relative(`/${to}`, `/${path}`));
@@ -62,8 +67,9 @@ function resolveArtifact(node: FluxNode, generator: FluxNode, artifact: Fields, 
   if (
     !source || !base || !copies.every((copy) => copy?.alias === base.alias && toSource(base, copy.to) === copy.from)
   ) {
+    const name = fillCaptures(template.requireString("name"), captures);
     throw new ConversionError(
-      `${generator.key} rearranges or combines the files of the artifact ${artifact.string("name")}, ` +
+      `${generator.key} rearranges or combines the files of the artifact ${name}, ` +
         "or does not copy this path: reference a folder of one source instead",
     );
   }
@@ -71,9 +77,10 @@ function resolveArtifact(node: FluxNode, generator: FluxNode, artifact: Fields, 
 }
 
 /** Returns undefined for a copy that selects only some files of a folder. */
-function readCopy(copy: Fields): Copy | undefined {
-  const [, alias, literal, glob] = /^@([^/]+)\/([^*?[]*?)((?<=\/)\*\*?)?$/.exec(copy.requireString("from")) ?? [];
-  const target = /^@artifact\/(.*)$/.exec(copy.requireString("to"))?.[1];
+function readCopy(copy: Fields, captures: Captures): Copy | undefined {
+  const read = (field: string): string => fillCaptures(copy.requireString(field), captures);
+  const [, alias, literal, glob] = /^@([^/]+)\/([^*?[]*?)((?<=\/)\*\*?)?$/.exec(read("from")) ?? [];
+  const target = /^@artifact\/(.*)$/.exec(read("to"))?.[1];
   const from = resolvePath("", literal ?? "..");
   if (!alias || from === undefined || target === undefined || copy.has("exclude")) return undefined;
   const isFile = /\.(ya?ml|json|tgz|gz)$/.test(literal!);

@@ -33,12 +33,8 @@ export async function convertSource(
   if (!["GitRepository", "HelmRepository", "OCIRepository"].includes(node.kind)) {
     throw new ConversionError("this kind is not supported: correct it, or use a Git, Helm or OCI source");
   }
-  const common = {
-    url: spec.requireString("url"),
-    ...readStrings(spec, ["interval", "timeout"]),
-    suspend: spec.boolean("suspend") || undefined,
-    secretRef: convertCredentials(node, conversion),
-  };
+  if (node.kind === "OCIRepository") return convertOciRepository(node, conversion, spec);
+  const common = readCommonFields(node, conversion, spec);
   if (node.kind === "GitRepository") {
     if (spec.has("include")) spec.fail("include", "Convoy cannot combine repositories: use submodules instead");
     spec.ignore("gitImplementation");
@@ -63,11 +59,24 @@ export async function convertSource(
     return { kind: "GitRepository", spec: { ...common, ...git }, ignore };
   }
   const insecure = spec.boolean("insecure") || undefined;
-  if (node.kind === "HelmRepository") {
-    spec.ignore("type");
-    const passCredentials = spec.boolean("passCredentials") || undefined;
-    return { kind: "HelmRegistry", spec: { ...common, insecure, passCredentials } };
-  }
+  spec.ignore("type");
+  const passCredentials = spec.boolean("passCredentials") || undefined;
+  return { kind: "HelmRegistry", spec: { ...common, insecure, passCredentials } };
+}
+
+function readCommonFields(node: FluxNode, conversion: Conversion, spec: Fields): ConvertedSource["spec"] {
+  return {
+    url: spec.requireString("url"),
+    ...readStrings(spec, ["interval", "timeout"]),
+    suspend: spec.boolean("suspend") || undefined,
+    secretRef: convertCredentials(node, conversion, spec),
+  };
+}
+
+/** Converts the spec of an OCIRepository, or the same fields in the chart template of a HelmRelease. */
+export function convertOciRepository(node: FluxNode, conversion: Conversion, spec: Fields): ConvertedSource {
+  const common = readCommonFields(node, conversion, spec);
+  const insecure = spec.boolean("insecure") || undefined;
   if (spec.has("ref.semverFilter")) spec.fail("ref.semverFilter", "Convoy cannot filter tags: use a tag or a range");
   const layer = spec.peek("layerSelector.mediaType");
   if (layer === undefined || KNOWN_LAYER.test(String(layer))) spec.ignore("layerSelector");
@@ -107,8 +116,7 @@ export function convertSecretRef(node: FluxNode, conversion: Conversion, referen
 }
 
 /** Convoy reads the login and the certificates from one Secret. */
-export function convertCredentials(node: FluxNode, conversion: Conversion): { name: string } | undefined {
-  const spec = conversion.fields.at("spec");
+export function convertCredentials(node: FluxNode, conversion: Conversion, spec: Fields): { name: string } | undefined {
   const provider = spec.string("provider") ?? "generic";
   // Convoy recognizes a GitHub App by the keys of its Secret.
   if (provider !== "generic" && provider !== "github") {

@@ -403,3 +403,16 @@ Deno.test("a remote base in the merged branch is named as not checked, although 
   await user.clone.write({ "shared/deployment.yaml": deployment("cart", "cart:1.1") });
   await user.check(0, /follows the branch that the change is merged into/);
 });
+
+Deno.test("a HelmRelease with an inline OCIRepository is rendered, and its address counts as one of the base", async () => {
+  await using registry = await FakeRegistry.start();
+  await pushChart(registry, "team/app", "1.0.0", "app:1");
+  await pushChart(registry, "team/app", "1.1.0", "app:2");
+  const release = (tag: string): Files => {
+    const spec = { url: `${registry.url}/team/app`, insecure: true, ref: { tag } };
+    return { "apps/web/inline.yaml": fluxHelmRelease("inline", {}, { chart: { kind: "OCIRepository", spec } }) };
+  };
+  await using user = await User.open({ ...FLUX_INPUT, ...release("1.0.0") });
+  await user.clone.write(release("1.1.0"));
+  await user.check(0, /1 application changes.* app:1 -> (app:)?2/);
+});

@@ -480,6 +480,57 @@ Deno.test("import flux: resolves the copies of an ArtifactGenerator as source-wa
   assert.deepEqual(cases.map((_, i) => releases[`a${i}`]?.source.git.path), cases.map(([, expected]) => expected));
 });
 
+Deno.test("import flux: finds the artifacts of a pathPattern, and those in other namespaces", async () => {
+  const generator = (name: string, spec: object) => ({
+    ...flux("source", "ArtifactGenerator", name, {
+      sources: [{ alias: "repo", kind: "GitRepository", name: "git" }],
+      ...spec,
+    }),
+    apiVersion: "source.extensions.fluxcd.io/v1beta1",
+  });
+  const artifact = (namespace: string, name: string, folder: string) => ({
+    namespace,
+    name,
+    copy: [{ from: `@repo/${folder}/**`, to: "@artifact/" }],
+  });
+  const user = (name: string, namespace: string) =>
+    kustomization(name, { path: "./", sourceRef: { kind: "ExternalArtifact", namespace, name } });
+  const { err, releases } = await importFiles({
+    "clusters/prod/all.yaml": [
+      GIT,
+      SYNC,
+      generator("apps", {
+        pathPattern: "@repo/teams/{team}/{app}/envs/{env}",
+        artifacts: [artifact("{team}", "{app}-{env}", "teams/{team}/{app}/envs/{env}")],
+      }),
+      generator("fixed", { artifacts: [artifact("shop", "db-dev", "db")] }),
+      user("my-web-eu-dev", "shop"),
+      user("db-dev", "shop"),
+      user("cart-dev", "other"),
+    ],
+    "teams/shop/My-Web/envs/eu-dev/a.yaml": [configMap("web")],
+    "teams/shop/cart/envs/dev/a.yaml": [configMap("cart")],
+    "db/a.yaml": [configMap("db")],
+  });
+  const paths = Object.values(releases).map(({ source }) => source.git.path);
+  assert.deepEqual(paths.sort(), ["db", "teams/shop/My-Web/envs/eu-dev"], err);
+  assert.match(err, /its source ExternalArtifact other\/cart-dev is not in the input/);
+});
+
+Deno.test("import flux: converts an inline OCIRepository like a referenced one", async () => {
+  const spec = { url: "oci://registry.example.com/charts/web", ref: { tag: "1.2.0" }, secretRef: { name: "login" } };
+  const { err, objects, releases } = await importFiles({
+    "all.yaml": [
+      flux("source", "OCIRepository", "web", { ...spec, interval: "7m" }),
+      flux("helm", "HelmRelease", "referenced", { interval: "7m", chartRef: { kind: "OCIRepository", name: "web" } }),
+      flux("helm", "HelmRelease", "inline", { interval: "7m", chart: { kind: "OCIRepository", spec } }),
+    ],
+  });
+  assert.deepEqual(releases["inline-chart"]?.source, releases["referenced-chart"].source, err);
+  assert.equal(objects.filter(({ kind }) => kind === "OCIRegistry").length, 1);
+  assert.match(err, /3 objects: 3 converted, 0 converted with 0 fields not carried over/);
+});
+
 Deno.test("import flux: skips the files that .sourceignore excludes", async () => {
   const old = helmRelease("web", { releaseName: "old" });
   const { code, err, releases } = await importFiles({

@@ -100,9 +100,8 @@ export function readApplicationValues({ object, location }: InputObject, folders
 /** Reads a HelmRelease of Flux, or a HelmChart of K3s. */
 export function readHelmRelease({ object, location }: InputObject, all: readonly InputObject[]): SettingsSource[] {
   const spec = asRecord(object.spec);
-  if (!isArgoChart(getField(spec, "chart", "spec", "chart") ?? getField(spec, "chartRef", "name") ?? spec.chart)) {
-    return [];
-  }
+  const chart = getField(spec, "chart", "spec", "chart") ?? getField(spec, "chart", "spec", "url");
+  if (!isArgoChart(chart ?? getField(spec, "chartRef", "name") ?? spec.chart)) return [];
   const referenced = asArray(spec.valuesFrom).map(asRecord).map(({ kind, name, valuesKey, targetPath }): Layer => {
     const found = all.find(({ object }) => object.kind === "ConfigMap" && getNamespacedName(object).name === name)
       ?.object;
