@@ -107,7 +107,9 @@ export class ApplicationFinder {
           getString(reference, "name")
         }`,
       );
-    const source = find(spec.chartRef ?? getField(spec, "chart", "spec", "sourceRef"));
+    const source = getString(spec, "chart", "kind") === "OCIRepository"
+      ? getObject(spec, "chart")
+      : find(spec.chartRef ?? getField(spec, "chart", "spec", "sourceRef"));
     const version = getString(source, "spec", "ref", "tag") || getString(source, "spec", "ref", "semver") ||
       getString(spec, "chart", "spec", "version");
     const chart = locateChart(getString(source, "spec", "url"), getString(spec, "chart", "spec", "chart"), version);

@@ -1,5 +1,5 @@
 /** Implements `deno task test:history:local`. @module */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { flux } from "../../../../cli/follow/flux.ts";
@@ -24,6 +24,7 @@ const command = createCommand(
   .option("--ref <REF>", "last commit", "HEAD")
   .option("--commits <N>", "number of commits", integerAtLeast(1), 50)
   .option("--path <PATHSPEC...>", "files whose commits count", ["."])
+  .option("--only <COMMIT...>", "commits to compare instead, oldest first")
   .option("--bundle <FILE>", "convoy.js or lib/mod.js of an earlier build (default: build it)")
   .parse(Deno.args, { from: "user" });
 const options = command.opts();
@@ -39,12 +40,15 @@ const log = [
   "--",
   ...options.path,
 ];
-const commits = execFileSync("git", log, { cwd: clone, encoding: "utf8" }).trim().split("\n").reverse();
+const commits = options.only ?? execFileSync("git", log, { cwd: clone, encoding: "utf8" }).trim().split("\n").reverse();
 
 await using stack = new AsyncDisposableStack();
 const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
-const [base, merged] = ["base", "merged"].map((name) => new Checkout(clone, join(dir, name))) as [Checkout, Checkout];
-merged.git("remote", "set-url", "origin", options.url);
+const base = new Checkout(clone, join(dir, "base"));
+const merged = new Checkout(clone, join(dir, "merged"));
+// The local plan has its own working tree, because Helm and Kustomize download charts into theirs.
+const planned = new Checkout(clone, join(dir, "planned"));
+planned.git("remote", "set-url", "origin", options.url);
 base.switchTo(`${commits[0]}^`);
 const server = stack.use(await Server.start(base, listEntries(base).map(describeRoot)));
 const kubeVersion = await server.readKubeVersion();
@@ -61,29 +65,13 @@ const totals = {
 for (const commit of commits) {
   base.switchTo(`${commit}^`);
   merged.switchTo(commit);
-  const output = join(dir, commit);
-  const args = [
-    "plan",
-    "--local",
-    "--base",
-    `${commit}^`,
-    "-o",
-    "json",
-    "--output-dir",
-    output,
-    "--kube-version",
-    kubeVersion,
-    ...flags,
-  ];
-  const { stdout, stderr } = spawnSync(Deno.execPath(), ["run", "-A", bundle, ...args], {
-    cwd: merged.folder,
-    encoding: "utf8",
-    maxBuffer: 2 ** 30,
-  });
-  const expected = await findChanges();
+  const output = await Deno.makeTempDir({ dir });
+  const [{ stdout, stderr }, { expected, served }] = await Promise.all([
+    planLocally(commit, output),
+    findChanges().then(async (expected) => ({ expected, served: await server.plan(commit) })),
+  ]);
   const report: ServedPlanReport | undefined = stdout ? JSON.parse(stdout) : undefined;
   const written = globSync(join(output, "**/*.yaml")).flatMap((file) => parseObjects(readFileSync(file, "utf8")));
-  const served = await server.plan(commit);
   const mistakes = report
     ? [...compare(expected, report, written), ...compareReports(report, served)]
     : [`no report: ${stderr.trim()}`];
@@ -117,25 +105,27 @@ interface Expected {
   lacksNewVersion?: boolean;
 }
 
+async function planLocally(commit: string, output: string): Promise<{ stdout: string; stderr: string }> {
+  planned.git("checkout", "--quiet", "--detach", commit);
+  const plan = ["plan", "--local", "--base", `${commit}^`, "-o", "json", "--output-dir", output];
+  const args = ["run", "-A", bundle, ...plan, "--kube-version", kubeVersion, ...flags];
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: planned.folder }).output();
+  return { stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
+}
+
 function listEntries({ folder }: Checkout): JsonObject[] {
   return parseObjects(readFileSync(resolve(folder, options.entry), "utf8"));
 }
 
 function describeRoot(entry: JsonObject, index: number): ConvertSettings {
   const settings = { cluster: { name: `c${index + 1}` }, revisions: ["HEAD", "main"] };
-  return entry.kind === "Kustomization"
-    ? {
-      ...settings,
-      tool: "Flux",
-      urls: [options.url],
-      objects: flux.buildEntry(options.url, "main", dirname(options.entry)),
-    }
-    : {
-      ...settings,
-      tool: "ArgoCD",
-      urls: [options.url, getString(entry, "spec", "source", "repoURL")],
-      objects: [entry],
-    };
+  if (entry.kind !== "Kustomization") {
+    const urls = [options.url, getString(entry, "spec", "source", "repoURL")];
+    return { ...settings, tool: "ArgoCD", urls, objects: [entry] };
+  }
+  const [parent, source] = flux.buildEntry(options.url, "main", dirname(options.entry));
+  const isFirst = getString(entry, "metadata", "name") === getString(parent, "metadata", "name");
+  return { ...settings, tool: "Flux", urls: [options.url], objects: [isFirst ? entry : parent!, source!] };
 }
 
 async function findChanges(): Promise<Expected> {
@@ -183,20 +173,20 @@ function addChanges(expected: Expected, key: string, ...sides: (Application | un
 
 /** Namespaces are ignored, because the programs leave their defaults to the cluster. */
 function compare({ changes, lacksNewVersion }: Expected, report: ServedPlanReport, written: JsonObject[]): string[] {
-  const planned = report.releases.flatMap(({ diff }) => diff === undefined ? [] : report.diffs[diff]!.objects)
+  const listed = report.releases.flatMap(({ diff }) => diff === undefined ? [] : report.diffs[diff]!.objects)
     .filter(({ group }) => !TOOL_GROUP.test(`${group}/`) && group !== "convoy.kumodo.io")
     .map(({ change, kind, name }) => `${change} ${kind} ${name}`);
   const contents = new Set(written.map(formatContent));
   const mistakes: string[] = [];
   for (const { id, after, isRandom } of changes) {
-    const index = planned.indexOf(id);
-    if (index >= 0) planned.splice(index, 1);
+    const index = listed.indexOf(id);
+    if (index >= 0) listed.splice(index, 1);
     const isEqual = index >= 0 && (!after || after.kind === "Secret" || contents.has(formatContent(after)));
     // A generated value, such as a certificate, differs in each run of Helm.
     if (!isEqual && !isRandom()) mistakes.push(index < 0 ? `the plan lacks ${id}` : `other content of ${id}`);
   }
   if (lacksNewVersion && report.verdict.startsWith("Passed")) mistakes.push("the check passes");
-  return [...mistakes, ...planned.map((id) => `only the plan has ${id}`)];
+  return [...mistakes, ...listed.map((id) => `only the plan has ${id}`)];
 }
 
 /** The two must have the same diffs. Names are ignored, because a local plan names an entry point after its file. */
