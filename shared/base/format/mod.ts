@@ -1,4 +1,5 @@
 /** Formats counts, lists and names for messages. The web UI uses this module, so it imports no other. @module */
+export { findCommitUrl } from "./commit_url.ts";
 export { escapeControls } from "./escape_controls.ts";
 export { findClosest } from "./find_closest.ts";
 export { parseWarnings } from "./warning_header.ts";

@@ -17,6 +17,7 @@ const PATHS = {
   offline: `${RING}M3.6 3.6l8.8 8.8`,
   theme: `${RING}v12.5M8 5h5.3M8 8h6M8 11h5.3`,
   exit: "M6.5 2.5h-4v11h4M10 5l3 3-3 3m3-3H6",
+  external: "M7 3.5H3v9.5h9.5V9M9.5 2.5h4v4m0-4L7.5 8.5",
   maximize: "M9.5 2.5h4v4m0-4L9 7m-2.5 6.5h-4v-4m0 4L7 9",
   restore: "M13.5 6.5h-4v-4m0 4L14 2M2.5 9.5h4v4m0-4L2 14",
   pod: "M8 1.8l5.5 3v6.4l-5.5 3-5.5-3V4.8zM2.5 4.8 8 8l5.5-3.2M8 8v6.2",

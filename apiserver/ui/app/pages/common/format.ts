@@ -1,4 +1,4 @@
-/** Formats names and revisions. @module */
+/** Formats names, versions, reasons and messages. @module */
 import { shortenCommits } from "../../../../../shared/base/format/mod.ts";
 import { HUB_CLUSTER } from "../../../../../shared/api/browser/mod.ts";
 
@@ -8,6 +8,73 @@ export function abbreviateRevision(revision: string): string {
 }
 
 export { shortenCommits };
+
+/**
+ * Returns the commit of a revision or of a bare hash.
+ * @param isGit whether the source is a GitRepository. Otherwise, a SHA-256 hash is the digest of an artifact.
+ */
+export function parseVersionCommit(revision: string, isGit = false): string | undefined {
+  const [, algorithm, hash] = /^(?:(?:.*@)?(sha\d+):)?([0-9a-f]{7,})$/.exec(revision) ?? [];
+  return isGit || algorithm !== "sha256" ? hash : undefined;
+}
+
+/** Returns the short commit, or the version of a chart, an artifact or an image. A tag such as `latest` needs its digest. */
+export function formatVersion(revision: string): string {
+  const commit = parseVersionCommit(revision);
+  if (commit) return commit.slice(0, 7);
+  const [, name, hash] = /^(?:(.*)@)?sha\d+:([0-9a-f]{7})[0-9a-f]*$/.exec(revision) ?? [];
+  if (!name) return hash ?? revision;
+  const short = name.replace(/^.*\//, "");
+  return /(^|:)v?\d+\.\d/.test(short) ? short : `${short}@${hash}`;
+}
+
+const REASONS: Partial<Record<string, string>> = {
+  EmptyRender: "No manifests",
+  RenderFailed: "Rendering failed",
+  SlowRender: "Slow rendering",
+  Suspended: "Paused",
+  NotGranted: "Access not granted",
+};
+
+/** Users search for these reasons of Kubernetes in exactly this spelling. */
+const KUBERNETES_REASON = /BackOff$|^(OOMKilled|ErrImage|CreateContainer)/;
+
+/** Returns "Waiting for approval" for `WaitingForApproval`. */
+export function formatReason(reason: string): string {
+  if (Object.hasOwn(REASONS, reason)) return REASONS[reason]!;
+  if (KUBERNETES_REASON.test(reason) || !/^\w+$/.test(reason)) return reason;
+  return reason.split(/(?<=[a-z\d])(?=[A-Z])(?<!Config(?=Map)|(?:Release|Replica)(?=Set))|(?<=[A-Z])(?=[A-Z][a-z])/)
+    .map((word, index) => index > 0 && /^[A-Z][a-z]+$/.test(word) ? word.toLowerCase() : word).join(" ");
+}
+
+/** An RFC 3339 time. The group makes `split` keep it. */
+export const TIMESTAMP = /\b(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d))/g;
+
+/** Returns a time such as "Jan 8, 3:04 PM UTC" in the browser's zone. Unlike "in 3h", it fits after "until" or "at". */
+export function formatLocalTime(at: string): string {
+  const date = new Date(at);
+  if (Number.isNaN(date.getTime())) return at;
+  return date.toLocaleString("en", {
+    year: date.getFullYear() === new Date().getFullYear() ? undefined : "numeric",
+    month: "short",
+    day: "numeric",
+    hour: "numeric",
+    minute: "2-digit",
+    timeZoneName: "short",
+  });
+}
+
+/** Gives the commits in a message the name that they have everywhere else, and omits the hash of a version's Render. */
+export function shortenHashes(text: string, keepsDigests = false): string {
+  const short = text.replace(/\bRender sha256-[0-9a-f]+ of /g, (_, index) => index ? "version " : "Version ")
+    .replace(/(?:[\w./-]+@)?\bsha1:([0-9a-f]{7})[0-9a-f]*/g, "$1");
+  return keepsDigests ? short : abbreviateRevision(short);
+}
+
+/** Returns the text of `<Message>`, for a tooltip or a label. */
+export function formatMessage(text: string, keepsDigests = false): string {
+  return shortenHashes(text, keepsDigests).replace(TIMESTAMP, formatLocalTime);
+}
 
 export function formatCluster(name: string): string {
   return name === HUB_CLUSTER ? "Convoy itself" : name;
