@@ -14,6 +14,7 @@ import {
   readStandIn,
   readSupplyLags,
   type RevisionQuery,
+  searchCommits,
 } from "../../shared/relations/mod.ts";
 import { connectLazily } from "./renders/mod.ts";
 import {
@@ -21,6 +22,7 @@ import {
   checkSourceGrant,
   getSourceRef,
   getValuesUse,
+  GIT_REPOSITORIES,
   type GitRepository,
   type Grant,
   GRANTS,
@@ -70,6 +72,7 @@ const ALL_SOURCES = {
  * `part=family` responds with its result below a parent, and `part=gaps` with the applications there that lack it on a cluster.
  * `part=changes` lists the commits between `from` and `revision`. `part=report` responds with where `revision` is in all
  * applications that the user may read. `part=merge` responds with the commit that has brought `revision` from another branch.
+ * `part=commits` responds with the recent commits that match `search`.
  */
 export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer, clock: Clock): ReadHandler {
   const connect = connectLazily(api);
@@ -100,6 +103,14 @@ export function releaseSourceRead(api: () => ApiHandler, authorizer: Authorizer,
         const answer = isHash(revision) &&
           await readCommitReport(client, { ...asked, revision, namespace: "", mayRead });
         return respond(answer || { report: null });
+      }
+      if (part === "commits") {
+        const mayRead = async ({ metadata: { namespace = "", name } }: GitRepository): Promise<boolean> => {
+          const access = { ...ALL_SOURCES, resource: GIT_REPOSITORIES.plural, subresource: "", namespace, name };
+          return (await authorizer.authorize(user, access)).allowed;
+        };
+        const text = query.get("search") ?? "";
+        return respond({ commits: await searchCommits(client, own, { ...asked, text, mayRead }) });
       }
       if (part === "family" || part === "gaps") {
         const mayRead = (namespace: string): Promise<unknown> =>

@@ -77,6 +77,7 @@ export {
   type UnrenderedContent,
 } from "./claims.ts";
 export { listCommits, readCommitRange, type RevisionRange } from "./report/commit_range.ts";
+export { searchCommits } from "./report/commit_search.ts";
 export { readCommitReport } from "./report/commit_report.ts";
 export { readCommitGaps } from "./report/gaps.ts";
 export { type CommitGap, readRecordedGaps } from "./report/recorded_gaps.ts";

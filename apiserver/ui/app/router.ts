@@ -1,10 +1,12 @@
 /** Keeps the page and its filters in the URL. Plain `<a href="/ui/…">` links navigate without a reload. @module */
 import type { Resource } from "./api/resources.ts";
+import { restoreScroll, saveScroll } from "./scroll.ts";
 import { createStore, useStore } from "./store.ts";
 
 const current = createStore(new URL(location.href));
 
 export function navigate(href: string, { replace = false }: { replace?: boolean } = {}): void {
+  if (!replace) saveScroll();
   history[replace ? "replaceState" : "pushState"](null, "", href);
   current.set(new URL(location.href));
 }
@@ -54,7 +56,12 @@ export function matchPath(pattern: string, path: string): Record<string, string>
   }
 }
 
-addEventListener("popstate", () => current.set(new URL(location.href)));
+restoreScroll();
+addEventListener("scrollend", saveScroll, { capture: true });
+addEventListener("popstate", () => {
+  current.set(new URL(location.href));
+  restoreScroll();
+});
 addEventListener("click", (event) => {
   const link = (event.target as Element).closest("a");
   const isModified = event.ctrlKey || event.metaKey || event.shiftKey || event.altKey || event.defaultPrevented;

@@ -139,7 +139,7 @@ async function checkTwoClicks(page: Page, owner: "admin" | "shop"): Promise<void
   await page.getByRole("log").getByText(`FATAL: ${owner}-api cannot connect to db:5432`).first().waitFor();
   await checkAccessibility(page, `real-${owner}-log`);
 
-  await clickTwice("settings", /^View values/);
+  await clickTwice("settings", /^View diff/);
   await page.getByRole("region", { name: "Object details" }).getByRole("row", { name: "/data/timeout 30s 900s" })
     .waitFor();
 

@@ -149,7 +149,7 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
     await openTab(page, "Diff");
     await page.getByRole("region", { name: "ConfigMap/apps/settings" }).locator(change).waitFor();
     await openTab(page, "Overview");
-    await page.getByRole("link", { name: "View values of ConfigMap apps/settings" }).click();
+    await page.getByRole("link", { name: "View diff of ConfigMap apps/settings" }).click();
     await panel.locator(change).waitFor();
     await checkAccessibility(page, "tree-difference");
   });

@@ -5,3 +5,5 @@ export * from "./page_header.tsx";
 export * from "./states.tsx";
 export * from "./table.tsx";
 export * from "./virtual_list.tsx";
+export * from "./filter.tsx";
+export * from "./sorting.tsx";

@@ -1,9 +1,9 @@
 /** A table with a sticky header. @module */
 import type { ComponentChildren, JSX } from "preact";
+import { type Sortable, SortHeader, useSorted } from "./sorting.tsx";
 import { useViewport, visibleRange } from "./virtual_list.tsx";
 
-export interface Column<T> {
-  title: string;
+export interface Column<T> extends Sortable<T> {
   /** A CSS width, such as "8rem" or "30%". */
   width?: string;
   /** Hides the column on a phone. */
@@ -25,8 +25,9 @@ export interface TableProps<T> {
 const ROW_HEIGHT = 40;
 
 export function Table<T>(
-  { label, columns, rows, rowKey, virtual = false, stacked = false }: TableProps<T>,
+  { label, columns, rows: unsorted, rowKey, virtual = false, stacked = false }: TableProps<T>,
 ): JSX.Element {
+  const rows = useSorted(unsorted, columns);
   const [ref, { top, height }] = useViewport();
   const [start, end] = virtual ? visibleRange(top, height, ROW_HEIGHT, rows.length) : [0, rows.length];
   const spacer = (count: number) =>
@@ -37,11 +38,13 @@ export function Table<T>(
       <table class={virtual ? "table virtual" : stacked ? "table stacked" : "table"} aria-rowcount={rows.length + 1}>
         <thead>
           <tr aria-rowindex={1}>
-            {columns.map((column) => (
-              <th key={column.title} scope="col" class={classOf(column)} style={{ "--width": column.width ?? "auto" }}>
-                {column.title}
-              </th>
-            ))}
+            {columns.map((column) => {
+              const { title, width = "auto", sortBy } = column;
+              const attributes = { class: classOf(column), style: { "--width": width } };
+              return sortBy
+                ? <SortHeader key={title} title={title} {...attributes} />
+                : <th key={title} scope="col" {...attributes}>{title}</th>;
+            })}
           </tr>
         </thead>
         <tbody>

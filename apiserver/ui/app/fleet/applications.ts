@@ -4,12 +4,13 @@ import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import { GROUP, HUB_CLUSTER, RELEASES } from "../../../../shared/api/browser/mod.ts";
 import { OVERALL_STATES, readApplicationState, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { type Loaded, type StaleCauses, useList } from "../api/hooks.ts";
+import { createMatcher } from "../search/matcher.ts";
 import { createTableFormat, type FleetApplication, type FleetRelease, hasState, sortByUrgency } from "./model.ts";
 
 export const SET_LABEL = `${GROUP}/release-set`;
 
 export interface FleetFilter {
-  /** Every word must occur in a name, the revision, the chart or an image. KEY=VALUE must be a label of the Release or of its set. */
+  /** Words are found in names, the version and the last change. A selector matches the labels of the Release and its set. */
   query?: string;
   cluster?: string;
   application?: string;
@@ -42,7 +43,7 @@ export function findApplications(
         : `${metadata.namespace}/${origin || application}`,
   );
   const byKey = new Map(sets.map((set) => [`${set.metadata.namespace}/${set.metadata.name}`, set]));
-  const matches = createMatcher(filter);
+  const matches = createFilter(filter);
   return [...new Set([...groups.keys(), ...byKey.keys()])].flatMap((key) => {
     const set = byKey.get(key);
     const releases = groups.get(key)?.filter((release) => matches(release, set)) ?? [];
@@ -53,22 +54,26 @@ export function findApplications(
   }).sort((a, b) => OVERALL_STATES.indexOf(a.state) - OVERALL_STATES.indexOf(b.state));
 }
 
-function createMatcher(
-  filter: FleetFilter,
+function createFilter(
+  { query = "", cluster, application }: FleetFilter,
 ): (release: Partial<FleetRelease> & Pick<FleetRelease, "metadata">, set: ReleaseSet | undefined) => boolean {
-  const words = (filter.query ?? "").split(/\s+/).filter(Boolean).map((word) =>
-    word.includes("=") ? word.split("=") : [word.toLowerCase()]
-  );
-  return (
-    { metadata: { namespace, name, labels }, application, cluster = "", revision = "", chart = "", images = "" },
-    set,
-  ) =>
-    (!filter.cluster || cluster === filter.cluster) && (!filter.application || application === filter.application) &&
-    words.every(([key = "", value]) =>
-      value === undefined
-        ? `${namespace}/${name} ${application} ${cluster} ${revision} ${chart} ${images}`.toLowerCase().includes(key)
-        : (labels?.[key] ?? set?.metadata.labels?.[key]) === value
-    );
+  const matches = createMatcher(query);
+  return (one, set) => {
+    if ((cluster && one.cluster !== cluster) || (application && one.application !== application)) return false;
+    if (!query.trim()) return true;
+    const { metadata: { namespace, name, labels }, lastChange: { author, subject } = {} } = one;
+    const text = [
+      `${namespace}/${name}`,
+      one.application,
+      one.cluster,
+      one.revision,
+      one.chart,
+      one.images,
+      author,
+      subject,
+    ];
+    return matches(text.join(" "), set?.metadata.labels ? { ...set.metadata.labels, ...labels } : labels);
+  };
 }
 
 /** Returns the applications with a state or a flag. Each keeps the Releases that have it, or all if it is that of the set. */

@@ -2,7 +2,7 @@
 import { SET_LABEL } from "./applications.ts";
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { Icon, useViewport, visibleRange } from "../components/mod.ts";
+import { Icon, type Sortable, SortHeader, useSorted, useViewport, visibleRange } from "../components/mod.ts";
 import { isAhead, parseOrigin } from "../../../../shared/api/state/mod.ts";
 import { Time } from "../components/time.tsx";
 import { objectHref, withQuery } from "../router.ts";
@@ -46,7 +46,13 @@ function selectLayout(width: number, columns: number, nameLength: number): Layou
   return { density, headerWidth, columnWidth: Math.max(share, MIN_COLUMN_WIDTHS.dense) };
 }
 
-export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.Element {
+const SORTABLE: Sortable<Line>[] = [
+  { title: "Application", sortBy: ({ name }) => name },
+  { title: "Last change", sortBy: (row) => Date.parse(findLastChange(row)?.time ?? "") || 0 },
+];
+
+export function Grid({ rows: unsorted, columns }: { rows: Line[]; columns: Line[] }): JSX.Element {
+  const rows = useSorted(unsorted, SORTABLE);
   const [ref, { top, left, width, height }] = useViewport();
   const nameLength = useMemo(() => rows.reduce((longest, { name }) => Math.max(longest, name.length), 0), [rows]);
   const { density, headerWidth, columnWidth, hasChanges = false } = selectLayout(width, columns.length, nameLength);
@@ -70,7 +76,7 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
 }
 
 interface GridTableProps {
-  rows: Line[];
+  rows: readonly Line[];
   columns: Line[];
   firstRow: number;
   endRow: number;
@@ -96,7 +102,7 @@ function GridTable(props: GridTableProps): JSX.Element {
     >
       <thead>
         <tr aria-rowindex={1}>
-          <th class="pinned" scope="col" aria-colindex={1}>Application</th>
+          <SortHeader title="Application" class="pinned" aria-colindex={1} />
           {columnGap(firstColumn)}
           {shown.map(({ key, name }, index) => (
             <th key={key} scope="col" aria-colindex={firstColumn + index + 2}>
@@ -109,7 +115,7 @@ function GridTable(props: GridTableProps): JSX.Element {
             </th>
           ))}
           {columnGap(columns.length - endColumn)}
-          {hasChanges && <th class="change" scope="col" aria-colindex={columns.length + 2}>Last change</th>}
+          {hasChanges && <SortHeader title="Last change" class="change" aria-colindex={columns.length + 2} />}
         </tr>
       </thead>
       <tbody>
@@ -129,10 +135,14 @@ function GridTable(props: GridTableProps): JSX.Element {
   );
 }
 
-/** Shows the latest change on any of the row's clusters. */
+/** Returns the latest change on any of the row's clusters. */
+function findLastChange({ releases }: Line): FleetRelease["lastChange"] {
+  const changes = [...releases.values()].flatMap(({ lastChange }) => lastChange ?? []);
+  return changes.sort((a, b) => Date.parse(b.time) - Date.parse(a.time))[0];
+}
+
 function ChangeCell({ row, index }: { row: Line; index: number }): JSX.Element {
-  const changes = [...row.releases.values()].flatMap(({ lastChange }) => lastChange ?? []);
-  const { time, author, subject } = changes.sort((a, b) => Date.parse(b.time) - Date.parse(a.time))[0] ?? {};
+  const { time, author, subject } = findLastChange(row) ?? {};
   return (
     <td class="change" aria-colindex={index}>
       {subject && (

@@ -8,10 +8,11 @@ import { useList, useObject } from "../api/hooks.ts";
 import { CLUSTERS, RELEASE_SETS } from "../api/resources.ts";
 import { type Column, PageHeader, Table } from "../components/mod.ts";
 import { useNamespace } from "../namespace.ts";
-import { Conditions, ResultBadge, useStopped } from "./common/conditions.tsx";
+import { Conditions, formatResult, ResultBadge, useStopped } from "./common/conditions.tsx";
 import { Events } from "./common/events.tsx";
 import { formatObject } from "./common/format.ts";
 import { Banner, Fields, type ObjectKey, ObjectPage, Section, Tabs } from "./common/layout.tsx";
+import { Message } from "./common/message.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
 import { Time } from "../components/time.tsx";
@@ -25,23 +26,41 @@ const listColumns = (stopped: string | undefined): Column<Cluster>[] => [
   {
     title: "Status",
     width: "10rem",
+    sortBy: (cluster) => formatResult(cluster, "Reachable", stopped),
     cell: (cluster) => <ResultBadge object={cluster} type="Reachable" stopped={stopped} />,
   },
-  { title: "Version", width: "7rem", isSecondary: true, cell: ({ status }) => status?.version },
-  { title: "Releases", width: "6rem", isSecondary: true, cell: ({ status }) => status?.releases },
+  {
+    title: "Version",
+    width: "7rem",
+    isSecondary: true,
+    sortBy: ({ status }) => status?.version,
+    cell: ({ status }) => status?.version,
+  },
+  {
+    title: "Releases",
+    width: "7rem",
+    isSecondary: true,
+    sortBy: ({ status }) => status?.releases ?? 0,
+    cell: ({ status }) => status?.releases,
+  },
   { title: "Labels", width: "16%", isSecondary: true, cell: (cluster) => <code>{labelsOf(cluster).join(", ")}</code> },
   {
     title: "Problem",
     isSecondary: true,
     cell(cluster) {
       const [{ summary, message } = {}] = inspectObject(cluster, Date.now());
-      return message && <span title={message}>{stopped && "Last result: "}{summary ?? message}</span>;
+      return message && (
+        <span title={message}>
+          {stopped && "Last result: "}
+          <Message text={summary ?? message} />
+        </span>
+      );
     },
   },
 ];
 const UNTRACKED_COLUMNS: Column<Untracked>[] = [
-  { title: "Object", cell: formatObject },
-  { title: "Applied by Release", cell: ({ release }) => release },
+  { title: "Object", sortBy: formatObject, cell: formatObject },
+  { title: "Applied by Release", sortBy: ({ release }) => release, cell: ({ release }) => release },
 ];
 
 /** Returns a function that finds the latest step in which a set updates a Cluster. */
@@ -74,6 +93,7 @@ export function ClustersPage(): JSX.Element {
         value={clusters}
         resourceOf={() => CLUSTERS}
         columns={listColumns(stopped)}
+        statesOf={(cluster) => [formatResult(cluster, "Reachable", stopped)]}
         stepOf={stepOf}
       >
         Add one with <code>convoy cluster add</code>.
@@ -137,7 +157,7 @@ function Overview({ cluster }: { cluster: Cluster }): JSX.Element {
       />
       {untracked && untracked.count > 0 && (
         <Section title={`Untracked objects (${untracked.count})`}>
-          <p class="muted">These objects have Convoy's owner label, but are in no inventory.</p>
+          <p class="muted">These objects have Convoy's owner label, but no Release manages them.</p>
           <Table
             label="Newest untracked objects"
             columns={UNTRACKED_COLUMNS}

@@ -2,14 +2,14 @@
 import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import { filterByState, findApplications, isRoot, useFleetReleases } from "../fleet/applications.ts";
 import type { JSX } from "preact";
-import { abbreviateRevision, formatCluster, formatCount } from "./common/format.ts";
-import { useEffect, useMemo, useRef } from "preact/hooks";
-import { FLAGS, OVERALL_STATES, parseVersionChange, type StateWord } from "../../../../shared/api/state/mod.ts";
+import { formatCluster, formatCount, formatReason } from "./common/format.ts";
+import { useMemo } from "preact/hooks";
+import { FLAGS, OVERALL_STATES, type StateWord } from "../../../../shared/api/state/mod.ts";
 import type { ProblemList } from "../../../../shared/api/state/problems/mod.ts";
 import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
 import { RELEASE_SETS, RELEASES } from "../api/resources.ts";
-import { Await, Badge, type Column, Empty, Icon, PageHeader, Table } from "../components/mod.ts";
+import { Await, Badge, Empty, Filter, Icon, listLabels, PageHeader, Table } from "../components/mod.ts";
 import { Causes } from "./fleet_causes.tsx";
 import {
   filterByProblem,
@@ -26,66 +26,39 @@ import {
   type FleetRelease,
   hasState,
   parseStateFilter,
-  SIGNAL_TITLES,
   sortByUrgency,
   TONES,
 } from "../fleet/model.ts";
 import { useNamespace } from "../namespace.ts";
-import { commitHref, isCommitHash, objectHref, useQuery, withQuery } from "../router.ts";
-import { VersionText } from "./common/version_text.tsx";
+import { commitHref, isCommitHash, navigate, objectHref, useQuery, withQuery } from "../router.ts";
+import { useCommitSearch } from "../search/commits.ts";
+import { RELEASE_COLUMNS } from "../fleet/columns.tsx";
+import { Version } from "./common/version.tsx";
 
 const SHOWN_ROOTS = 2;
-const COLUMNS: Column<FleetRelease>[] = [
-  {
-    title: "Release",
-    width: "16%",
-    cell: ({ metadata: { namespace = "", name } }) => <a href={objectHref(RELEASES, namespace, name)}>{name}</a>,
-  },
-  { title: "Namespace", width: "9%", isSecondary: true, cell: ({ metadata }) => metadata.namespace },
-  { title: "Cluster", width: "12%", isSecondary: true, cell: ({ cluster }) => formatCluster(cluster) },
-  { title: "State", width: "16%", cell: (row) => <Badge tone={TONES[row.words[0]!]}>{row.words.join(", ")}</Badge> },
-  {
-    title: "Version",
-    cell: ({ version, chart, images }) => (
-      <VersionText change={parseVersionChange(version)} title={`${chart}\n${images}`.trim()} />
-    ),
-  },
-  ...SIGNAL_TITLES.map((title, i) => ({
-    title,
-    width: "64px",
-    isSecondary: true,
-    cell: ({ tones, statuses }: FleetRelease) => (
-      <span class={`signal tone-${tones[i]}`} title={statuses[i]}>
-        <Icon name={tones[i]!} />
-        <span class="visually-hidden">{statuses[i]}</span>
-      </span>
-    ),
-  })),
-  {
-    title: "Revision",
-    width: "124px",
-    isSecondary: true,
-    cell: ({ revision }) => <code title={revision}>{abbreviateRevision(revision)}</code>,
-  },
-];
 
 export function FleetPage(): JSX.Element {
   const namespace = useNamespace();
   const stale = useStale(namespace);
   const list = useFleetReleases(namespace, stale);
   const sets = useList<ReleaseSet>(RELEASE_SETS, { namespace });
-  const [query, setQuery] = useQuery("q");
+  const [query] = useQuery("q");
+  const [label] = useQuery("label");
   const [view, setView] = useQuery("view");
   const [cluster] = useQuery("cluster");
   const [application] = useQuery("application");
   const found = useMemo(
-    () => findApplications(list.data ?? [], sets.data ?? [], { query, cluster, application }),
-    [list.data, sets.data, query, cluster, application],
+    () => findApplications(list.data ?? [], sets.data ?? [], { query: `${query} ${label}`, cluster, application }),
+    [list.data, sets.data, query, label, cluster, application],
   );
+  const options = useMemo(() => ({
+    clusters: new Set(list.data?.map(({ cluster }) => cluster)),
+    labels: listLabels([...sets.data ?? [], ...list.data ?? []]),
+  }), [list.data, sets.data]);
   const releases = found.flatMap(({ releases }) => releases);
   const clusters = new Set(releases.map(({ cluster }) => cluster));
   const surroundings = useSurroundings(namespace, list.data, sets.data, stale);
-  const isFiltered = Boolean(query.trim() || cluster || application);
+  const isFiltered = Boolean(query.trim() || label || cluster || application);
   const problems = useMemo(() => findProblems(found, surroundings, isFiltered), [found, surroundings]);
   const roots = markFailingParents(found.filter(isRoot), problems).flatMap(({ releases }) => releases);
   const subtitle = (
@@ -101,7 +74,9 @@ export function FleetPage(): JSX.Element {
   return (
     <>
       <PageHeader title="Fleet" subtitle={list.data && subtitle}>
-        <SearchBox value={query} onInput={setQuery} />
+        <SearchBox />
+        <Filter name="cluster" all="All clusters" options={options.clusters} format={formatCluster} />
+        <Filter name="label" all="All labels" options={options.labels} />
         <div class="segments" role="group" aria-label="View">
           <button type="button" aria-pressed={view !== "list"} onClick={() => setView("")}>Grid</button>
           <button type="button" aria-pressed={view === "list"} onClick={() => setView("list")}>List</button>
@@ -121,11 +96,12 @@ export function FleetPage(): JSX.Element {
               length > 0 || sets.data?.length
                 ? (
                   <Fleet
+                    anyRelease={list.data![0]}
                     found={found}
                     problems={problems}
                     surroundings={surroundings}
                     isList={view === "list"}
-                    filterKey={[query, cluster, application].join()}
+                    filterKey={[query, cluster, label, application].join()}
                   />
                 )
                 : (
@@ -141,7 +117,8 @@ export function FleetPage(): JSX.Element {
 
 /** @param filterKey a change scrolls to the start */
 function Fleet(
-  { found, problems, surroundings, isList, filterKey }: {
+  { found, problems, surroundings, isList, filterKey, anyRelease }: {
+    anyRelease: FleetRelease | undefined;
     found: FleetApplication[];
     problems: ProblemList;
     surroundings: Surroundings;
@@ -161,20 +138,14 @@ function Fleet(
   const releases = shown.flatMap(({ releases }) => releases);
   return (
     <>
-      <Filters found={found} state={state} problems={problems} problem={problem?.reason} />
+      <Filters found={found} state={state} problems={problems} problem={problem && formatReason(problem.reason)} />
       <Causes problems={problem ? [problem] : listed} applications={found} />
       <div class="fleet-results" key={`${filterKey} ${state} ${problem?.id}`}>
-        {releases.length === 0
-          ? (
-            <Empty icon="search" title="No Release matches">
-              <a href={withQuery({ q: "", state: "", cluster: "", application: "", problem: "" })}>Clear the filters</a>
-            </Empty>
-          )
-          : isList || deployed.length === 0
+        {releases.length === 0 ? <NoMatch anyRelease={anyRelease} /> : isList || deployed.length === 0
           ? (
             <Table
               label="Releases"
-              columns={COLUMNS}
+              columns={RELEASE_COLUMNS}
               rows={sortByUrgency(releases)}
               rowKey={({ metadata }) => metadata.uid!}
               virtual
@@ -196,7 +167,7 @@ function Filters(
   },
 ): JSX.Element {
   const [, setState] = useQuery("state");
-  const filters = [["Application", ...useQuery("application")], ["Cluster", ...useQuery("cluster")], [
+  const filters = [["Application", ...useQuery("application")], [
     "Problem",
     problem,
     useQuery("problem")[1],
@@ -250,7 +221,7 @@ function Filters(
       {filters.map(([title, value, set]) =>
         value && (
           <button key={title} type="button" title="Remove this filter" onClick={() => set("")}>
-            {title}: {formatCluster(value)} <Icon name="bad" />
+            {title}: {value} <Icon name="bad" />
           </button>
         )
       )}
@@ -276,30 +247,46 @@ function Roots({ releases }: { releases: FleetRelease[] }): JSX.Element {
   );
 }
 
-/** The `/` key focuses it. */
-function SearchBox({ value, onInput }: { value: string; onInput(value: string): void }): JSX.Element {
-  const input = useRef<HTMLInputElement>(null);
-  useEffect(() => {
-    function onKey(event: KeyboardEvent): void {
-      if (event.key !== "/" || event.ctrlKey || event.metaKey || event.target instanceof HTMLInputElement) return;
-      event.preventDefault();
-      input.current?.focus();
-    }
-    addEventListener("keydown", onKey);
-    return () => removeEventListener("keydown", onKey);
-  }, []);
+/** Enter opens the page of a commit whose hash is in the box. */
+function SearchBox(): JSX.Element {
+  const [value, setValue] = useQuery("q");
+  const namespace = useNamespace();
   return (
     <div class="fleet-search">
       <Icon name="search" />
       <input
-        ref={input}
         type="search"
-        aria-label="Search"
+        aria-label="Filter the fleet"
         aria-keyshortcuts="/"
-        placeholder="Name, image, commit or label=value"
+        placeholder="Name, image, author or label=value"
         value={value}
-        onInput={(event) => onInput(event.currentTarget.value)}
+        onInput={(event) => setValue(event.currentTarget.value)}
+        onKeyDown={({ key }) => {
+          if (key === "Enter" && isCommitHash(value.trim())) navigate(commitHref(value.trim(), namespace));
+        }}
       />
     </div>
+  );
+}
+
+/** The table has only the last change of each Release, so the server searches the earlier commits. */
+function NoMatch({ anyRelease }: { anyRelease: FleetRelease | undefined }): JSX.Element {
+  const namespace = useNamespace();
+  const { data: commits = [] } = useCommitSearch(useQuery("q")[0].trim(), anyRelease);
+  return (
+    <Empty icon="search" title="No Release matches">
+      {commits.length > 0 && (
+        <ul class="found-commits" aria-label="Matching commits">
+          {commits.map(({ sha, subject, author }) => (
+            <li key={sha}>
+              <Version revision={sha} {...{ namespace, subject, author }} />
+            </li>
+          ))}
+        </ul>
+      )}
+      <a href={withQuery({ q: "", state: "", cluster: "", label: "", application: "", problem: "" })}>
+        Clear the filters
+      </a>
+    </Empty>
   );
 }

@@ -10,7 +10,8 @@ import { apiPath, CLUSTERS, RELEASE_SETS, RELEASES, SOURCE_RESOURCES } from "../
 import { Badge } from "../components/mod.ts";
 import { ActionLink } from "./actions/action_bar.tsx";
 import { releaseActions } from "./actions/release_actions.tsx";
-import { abbreviateRevision } from "./common/format.ts";
+import { formatMessage, formatReason } from "./common/format.ts";
+import { Message } from "./common/message.tsx";
 import { findBlock, listHolds } from "./release/notices.tsx";
 import { findRemedy, listSetActions } from "./release_set/set_actions.ts";
 import { causeHref } from "./release/cause_link.ts";
@@ -50,13 +51,13 @@ function Cause({ problem, applications }: { problem: Problem; applications: Flee
   const isApplication = kind === "Release" || kind === "ReleaseSet";
   const waiting = kind === "Release" && affected.length > 0 &&
     `Waiting for it: ${formatNames(affected.map(nameObject))}`;
-  const notes = [note && abbreviateRevision(note), origin, waiting].filter(Boolean).join(". ");
+  const notes = [note && formatMessage(note), origin, waiting].filter(Boolean).join(". ");
   const count = countAffected(problem);
   const isNamedByState = !isHold && (["Differing", "Uncompared"].includes(state) || reason === "Suspended");
   const more = `and ${(objects.length - 1).toLocaleString("en")} more`;
   return (
     <li>
-      <Badge tone={TONES[isHold ? reason as StateWord : state]}>{isNamedByState ? state : reason}</Badge>
+      <Badge tone={TONES[isHold ? reason as StateWord : state]}>{isNamedByState ? state : formatReason(reason)}</Badge>
       <span class="subject">
         <ObjectLink object={objects[0]!} />
         {objects.length > 1 && (isApplication
@@ -67,8 +68,8 @@ function Cause({ problem, applications }: { problem: Problem; applications: Flee
             </button>
           ))}
       </span>
-      <span class="cause muted" title={message}>
-        {abbreviateRevision(summary ?? shortenCause(message))}
+      <span class="cause muted" title={formatMessage(message)}>
+        <Message text={summary ?? shortenCause(message)} />
         {notes && <span class="origin">{notes}</span>}
         {count && <a class="origin" href={withQuery({ problem: id })}>It affects {count}</a>}
         {isOpen && (
@@ -136,7 +137,7 @@ function ReleaseRemedy(
   const href = hasExplanation ? causeHref(namespace, name, { type, reason }) : page;
   return (
     <a class="button compact" href={href}>
-      {href === page ? "View" : isDifferent ? "View values" : "View log and events"}
+      {href === page ? "View" : isDifferent ? "View diff" : "View log and events"}
     </a>
   );
 }

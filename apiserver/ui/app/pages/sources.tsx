@@ -3,18 +3,21 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import type { GitRepository, HelmRegistry, RegistryStatus, Release } from "../../../../shared/api/mod.ts";
 import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../shared/api/browser/mod.ts";
+import { inspectObject } from "../../../../shared/api/state/problems/mod.ts";
 import { useList, useObject } from "../api/hooks.ts";
 import { GIT_REPOSITORIES, GROUP, type Resource, SOURCE_RESOURCES } from "../api/resources.ts";
 import { Badge, type Column, PageHeader, Table } from "../components/mod.ts";
 import { useNamespace } from "../namespace.ts";
 import { type Action, ActionBar } from "./actions/action_bar.tsx";
-import { Conditions, findCondition, ResultBadge, useStopped } from "./common/conditions.tsx";
+import { Conditions, findCondition, formatResult, ResultBadge, useStopped } from "./common/conditions.tsx";
 import { Events } from "./common/events.tsx";
-import { abbreviateRevision, formatCount } from "./common/format.ts";
+import { formatCount, formatReason, formatVersion } from "./common/format.ts";
 import { Banner, Fields, type ObjectKey, ObjectPage, Section, Tabs } from "./common/layout.tsx";
 import { getSourceObjectRef, type ObjectRef } from "./common/links.tsx";
+import { Message } from "./common/message.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
+import { Version, type VersionProps } from "./common/version.tsx";
 import { Time } from "../components/time.tsx";
 import { planAction, PullRequests, RepositoryPlans } from "./plan/repository_plans.tsx";
 
@@ -28,37 +31,54 @@ const formatUrl = (url: string): string => url.replace(/^(https?|oci):\/\/[^/]*@
 function LatestResult({ source }: { source: Source }): JSX.Element {
   const ready = findCondition(source, "Ready");
   const { artifact, artifacts = [] } = source.status ?? {};
-  if (ready?.status === "False") return <span title={ready.message}>{ready.message}</span>;
+  if (ready?.status === "False") {
+    const [{ summary } = {}] = inspectObject(source, Date.now());
+    return (
+      <span title={ready.message}>
+        <Message text={summary ?? ready.message} />
+      </span>
+    );
+  }
   if (!artifact) return <span class="muted">{formatCount(artifacts.length, "artifact")}</span>;
-  return (
-    <>
-      <code>{abbreviateRevision(artifact.revision)}</code> <span class="muted">{artifact.commit?.subject}</span>
-    </>
-  );
+  return <Version {...locate(source)} revision={artifact.revision} subject={artifact.commit?.subject} />;
+}
+
+function locate({ metadata: { namespace = "", name } }: Source): Pick<VersionProps, "namespace" | "repository"> {
+  return { namespace, repository: { namespace, name } };
+}
+
+function formatState(source: Source, stopped: string | undefined): string {
+  return source.spec.suspend ? "Paused" : formatResult(source, "Ready", stopped);
 }
 
 const listColumns = (stopped: string | undefined): Column<Source>[] => [
-  { title: "Kind", width: "8.5rem", isSecondary: true, cell: ({ kind }) => kind },
+  { title: "Kind", width: "8.5rem", isSecondary: true, sortBy: ({ kind }) => kind, cell: ({ kind }) => kind },
   {
     title: "Status",
     width: "11rem",
+    sortBy: (source) => formatState(source, stopped),
     cell: (source) =>
       source.spec.suspend
         ? <Badge tone="paused">Paused</Badge>
         : <ResultBadge object={source} type="Ready" stopped={stopped} />,
   },
-  { title: "URL", isSecondary: true, cell: ({ spec }) => <code>{formatUrl(spec.url)}</code> },
+  {
+    title: "URL",
+    isSecondary: true,
+    sortBy: ({ spec }) => spec.url,
+    cell: ({ spec }) => <code>{formatUrl(spec.url)}</code>,
+  },
   { title: "Latest result", width: "28%", isSecondary: true, cell: (source) => <LatestResult source={source} /> },
 ];
 const ARTIFACT_COLUMNS: Column<Artifact>[] = [
-  { title: "Name", cell: ({ name }) => <strong>{name}</strong> },
+  { title: "Name", sortBy: ({ name }) => name, cell: ({ name }) => <strong>{name}</strong> },
   { title: "Requested", isSecondary: true, cell: ({ reference }) => <code class="message">{reference}</code> },
-  { title: "Version", cell: ({ version }) => version },
+  { title: "Version", sortBy: ({ version }) => version, cell: ({ version }) => version },
   {
     title: "Status",
     cell: ({ reason, digest }) =>
       reason
-        ? <Badge tone="bad">{reason}</Badge>
+        ? <Badge tone="bad">{formatReason(reason)}</Badge>
         : digest
         ? <Badge tone="ok">Fetched</Badge>
         : <Badge tone="progress">Pending</Badge>,
@@ -101,6 +121,8 @@ export function SourcesPage(): JSX.Element {
         value={{ data, error }}
         resourceOf={({ kind }) => SOURCE_RESOURCES.find((r) => r.kind === kind)!}
         columns={listColumns(stopped)}
+        statesOf={(source) => [formatState(source, stopped)]}
+        keywordsOf={({ kind, spec }) => `${kind} ${formatUrl(spec.url)}`}
       >
         A Release reads its manifests from a GitRepository, a HelmRegistry or an OCIRegistry.
       </ObjectList>
@@ -169,7 +191,7 @@ function Overview({ source }: { source: Source }): JSX.Element {
           <Section title="Latest commit">
             <Fields
               values={{
-                Revision: <code>{artifact.revision}</code>,
+                Commit: <Version {...locate(source)} revision={artifact.revision} />,
                 Subject: artifact.commit?.subject,
                 Author: artifact.commit?.author,
                 Fetched: <Time at={artifact.lastUpdateTime} />,
@@ -199,7 +221,7 @@ function Overview({ source }: { source: Source }): JSX.Element {
 export function sourceActions(resource: Resource, { metadata, spec, status }: GitRepository & HelmRegistry): Action[] {
   if (spec.suspend || metadata.deletionTimestamp) return [];
   const { namespace, name, generation } = metadata;
-  const current = status?.artifact ? ` It is at ${abbreviateRevision(status.artifact.revision)}.` : "";
+  const current = status?.artifact ? ` It is at ${formatVersion(status.artifact.revision)}.` : "";
   const items = (status?.artifacts ?? []).map(({ name, reference, version }) =>
     `${name} ${reference}${version && version !== reference ? `, now ${version}` : ""}`
   );

@@ -10,6 +10,7 @@ import { Empty, Icon, Loading, PageHeader } from "../components/mod.ts";
 import { defaultNamespace } from "../namespace.ts";
 import { matchPath, navigate, useLocation, withQuery } from "../router.ts";
 import { type Route, ROUTES } from "../routes.tsx";
+import { SearchButton } from "../search/search_dialog.tsx";
 import { useStore } from "../store.ts";
 import { Brand } from "./brand.tsx";
 import { type Identity, loadIdentity, rememberNamespace } from "./identity.ts";
@@ -47,7 +48,7 @@ function Frame(): JSX.Element {
     return () => abort.abort();
   }, []);
   // As after a page load, keyboard and screen reader users continue at the top of the new page.
-  useEffect(() => void (user !== undefined && main.current?.focus()), [pathname]);
+  useEffect(() => void (user !== undefined && main.current?.focus({ preventScroll: true })), [pathname]);
 
   function chooseNamespace(namespace: string): void {
     rememberNamespace(user ?? "", namespace);
@@ -71,6 +72,7 @@ function Frame(): JSX.Element {
         ))}
       </nav>
       <header class="topbar">
+        {user !== undefined && <SearchButton namespace={chosen.current} />}
         <NamespacePicker value={chosen.current} permitted={namespaces} onChange={chooseNamespace} />
         <span class="user muted truncate">{user}</span>
         <ThemeButton />

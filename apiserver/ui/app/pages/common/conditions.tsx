@@ -4,7 +4,7 @@ import type { Release, ReleaseStatus } from "../../../../../shared/api/mod.ts";
 import { isCurrent, listStateWords, readReleaseState, summarizeRelease } from "../../../../../shared/api/state/mod.ts";
 import { type StaleCauses, useStale } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/mod.ts";
-import { abbreviateRevision, shortenCommits } from "./format.ts";
+import { abbreviateRevision, formatReason, shortenCommits } from "./format.ts";
 import { Time } from "../../components/time.tsx";
 import { TONES } from "../../fleet/model.ts";
 
@@ -59,9 +59,17 @@ export function ResultBadge(
   { object, type, stopped }: { object: WithConditions; type: string; stopped: string | undefined },
 ): JSX.Element {
   const condition = findCondition(object, type);
-  return condition && (stopped || !isCurrent(condition, object))
+  return condition && formatResult(object, type, stopped) === "Stale"
     ? <Badge tone="stale" title={`The last result was ${condition.reason}`}>Stale</Badge>
     : <ConditionBadge condition={condition} />;
+}
+
+/** Returns the text of a {@link ResultBadge}. */
+export function formatResult(object: WithConditions, type: string, stopped: string | undefined): string {
+  const condition = findCondition(object, type);
+  return condition && (stopped || !isCurrent(condition, object))
+    ? "Stale"
+    : formatReason(condition?.reason ?? "Unknown");
 }
 
 function describe(condition: Condition | undefined): string {

@@ -123,8 +123,3 @@ export function SearchBox({ label }: { label: string }): JSX.Element {
     />
   );
 }
-
-/** Returns whether a text contains every word in the search box. */
-export function matchesSearch(search: string, text: string): boolean {
-  return search.toLowerCase().split(/\s+/).every((word) => text.toLowerCase().includes(word));
-}

@@ -1,12 +1,14 @@
-/** A searchable table of objects, with problems first. @module */
+/** A table of objects that can be searched, filtered and sorted. By default, problems come first. @module */
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import type { Loaded } from "../../api/hooks.ts";
 import type { KubeObject, Resource } from "../../api/resources.ts";
-import { Await, type Column, Empty, Table, type Tone } from "../../components/mod.ts";
-import { objectHref, useQuery } from "../../router.ts";
+import { Await, type Column, Empty, Filter, listLabels, Table, type Tone } from "../../components/mod.ts";
+import { objectHref, useQuery, withQuery } from "../../router.ts";
+import { createMatcher } from "../../search/matcher.ts";
 import { toneOf, type WithConditions } from "./conditions.tsx";
-import { matchesSearch, SearchBox } from "./layout.tsx";
+import { formatCluster } from "./format.ts";
+import { SearchBox } from "./layout.tsx";
 
 export interface ObjectListProps<T> {
   /** The plural name of the objects, such as "Clusters". */
@@ -15,6 +17,9 @@ export interface ObjectListProps<T> {
   resourceOf(object: T): Resource;
   /** The columns after the name and namespace. */
   columns: Column<T>[];
+  /** The states that the object's row shows, for the filter. */
+  statesOf?(object: T): string[];
+  clustersOf?(object: T): string[];
   /** Lower ranks come first. By default, the worst condition decides. */
   rankOf?(object: T): number;
   /** The step of the promotion, which orders objects of equal rank. */
@@ -31,32 +36,51 @@ function rank({ status }: WithConditions): number {
   return Math.min(...(status?.conditions ?? [undefined]).map((condition) => ORDER.indexOf(toneOf(condition))));
 }
 
-function describe({ metadata: { namespace, name, labels = {} } }: KubeObject): string {
-  return `${namespace}/${name} ${Object.entries(labels).map((label) => label.join("=")).join(" ")}`;
-}
-
 export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectListProps<T>): JSX.Element {
-  const { label, value, resourceOf, columns, rankOf = rank, stepOf, keywordsOf, children } = props;
-  const [search] = useQuery("q");
-  const href = (object: T) => objectHref(resourceOf(object), object.metadata.namespace!, object.metadata.name);
-  const rows = useMemo(
+  const { label, value, resourceOf, columns, statesOf, clustersOf, rankOf = rank, stepOf, keywordsOf, children } =
+    props;
+  const [search, state, cluster, selector] = ["q", "state", "cluster", "label"].map((name) => useQuery(name)[0]);
+  const href = (object: T): string => objectHref(resourceOf(object), object.metadata.namespace!, object.metadata.name);
+  const entries = useMemo(
     () =>
-      (value.data ?? []).filter((object) => matchesSearch(search, `${describe(object)} ${keywordsOf?.(object) ?? ""}`))
-        .map((object) => ({ object, rank: rankOf(object), step: stepOf?.(object) ?? 0, name: object.metadata.name }))
-        .sort((a, b) => a.rank - b.rank || a.step - b.step || (a.name < b.name ? -1 : 1)).map(({ object }) => object),
-    [value.data, search, stepOf, rankOf],
+      (value.data ?? []).map((object) => {
+        const { namespace, name, labels = {} } = object.metadata;
+        const clusters = clustersOf?.(object) ?? [];
+        const text = [`${namespace}/${name}`, ...clusters, ...Object.entries(labels).flat(), keywordsOf?.(object)];
+        const order = { rank: rankOf(object), step: stepOf?.(object) ?? 0 };
+        return { object, name, labels, clusters, states: statesOf?.(object) ?? [], text: text.join(" "), ...order };
+      }).sort((a, b) => a.rank - b.rank || a.step - b.step || (a.name < b.name ? -1 : 1)),
+    [value.data, statesOf, stepOf, rankOf],
   );
+  const options = useMemo(() => ({
+    states: new Set(entries.flatMap(({ states }) => states)),
+    clusters: new Set(entries.flatMap(({ clusters }) => clusters)),
+    labels: listLabels(value.data ?? []),
+  }), [entries]);
+  const rows = useMemo(() => {
+    const matches = createMatcher(`${search} ${selector}`);
+    return entries.filter(({ text, labels, states, clusters }) =>
+      matches(text, labels) && (!state || states.includes(state)) && (!cluster || clusters.includes(cluster))
+    ).map(({ object }) => object);
+  }, [entries, search, state, cluster, selector]);
   const all: Column<T>[] = [
     {
       title: "Name",
-      width: "16%",
+      width: "20%",
+      sortBy: ({ metadata }) => metadata.name,
       cell: (object) => (
         <a href={href(object)} title={object.metadata.name}>
           <strong>{object.metadata.name}</strong>
         </a>
       ),
     },
-    { title: "Namespace", width: "10%", isSecondary: true, cell: ({ metadata }) => metadata.namespace },
+    {
+      title: "Namespace",
+      width: "8rem",
+      isSecondary: true,
+      sortBy: ({ metadata }) => metadata.namespace,
+      cell: ({ metadata }) => metadata.namespace,
+    },
     ...columns,
   ];
   return (
@@ -65,11 +89,18 @@ export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectL
         length === 0 ? <Empty title={`No ${label}`}>{children}</Empty> : (
           <>
             <div class="toolbar">
-              <SearchBox label="Search by name or label" />
+              <SearchBox label="Filter by name or label" />
+              <Filter name="state" all="All states" options={options.states} />
+              <Filter name="cluster" all="All clusters" options={options.clusters} format={formatCluster} />
+              <Filter name="label" all="All labels" options={options.labels} />
               <span class="muted" role="status">{rows.length} of {length}</span>
             </div>
             {rows.length === 0
-              ? <Empty icon="search" title={`No ${label} match`}>Change or clear the search.</Empty>
+              ? (
+                <Empty icon="search" title={`No ${label} match`}>
+                  <a href={withQuery({ q: "", state: "", cluster: "", label: "" })}>Clear the filters</a>
+                </Empty>
+              )
               : <Table virtual label={label} columns={all} rows={rows} rowKey={href} />}
           </>
         )}

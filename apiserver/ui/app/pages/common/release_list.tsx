@@ -1,11 +1,16 @@
 /** Lists the Releases that belong to a ReleaseSet, a Cluster or a source. @module */
 import type { JSX } from "preact";
-import { useMemo } from "preact/hooks";
+import { useCallback, useMemo } from "preact/hooks";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import {
   formatVersionChange,
+  listStateWords,
+  OVERALL_STATES,
+  type Overview,
   readImages,
+  readReleaseState,
   readRevision,
+  summarizeRelease,
   summarizeVersion,
 } from "../../../../../shared/api/state/mod.ts";
 import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts";
@@ -13,8 +18,9 @@ import { RELEASES } from "../../api/resources.ts";
 import { type Column, SignalBadge, SIGNALS } from "../../components/mod.ts";
 import { getMemberStep } from "../../fleet/model.ts";
 import { findCondition, SIGNAL_TITLES, StateBadge } from "./conditions.tsx";
-import { abbreviateRevision, formatCluster } from "./format.ts";
+import { formatCluster } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
+import { locateVersions, Version } from "./version.tsx";
 import { VersionText } from "./version_text.tsx";
 
 export interface ReleaseListProps extends Pick<ListOptions<Release>, "labelSelector" | "fieldSelector"> {
@@ -32,11 +38,25 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
     skip: filter !== undefined && canListAll === undefined,
   });
   const selected = useMemo(() => filter ? data?.filter(filter) : data, [data, filter]);
+  const summarize = (release: Release): Overview => summarizeRelease(readReleaseState(release, stale));
+  const statesOf = useCallback((release: Release): string[] => listStateWords(summarize(release)), [stale]);
   const columns: Column<Release>[] = [
-    { title: "Cluster", width: "11%", isSecondary: true, cell: ({ spec }) => formatCluster(spec.cluster.name) },
-    { title: "State", width: "16%", cell: (release) => <StateBadge release={release} stale={stale} /> },
+    {
+      title: "Cluster",
+      width: "11%",
+      isSecondary: true,
+      sortBy: ({ spec }) => spec.cluster.name,
+      cell: ({ spec }) => formatCluster(spec.cluster.name),
+    },
+    {
+      title: "State",
+      width: "16%",
+      sortBy: (release) => OVERALL_STATES.indexOf(summarize(release).overall),
+      cell: (release) => <StateBadge release={release} stale={stale} />,
+    },
     {
       title: "Version",
+      sortBy: (release) => formatVersionChange(summarizeVersion(release)),
       cell: (release) => (
         <VersionText change={summarizeVersion(release)} title={formatVersionChange(readImages(release), "\n")} />
       ),
@@ -55,7 +75,7 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
       title: "Revision",
       width: "8rem",
       isSecondary: true,
-      cell: (release) => <code>{abbreviateRevision(readRevision(release) ?? "")}</code>,
+      cell: (release) => <Version {...locateVersions(release)} revision={readRevision(release)} />,
     },
   ];
   return (
@@ -65,7 +85,9 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
       resourceOf={() => RELEASES}
       columns={columns}
       stepOf={getMemberStep}
-      keywordsOf={({ spec }) => spec.cluster.name}
+      statesOf={statesOf}
+      clustersOf={({ spec }) => [spec.cluster.name]}
+      keywordsOf={(release) => formatVersionChange(readImages(release))}
     >
       None of the Releases that you may read belongs here.
     </ObjectList>

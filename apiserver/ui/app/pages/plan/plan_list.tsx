@@ -7,17 +7,32 @@ import { type Column, PageHeader } from "../../components/mod.ts";
 import { useNamespace } from "../../namespace.ts";
 import { ObjectList } from "../common/object_list.tsx";
 import { Time } from "../../components/time.tsx";
-import { describePlannedChange, PlanBadge } from "./plan_state.tsx";
+import { describePlannedChange, formatPlanState, PlanBadge } from "./plan_state.tsx";
+
+const getRequester = ({ spec }: Plan): string => spec.requester?.username ?? "Convoy";
 
 const COLUMNS: Column<Plan>[] = [
   {
     title: "Change",
+    sortBy: describePlannedChange,
     cell: (plan) => plan.spec.pullRequest ? `#${plan.spec.pullRequest}` : describePlannedChange(plan),
   },
-  { title: "Result", width: "11rem", cell: (plan) => <PlanBadge plan={plan} /> },
-  { title: "Repository", width: "14%", isSecondary: true, cell: ({ spec }) => spec.source.name },
-  { title: "Requested by", width: "15%", isSecondary: true, cell: ({ spec }) => spec.requester?.username ?? "Convoy" },
-  { title: "Created", width: "8rem", isSecondary: true, cell: (plan) => <Time at={plan.metadata.creationTimestamp} /> },
+  { title: "Result", width: "11rem", sortBy: formatPlanState, cell: (plan) => <PlanBadge plan={plan} /> },
+  {
+    title: "Repository",
+    width: "14%",
+    isSecondary: true,
+    sortBy: ({ spec }) => spec.source.name,
+    cell: ({ spec }) => spec.source.name,
+  },
+  { title: "Requested by", width: "15%", isSecondary: true, sortBy: getRequester, cell: getRequester },
+  {
+    title: "Created",
+    width: "8rem",
+    isSecondary: true,
+    sortBy: ({ metadata }) => metadata.creationTimestamp,
+    cell: (plan) => <Time at={plan.metadata.creationTimestamp} />,
+  },
 ];
 
 export function PlansPage(): JSX.Element {
@@ -37,9 +52,10 @@ export function PlanList({ plans }: { plans: Loaded<Plan[]> }): JSX.Element {
       resourceOf={() => PLANS}
       columns={COLUMNS}
       rankOf={({ metadata }) => -Date.parse(metadata.creationTimestamp!)}
-      keywordsOf={(plan) => `${describePlannedChange(plan)} ${plan.spec.source.name}`}
+      keywordsOf={(plan) => `${describePlannedChange(plan)} ${plan.spec.source.name} ${getRequester(plan)}`}
+      statesOf={(plan) => [formatPlanState(plan)]}
     >
-      Run <code>convoy plan</code>, or select Plan on the page of a GitRepository. Plans are deleted after a day.
+      Open a GitRepository under <a href="/ui/sources">Sources</a>, and select Plan. Plans are deleted after a day.
     </ObjectList>
   );
 }

@@ -9,9 +9,13 @@ import { OUTCOME_STYLES } from "../common/report.tsx";
 
 export function PlanBadge({ plan }: { plan: Plan }): JSX.Element {
   const { result, verdict } = plan.status ?? {};
-  if (!result) return <Badge tone="progress">{findCondition(plan, "Succeeded")?.reason ?? "Pending"}</Badge>;
-  const outcome = toPlanOutcome(result, verdict);
-  return <Badge {...OUTCOME_STYLES[outcome]}>{outcome}</Badge>;
+  if (!result) return <Badge tone="progress">{formatPlanState(plan)}</Badge>;
+  return <Badge {...OUTCOME_STYLES[toPlanOutcome(result, verdict)]}>{formatPlanState(plan)}</Badge>;
+}
+
+export function formatPlanState(plan: Plan): string {
+  const { result, verdict } = plan.status ?? {};
+  return result ? toPlanOutcome(result, verdict) : findCondition(plan, "Succeeded")?.reason ?? "Pending";
 }
 
 export function formatCommit(ref: string): string {

@@ -221,7 +221,7 @@ function ChildLink({ entry: { group, kind, namespace, name } }: { entry: LiveKey
 }
 
 function ViewLink({ object, view }: { object: LiveKey; view: "logs" | "difference" }): JSX.Element {
-  const label = view === "logs" ? "View log" : "View values";
+  const label = view === "logs" ? "View log" : "View diff";
   return (
     <a class="button compact" href={selectionHref(object, view)} aria-label={`${label} of ${formatObject(object)}`}>
       {label}

@@ -1,0 +1,70 @@
+/** The columns of the Fleet's list. @module */
+import { OVERALL_STATES, parseVersionChange } from "../../../../shared/api/state/mod.ts";
+import { RELEASES } from "../api/resources.ts";
+import { Badge, type Column, Icon } from "../components/mod.ts";
+import { Time } from "../components/time.tsx";
+import { formatCluster } from "../pages/common/format.ts";
+import { Version } from "../pages/common/version.tsx";
+import { VersionText } from "../pages/common/version_text.tsx";
+import { objectHref } from "../router.ts";
+import { type FleetRelease, SIGNAL_TITLES, TONES } from "./model.ts";
+
+export const RELEASE_COLUMNS: Column<FleetRelease>[] = [
+  {
+    title: "Release",
+    width: "18%",
+    sortBy: ({ metadata }) => metadata.name,
+    cell: ({ metadata: { namespace = "", name } }) => <a href={objectHref(RELEASES, namespace, name)}>{name}</a>,
+  },
+  {
+    title: "Namespace",
+    width: "10%",
+    isSecondary: true,
+    sortBy: ({ metadata }) => metadata.namespace,
+    cell: ({ metadata }) => metadata.namespace,
+  },
+  {
+    title: "Cluster",
+    width: "10%",
+    isSecondary: true,
+    sortBy: ({ cluster }) => cluster,
+    cell: ({ cluster }) => formatCluster(cluster),
+  },
+  {
+    title: "State",
+    width: "12%",
+    sortBy: ({ state }) => OVERALL_STATES.indexOf(state),
+    cell: ({ words }) => <Badge tone={TONES[words[0]!]}>{words.join(", ")}</Badge>,
+  },
+  {
+    title: "Version",
+    sortBy: ({ version }) => version,
+    cell: ({ version, chart, images }) => (
+      <VersionText change={parseVersionChange(version)} title={`${chart}\n${images}`.trim()} />
+    ),
+  },
+  ...SIGNAL_TITLES.map((title, i) => ({
+    title,
+    width: "56px",
+    isSecondary: true,
+    cell: ({ tones, statuses }: FleetRelease) => (
+      <span class={`signal tone-${tones[i]}`} title={statuses[i]}>
+        <Icon name={tones[i]!} />
+        <span class="visually-hidden">{statuses[i]}</span>
+      </span>
+    ),
+  })),
+  {
+    title: "Revision",
+    width: "96px",
+    isSecondary: true,
+    cell: ({ revision, metadata }) => <Version revision={revision} namespace={metadata.namespace} />,
+  },
+  {
+    title: "Changed",
+    width: "116px",
+    isSecondary: true,
+    sortBy: ({ lastChange }) => Date.parse(lastChange?.time ?? "") || 0,
+    cell: ({ lastChange }) => <Time at={lastChange?.time} />,
+  },
+];
