@@ -1,5 +1,13 @@
 /** Derives the edits that a Release makes to the inputs of other Releases from its two renders. @module */
-import { CONFIG_MAPS, getClusterAccess, goesToHub, GROUP, type Release, SECRETS } from "../../../shared/api/mod.ts";
+import {
+  CONFIG_MAPS,
+  formatOrigin,
+  getClusterAccess,
+  goesToHub,
+  GROUP,
+  type Release,
+  SECRETS,
+} from "../../../shared/api/mod.ts";
 import { type Gap, OBSERVING_HOLD, type PlanObject } from "../../../shared/api/plan/mod.ts";
 import { specContains } from "../../../shared/api/releaseset/mod.ts";
 import { findUnapplied, followsSource, hasAppliedObject, readReleaseState } from "../../../shared/api/state/mod.ts";
@@ -220,6 +228,8 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
   const isHeld = prediction.isChanged ? hasHold : !followsSource(readReleaseState(release)) || isLeftOut;
   const own = isHeld ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
   const merged = isDeleted ? null : after;
+  const origin = (before as Partial<Release> | undefined)?.spec?.convertedFrom;
+  const toolDeletion = origin && prediction.toolDeletions?.get(formatOrigin(origin));
   return {
     location,
     kind: object.kind,
@@ -228,6 +238,7 @@ function createEdit(source: EditSource, { object, before, after, isDeleted }: Ma
     base: merged === undefined ? undefined : before,
     merged,
     ...prediction.orphanedReleases?.has(id) && { keepsObjects: true },
+    ...toolDeletion !== undefined && { toolDeletion },
     holds: [...new Set([...inheritedHolds, ...own])].sort(),
   };
 }

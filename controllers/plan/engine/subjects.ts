@@ -2,7 +2,6 @@
 import { formatOrigin, type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import type { NotFetched } from "../../sources/plan/mod.ts";
-import { describeParentChange } from "../predict/converted.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { findChangedAccess, listInputEdits, listLiftedFreeze, readsChangedRepository } from "./inputs.ts";
 import { Memo } from "./memo.ts";
@@ -86,13 +85,18 @@ export class SubjectSelector {
     const origin = merged ? undefined : base?.spec.convertedFrom;
     const remaining = origin ? listRemaining(view, key) : [];
     const isEmptied = remaining.some(({ spec }) => spec.convertedFrom?.parents?.includes(formatOrigin(origin!)));
-    const isKept = !merged && base && (view.findEdit("Release", key)?.keepsObjects || isKeptByTool(base, remaining));
-    const parentChange = live && base && merged && describeParentChange(base, merged, () => listRemaining(view, key));
-    return this.#subjects.get(key, [...inputs, isKept, isEmptied, parentChange], () => ({
+    const { keepsObjects, toolDeletion } = view.findEdit("Release", key) ?? {};
+    const parentChange = live && merged?.spec.observeOnly && toolDeletion || undefined;
+    let deletionPolicy: Release["spec"]["deletionPolicy"] | undefined;
+    if (base && !merged) {
+      if (base.spec.observeOnly && toolDeletion !== undefined) deletionPolicy = toolDeletion ? "Delete" : "Orphan";
+      else if (keepsObjects || isKeptByTool(base, remaining)) deletionPolicy = "Orphan";
+    }
+    return this.#subjects.get(key, [...inputs, deletionPolicy, isEmptied, parentChange], () => ({
       ...subject,
       isEmptied,
       parentChange,
-      ...isKept && { base: { ...base, spec: { ...base.spec, deletionPolicy: "Orphan" } } },
+      ...base && deletionPolicy && { base: { ...base, spec: { ...base.spec, deletionPolicy } } },
       edits,
       obstacle,
       lifted,
@@ -104,11 +108,11 @@ export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
 }
 
-/** Returns the parent of an edited or removed Release, and the Releases that it has after the merge. */
-function listRemaining(view: PlanSides, edited: string): Release[] {
-  const parent = view.findEdit("Release", edited)?.owner;
+/** Returns the Releases that the parent of a removed one has after the merge. */
+function listRemaining(view: PlanSides, removed: string): Release[] {
+  const parent = view.findEdit("Release", removed)?.owner;
   return [...view.objects<Release>("merged", "Release")].flatMap(([key, release]) =>
-    key === parent || (view.findEdit("Release", key)?.owner ?? getOwner(release)?.release) === parent ? release : []
+    (view.findEdit("Release", key)?.owner ?? getOwner(release)?.release) === parent ? release : []
   );
 }
 

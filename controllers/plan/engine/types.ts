@@ -64,6 +64,8 @@ export interface Edit extends Record<PlanSide, Unstructured | null | undefined> 
   takenFrom?: string | undefined;
   /** Whether it deletes a Release without uninstalling it. */
   keepsObjects?: true;
+  /** Why the other tool can uninstall a converted Release's application, or null if that leaves Git and keeps running. */
+  toolDeletion?: string | null;
   /** What the edit waits for. */
   holds: string[];
 }

@@ -1,10 +1,8 @@
 /** What a plan reports about a root that follows another tool's repository, and about the Releases that it converts. @module */
-import { activeRender, type ConvertedFrom, formatOrigin, GROUP, type Release } from "../../../shared/api/mod.ts";
+import { activeRender, type ConvertedFrom, GROUP, type Release } from "../../../shared/api/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { describeNewSwitch, formatSecondParent, TOOL_NAMES } from "../../../shared/api/state/mod.ts";
+import { describeNewSwitch, TOOL_NAMES } from "../../../shared/api/state/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import { getObjectKey } from "../../../shared/convert/objects.ts";
 import type { Findings } from "./findings.ts";
 import type { PlanContext, Prediction } from "./types.ts";
 
@@ -27,41 +25,6 @@ export function reportToolInRemoval(findings: Findings, release: Release, releas
       "If you restore it in Git after its Application was pruned, it returns to Argo CD until you switch it again";
     findings.add("Note", undefined, message);
   }
-}
-
-/**
- * Names the object that leaves its parent, if the tool can then uninstall the application. A parent prunes what it has
- * applied unless the new parent has already labeled it, and a deleted object passes the deletion on to what is below it.
- * @param listRemaining returns the root and its Releases, as they are after the merge
- */
-export function describeParentChange(
-  before: Release,
-  after: Release,
-  listRemaining: () => readonly Release[],
-): string | undefined {
-  const [chain, next] = [listChain(before), listChain(after)];
-  if (!after.spec.observeOnly || before.spec.deletionPolicy === "Orphan" || equalJson(chain, next)) return undefined;
-  // A parent that still lists the application, such as a suspended one, does not prune it.
-  const { differences = [] } = after.spec.convertedFrom ?? {};
-  if (chain[1] && differences.some((text) => text.includes(formatSecondParent(chain[1]!)))) return undefined;
-  // An entry point also stays if no application is left below it.
-  const chains = listRemaining().flatMap((one) =>
-    one.spec.render.convert?.objects.map((entry) => [getObjectKey(entry as JsonObject)]) ?? [listChain(one)]
-  );
-  const findChain = (key: string): string[] | undefined => chains.find((one) => one.includes(key));
-  const isDeleted = (key: string, i: number): boolean => {
-    if (before.spec.convertedFrom!.keptWithout?.includes(key)) return false;
-    const [parent, own] = [chain[i + 1], findChain(key)];
-    // If the parent is gone too, its own removal decides.
-    return parent === undefined ? !own : own?.[own.indexOf(key) + 1] !== parent && findChain(parent) !== undefined;
-  };
-  const index = chain.findIndex((key, i) => key !== next[i]);
-  return index > 0 && chain.some(isDeleted) ? `${chain[index - 1]} leaves ${chain[index]}` : undefined;
-}
-
-/** Lists the application and its parents, starting with the closest. */
-function listChain({ spec: { convertedFrom: from } }: Release): string[] {
-  return from ? [formatOrigin(from), ...from.parents ?? []] : [];
 }
 
 /** Says that the change restores a switched application whose switch no longer counts. */

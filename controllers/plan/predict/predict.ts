@@ -112,6 +112,7 @@ export async function predict(
     }
   }
   if (release.spec.render.convert) ctx.findings.prediction.diff = toSettingsDiff(release, sides.settings);
+  if (sides.toolDeletions) ctx.findings.prediction.toolDeletions = sides.toolDeletions;
   for (const message of sides.order?.cycles ?? []) ctx.findings.add("Reject", undefined, message);
   for (const message of sides.order?.missing ?? []) ctx.findings.addGap("Limitation", undefined, message);
   if (origin) reportDifferences(ctx.findings, ctx.atBase.release, origin);

@@ -9,6 +9,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { findSkipMarker } from "../../../shared/cluster/apply/mod.ts";
+import { simulateDeletions } from "../../../shared/convert/follow/tool_deletions.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { isSecret } from "../../../shared/masking/mod.ts";
 import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
@@ -27,7 +28,7 @@ import {
   tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import { hasPlaceholder } from "./placeholders/placeholder.ts";
-import type { PlanContext, ReleaseChange, ReleaseSide } from "./types.ts";
+import type { PlanContext, Prediction, ReleaseChange, ReleaseSide } from "./types.ts";
 import { checkEmptyRender } from "../../../shared/release/render/render_release.ts";
 import { explainEntryValueUse } from "./entry_values.ts";
 import { excuseExistingFailure } from "./existing_failures.ts";
@@ -83,7 +84,7 @@ export interface MergedRender extends Pick<ResolvedRender, "action" | "digests">
   regenerated: Objects;
 }
 
-export interface RenderedSides {
+export interface RenderedSides extends Pick<Prediction, "toolDeletions"> {
   base: BaseRender | RenderFailure | undefined;
   merged: MergedRender | RenderFailure | undefined;
   /** For a following root, the edits of the tool's objects. */
@@ -180,6 +181,7 @@ export async function renderChange(
   const options: MergeOptions = { isProbe, replacesUnknownChart };
   let settings: SettingsEdit[] = [];
   let order: OrderProblems | undefined;
+  let toolDeletions: RenderedSides["toolDeletions"];
   const merged = after && await run(after, async (renderer) => {
     const result = await renderMerged(ctx, renderer, placeholders, prepared, options);
     reached = renderer.converted?.reached.union(baseConversion?.reached ?? new Set<string>());
@@ -187,6 +189,7 @@ export async function renderChange(
     if (doubt) placeholders.doubts.add(doubt);
     if (baseConversion && renderer.converted) {
       settings = listSettingsEdits(baseConversion, renderer.converted);
+      toolDeletions = simulateDeletions(baseConversion.following.tree, renderer.converted.following.tree);
       order = findNewOrderProblems(baseConversion, renderer.converted);
       order.missing.push(...listNewMissingProjects(baseConversion, renderer.converted));
     }
@@ -197,6 +200,7 @@ export async function renderChange(
     merged: ctx.standIn && baseJob && baseHasCharts ? blamePlaceholders(placeholders, baseJob, base, merged) : merged,
     settings,
     order,
+    toolDeletions,
     ...reads,
     reached,
     replaced: [...placeholders.keys].sort(),

@@ -124,6 +124,8 @@ export interface Prediction {
   heldObjects?: ReadonlySet<string>;
   /** The IDs of the Releases that a parent deletes without uninstalling them. */
   orphanedReleases?: Set<string>;
+  /** For a following root, the result of `simulateDeletions`. */
+  toolDeletions?: ReadonlyMap<string, string | null> | undefined;
   charts?: ChangedVersion[];
   diff?: UnformattedDiff | undefined;
   renderRef?: string | undefined;

@@ -21,11 +21,6 @@ export function formatStaleness(staleness: Staleness): string[] {
     .flatMap(([cause, [first]]) => cause === undefined ? [] : formatStaleWarning(first![0], cause));
 }
 
-/** Starts the difference of an object that a second parent applies. */
-export function formatSecondParent(parent: string): string {
-  return `${parent} also applies it`;
-}
-
 export function formatMissingPath(path: string, revision: string): string {
   return `Cannot read "${path}" of ${revision}: the path does not exist`;
 }

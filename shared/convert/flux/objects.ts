@@ -104,6 +104,8 @@ export class FluxNode implements InputObject {
   readonly children: FluxNode[] = [];
   readonly notes: string[] = [];
   parent: FluxNode | undefined;
+  /** The keys of the Kustomizations that have another copy of the object. */
+  readonly otherParents: string[] = [];
   /** The Kustomization whose folder has the object. Unlike `parent`, it is unset for an object that already runs. */
   creator: FluxNode | undefined;
   /** Why the object cannot be converted. */

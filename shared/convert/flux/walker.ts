@@ -1,5 +1,4 @@
 /** Builds the folders of Kustomizations, and adds the Flux objects in them to their cluster. @module */
-import { formatSecondParent } from "../../api/state/mod.ts";
 import { GlobError } from "../../base/globs/mod.ts";
 import { RenderError, SubstitutionLimitError, withoutIgnored } from "../../render/pipeline/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
@@ -265,7 +264,8 @@ export class Walker {
     const existing = parent.cluster.nodes.get(child.key);
     if (existing === parent) return;
     if (existing && !existing.isImplied) {
-      existing.notes.push(`${formatSecondParent(parent.key)}, from ${child.location}; that copy was not converted`);
+      existing.otherParents.push(parent.key);
+      existing.notes.push(`${parent.key} also applies it, from ${child.location}; that copy was not converted`);
       return;
     }
     child.parent = parent;

@@ -18,7 +18,7 @@ import type { Conversion, OutputObject } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { getNamespacedName, getObjectKey, type InputObject } from "../objects.ts";
 import { listBlockers, listKargoStages, readSubject } from "./argocd_blockers.ts";
-import { isPruned, listKeptWithout } from "./argocd_deletion.ts";
+import { isPruned, listKeptWithout, toToolNode } from "./argocd_deletion.ts";
 import {
   describeForSwitch,
   describeUnknownFields,
@@ -63,6 +63,9 @@ class TreeConverter {
       await this.following.convert(input, (conversion) => this.#configure(input.object, conversion));
     }
     for (const entry of this.tree.roots) await this.#convertTree(entry, []);
+    for (const entry of this.tree.entries) {
+      this.following.tree.set(getObjectKey(entry.object), toToolNode(entry, this.#settings));
+    }
     this.#noteRestrictions();
   }
 

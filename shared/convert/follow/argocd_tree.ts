@@ -1,6 +1,5 @@
 /** Finds what Argo CD reaches from its first Applications and ApplicationSets. @module */
 import { posix } from "node:path";
-import { formatSecondParent } from "../../api/state/mod.ts";
 import { cloneJson, isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { tryDecodeText } from "../../base/text/mod.ts";
 import { isUnsafeEntry } from "../../render/artifact/mod.ts";
@@ -20,6 +19,8 @@ import type { Following } from "./following.ts";
 /** An Application, ApplicationSet or AppProject. */
 export interface Entry extends InputObject {
   parent?: Entry | undefined;
+  /** The keys of the entries that have another copy of it. */
+  otherParents?: string[];
   children: Entry[];
   /** For each source that renders Argo CD's objects, by the suffix of its Release, whether it renders others too. */
   holders: Map<string, { hasOthers: boolean }>;
@@ -276,9 +277,9 @@ class TreeWalker {
         if (parent) this.#configured.getOrInsert(parent, []).push(input);
       } else if (existing?.object.kind === "AppProject" && !existing.parent) Object.assign(existing, input);
       else if (existing && existing !== parent) {
-        existing.notes.push(
-          `${formatSecondParent(parent ? getObjectKey(parent.object) : "the root")}, and that copy is not converted`,
-        );
+        const other = parent ? getObjectKey(parent.object) : "the root";
+        (existing.otherParents ??= []).push(other);
+        existing.notes.push(`${other} also applies it, and that copy is not converted`);
       } else if (!existing && isReplaced(input.object)) {
         const isKept = Boolean(parent?.problem) && !input.object.spec;
         added.push(

@@ -7,6 +7,7 @@ import type { Spec } from "../conversion.ts";
 import { ConversionError } from "../fields.ts";
 import { describeAssumption, readController, reduceController } from "../flux/controllers.ts";
 import { Converter } from "../flux/convert.ts";
+import { toToolNode } from "../flux/deletion.ts";
 import { createDropPatch } from "../flux/drop_patch.ts";
 import { readBranch, toSourcePath } from "../flux/locate.ts";
 import { deploys, FLUX_NAMESPACE, FluxCluster, FluxNode, isFluxObject } from "../flux/objects.ts";
@@ -79,6 +80,7 @@ export async function followFlux(following: Following): Promise<NameRelease> {
     roots.push(own);
   }
   await walker.walk(roots);
+  for (const [key, node] of cluster.nodes) following.tree.set(key, toToolNode(node));
   const nameRelease = ({ object }: InputObject): string | undefined => {
     const { namespace, name } = getNamespacedName(object);
     if (object.kind === "HelmRelease") return following.createName(name, namespace || "default");

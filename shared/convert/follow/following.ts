@@ -24,6 +24,7 @@ import { restoreTexts } from "./entry_texts.ts";
 import { Outcomes } from "./outcomes.ts";
 import type { Refusals } from "./refusals.ts";
 import { joinName } from "./release_names.ts";
+import type { ToolNode } from "./tool_deletions.ts";
 
 /** The root and its last conversion. */
 export interface Root {
@@ -77,6 +78,8 @@ export class Following extends Collector {
   readonly report: Outcomes;
   /** The objects that come from outside the repository. */
   readonly external: readonly InputObject[];
+  /** The objects that the conversion has reached, by `KIND NAMESPACE/NAME`. */
+  readonly tree = new Map<string, ToolNode>();
   protected readonly naming: Naming;
   readonly #outlines = new Map<string, Outline>();
   #earlierOutlines: Map<string, Outline> | undefined;

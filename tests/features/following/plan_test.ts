@@ -120,6 +120,15 @@ testFollowing(
   },
 );
 
+testFollowing("a plan warns when a parent that only cascades is removed", FLUX_REPOSITORY, async (root) => {
+  await root.push({ "apps/cart.yaml": documents(kustomization("cart", { prune: false, deletionPolicy: "Delete" })) });
+  await deploy(root.fleet, "cart", "1");
+  const { releases } = await root.fleet.plan({ "apps/kustomization.yaml": "resources: [pay.yaml]" });
+  const deleted = releases.flatMap(({ consequences }) => consequences)
+    .filter(({ type, object }) => type === "Delete" && object?.kind === "ConfigMap");
+  assert.deepEqual(deleted.map(({ object }) => object!.name), ["cart"]);
+});
+
 testFollowing("a cycle between switched applications fails a plan", FLUX_REPOSITORY, async (root) => {
   await root.push({ "cart/release.yaml": undefined, "pay/release.yaml": configMap("pay", {}, NS) });
   await root.recordSwitched("Kustomization flux-system/cart", "Kustomization flux-system/pay");

@@ -36,6 +36,7 @@ const ARGO = { ...ARGO_INPUT, "cart/claims.yaml": CLAIMS };
 const LOOSE = { "cart.yaml": argoApplication("cart", "cart"), "cart/claims.yaml": CLAIMS };
 const NO_PRUNING = { prune: false };
 const NO_DELETION = { applicationsSync: "create-update" };
+const IN_ARGO = { server: "https://kubernetes.default.svc", namespace: "argocd" };
 const EMPTY = "resources: []\n";
 
 /** The Kustomizations `old` and `new` each have an application. `old` also has `moving`, which {@link move} moves. */
@@ -55,11 +56,10 @@ function fluxParents(moving: string, spec: object = {}, files: Files = {}): File
 
 /** Like {@link fluxParents}, for Applications that nothing else applies. */
 function argoParents(moving: string, spec: object = {}): Files {
-  const destination = { server: "https://kubernetes.default.svc", namespace: "argocd" };
   return {
     ...fluxParents(moving),
-    [APPS]: argoApplication("old", "old", { destination, ...spec }),
-    "new.yaml": argoApplication("new", "new", { destination }),
+    [APPS]: argoApplication("old", "old", { destination: IN_ARGO, ...spec }),
+    "new.yaml": argoApplication("new", "new", { destination: IN_ARGO }),
     "old/stays.yaml": argoApplication("one", "one"),
     "new/stays.yaml": argoApplication("two", "two"),
   };
@@ -98,6 +98,23 @@ const KEPT_DB = annotate(DB, "kustomize.toolkit.fluxcd.io/prune: disabled");
 const ORPHANING_DB = fluxKustomization("db", "db", NO_PRUNING);
 const KEPT_APPLICATION = annotate(APPLICATION, "argocd.argoproj.io/sync-options: Prune=false");
 const ORPHANING_APPLICATION = APPLICATION.replace("resources-", "other-");
+const CASCADING = { prune: false, deletionPolicy: "Delete" };
+const MANUAL = { destination: IN_ARGO, syncPolicy: { automated: {} } };
+const CASCADING_FLUX = { ...CHART, [APPS]: fluxKustomization("web", "apps/web", CASCADING) };
+const CASCADING_ARGO = {
+  "root.yaml": argoApplication("root", "root", { destination: IN_ARGO }),
+  "root/team.yaml": argoApplication("team", "team", MANUAL),
+  "root/one.yaml": argoApplication("one", "one"),
+  "one/deployment.yaml": deployment("one", "one:1.0"),
+  "team/db.yaml": APPLICATION,
+  "db/claims.yaml": CLAIMS,
+};
+const NESTED_SETS = {
+  "root.yaml": argoApplication("root", "root", MANUAL),
+  "root/old.yaml": applicationSet("old", ["db"]),
+  "root/new.yaml": applicationSet("new", []),
+  "db/claims.yaml": CLAIMS,
+};
 
 /** `kept` names the claims that are not deleted. */
 const CASES: Record<string, [files: Files, change: Files, kept: string[] | "all"]> = {
@@ -190,6 +207,59 @@ const CASES: Record<string, [files: Files, change: Files, kept: string[] | "all"
   "a move from a set that deletes nothing": [
     { ...sets(["db"], [], NO_DELETION), "db/claims.yaml": CLAIMS },
     sets([], ["db"], NO_DELETION),
+    "all",
+  ],
+  "a move from a parent that starts pruning": [
+    fluxParents(DB, NO_PRUNING),
+    move(DB, { [APPS]: fluxParents(DB)[APPS]! }),
+    ["flux"],
+  ],
+  "a removal from a parent that starts pruning": [
+    fluxParents(DB, NO_PRUNING),
+    { "old/moving.yaml": null, [APPS]: fluxParents(DB)[APPS]! },
+    ["flux"],
+  ],
+  "a move from a parent that stops pruning": [
+    fluxParents(DB),
+    move(DB, { [APPS]: fluxParents(DB, NO_PRUNING)[APPS]! }),
+    "all",
+  ],
+  "a move from a parent Application that starts pruning": [
+    argoParents(APPLICATION, MANUAL),
+    move(APPLICATION, { [APPS]: argoParents(APPLICATION)[APPS]! }),
+    ["delete", "helm"],
+  ],
+  "a renamed parent that only cascades": [
+    CASCADING_FLUX,
+    { [APPS]: fluxKustomization("shop", "apps/web", CASCADING) },
+    ["helm"],
+  ],
+  "a removed parent that only cascades": [CASCADING_FLUX, {
+    [APPS]: fluxKustomization("none", "none"),
+    "none/kustomization.yaml": EMPTY,
+  }, ["helm"]],
+  "a renamed parent Application that only cascades": [
+    CASCADING_ARGO,
+    { "root/team.yaml": argoApplication("crew", "team", MANUAL) },
+    ["delete", "helm"],
+  ],
+  "a removed parent Application that only cascades": [CASCADING_ARGO, { "root/team.yaml": null }, ["delete", "helm"]],
+  "a move from an emptied set whose parent does not prune": [
+    NESTED_SETS,
+    { "root/old.yaml": applicationSet("old", []), "root/new.yaml": applicationSet("new", ["db"]) },
+    ["delete", "helm"],
+  ],
+  "an emptied set whose parent does not prune": [
+    NESTED_SETS,
+    { "root/old.yaml": applicationSet("old", []) },
+    ["delete", "helm"],
+  ],
+  "a removed set whose parent does not prune": [NESTED_SETS, { "root/old.yaml": null }, "all"],
+  "an intermediate Kustomization that leaves a suspended parent": [
+    fluxParents(WEB_PARENT, {}, {
+      [APPS]: `${fluxKustomization("new", "new")}---\n${fluxKustomization("old", "old", { suspend: true })}`,
+    }),
+    move(WEB_PARENT),
     "all",
   ],
   "objects that leave an Application": [ARGO, { "cart/claims.yaml": null }, ["prune"]],
